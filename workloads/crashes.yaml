@@ -1,4 +1,4 @@
-# What happens to machines: one freezes for longer than leases live, and then the power fails, twice, when the last write has just been
+# What happens to machines: one freezes for longer than leases live, and then all are killed, twice, when the last write has just been
 # acknowledged. What was in memory is read from the disk from then on.
 name: crashes
 description: The leader freezes for longer than leases live; after a compaction all members die at once, twice.

@@ -1,6 +1,5 @@
 /** What can be the matter with the disk of a member. */
-export const DISK_TROUBLES = ["full", "slow", "forgetful"] as const;
-export type DiskTrouble = (typeof DISK_TROUBLES)[number];
+export type DiskTrouble = "full" | "slow" | "forgetful" | "power-loss";
 
 /** What members' disks have to be from their start on, for something to be the matter with them later. */
 export interface DiskNeeds {
@@ -8,6 +7,8 @@ export interface DiskNeeds {
   readonly megabytes?: number;
   /** The member's program can be told to be slow with its disk, and to forget what it did not sync. */
   readonly told?: boolean;
+  /** Each a file system of its own on a device, so that it can lose what has not reached that device. */
+  readonly losesPower?: boolean;
 }
 
 /** The members' disks, as far as something can be done to them. Each step rejects where the cluster was launched without it. */
@@ -23,4 +24,9 @@ export interface MemberDisks {
   forget(member: string, isForgetful: boolean): Promise<void>;
   /** How many bytes that was at the member's last write since it was told to forget; null: it has written nothing since. */
   forgottenBytes(member: string): Promise<number | null>;
+  /**
+   * Kills the members, which stay down until `restart`, and their file systems lose all that was not synced. Resolves with how many bytes
+   * that was, in whole pages; null: the system does not say. Rejects when a disk has kept what it should have lost.
+   */
+  cutPower(members: readonly string[]): Promise<number | null>;
 }

@@ -6,13 +6,13 @@ import { dialerAnswers, startDialer } from "./dialer.ts";
 import type { DiskNeeds } from "./disks.ts";
 import type { Logins } from "./logins.ts";
 import { createProxies, localUrl, type MemberAddresses, type ProxyProgram, reserveAddresses } from "./network.ts";
+import { OwnDisks } from "./own-disks.ts";
 import { Ports } from "./ports.ts";
 import { logEnd, logTail, ManagedProcess } from "./process.ts";
 import { memberLogFile, PROXY_NAME, ProcessCluster } from "./process-cluster.ts";
 import { membersServe, pollPause, READY_LIMIT_MS } from "./ready.ts";
 import { ProcessRegistry } from "./registry.ts";
 import { requireLogins } from "./require-logins.ts";
-import { SmallDisks } from "./small-disks.ts";
 import { memberDataDir, needsDialer, type Program } from "./targets.ts";
 
 const PROXY_GRACE_MS = 1000;
@@ -73,10 +73,10 @@ export async function launchCluster(options: LaunchOptions): Promise<OwnCluster>
       between.push(dialer);
       await answer(dialer, "the peer dialer", () => dialerAnswers(addresses), options.signal);
     }
-    const smallDisks = await mountDisks(options, addresses, registry);
-    if (smallDisks !== null) between.push(smallDisks.process);
+    const ownDisks = await mountDisks(options, addresses, registry);
+    if (ownDisks !== null) between.push(ownDisks.process);
     const prng = new Prng(options.seed);
-    const shared = { smallDisks, registry, ports, between, control, addresses, proxyUrl, proxyVersion, prng };
+    const shared = { ownDisks, registry, ports, between, control, addresses, proxyUrl, proxyVersion, prng };
     cluster = new ProcessCluster({ ...options, ...shared });
     await cluster.startMembers();
     const lastWords = (name: string): string => logEnd(memberLogFile(runDir, name));
@@ -98,10 +98,10 @@ async function mountDisks(
   { disks, runDir }: LaunchOptions,
   addresses: readonly MemberAddresses[],
   registry: ProcessRegistry,
-): Promise<SmallDisks | null> {
-  if (disks?.megabytes === undefined) return null;
+): Promise<OwnDisks | null> {
+  if (disks?.megabytes === undefined && disks?.losesPower !== true) return null;
   const folders = addresses.map(({ name }) => memberDataDir(runDir, name));
-  return await SmallDisks.mount(folders, disks.megabytes, { logFile: memberLogFile(runDir, "small-disks"), registry });
+  return await OwnDisks.mount(folders, disks, { logFile: memberLogFile(runDir, "own-disks"), registry });
 }
 
 function startProxy({ proxy, runDir, seed }: LaunchOptions, registry: ProcessRegistry, port: number): ManagedProcess {

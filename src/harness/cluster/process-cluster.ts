@@ -1,4 +1,3 @@
-import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../base/prng.ts";
@@ -11,13 +10,14 @@ import { joining } from "./joining.ts";
 import type { Logins } from "./logins.ts";
 import { MemberProbes } from "./member-probes.ts";
 import { localUrl, type MemberAddresses, type ProxyControl } from "./network.ts";
+import type { OwnDisks } from "./own-disks.ts";
 import type { Ports } from "./ports.ts";
 import { ManagedProcess } from "./process.ts";
 import { ProcessDisks, toldFile, whyNoTrouble } from "./process-disks.ts";
 import type { ProcessRegistry } from "./registry.ts";
-import type { SmallDisks } from "./small-disks.ts";
 import { type MemberExit, Supervisor, TERMINATE_LIMIT_MS } from "./supervisor.ts";
 import { memberDataDir, memberStart, type Program, programLabel, toldProgram } from "./targets.ts";
+import { TOLD_VARIABLE } from "./told-disks.ts";
 
 export const PROXY_NAME = "toxiproxy";
 const MEMBER_GRACE_MS = 3000;
@@ -37,7 +37,7 @@ export interface ProcessClusterOptions {
   /** Absent: nobody will have to log in. */
   readonly logins?: Logins | undefined;
   /** What they write to. Null: the machine's own. */
-  readonly smallDisks: SmallDisks | null;
+  readonly ownDisks: OwnDisks | null;
   readonly addresses: readonly MemberAddresses[];
   readonly ports: Ports;
   readonly registry: ProcessRegistry;
@@ -86,7 +86,7 @@ export class ProcessCluster implements OwnCluster {
       whyNoTrouble: (trouble) => whyNoTrouble(options.target, trouble),
     };
     const pidOf = (member: string): number | null => this.#member(member).supervisor.process?.pid ?? null;
-    this.disks = new ProcessDisks({ ...options, small: options.smallDisks, pidOf });
+    this.disks = new ProcessDisks({ ...options, pidOf, kill: (member) => this.kill(member) });
     this.#members = options.addresses.map((addresses) => ({
       addresses,
       supervisor: this.#supervise(addresses),
@@ -179,17 +179,16 @@ export class ProcessCluster implements OwnCluster {
   }
 
   async emptyDisk(member: string, peerUrls: readonly string[]): Promise<void> {
-    const { runDir, smallDisks } = this.#options;
-    const dataDir = memberDataDir(runDir, member);
-    const folder = smallDisks?.pathOf(dataDir) ?? dataDir;
-    for (const name of await readdir(folder)) await rm(join(folder, name), { recursive: true });
+    await this.disks.empty(member);
     this.#joining.set(member, peerUrls);
   }
 
   async restart(member: string): Promise<void> {
     const { supervisor } = this.#member(member);
-    await supervisor.kill();
-    supervisor.start();
+    await this.disks.use(member, async () => {
+      await supervisor.kill();
+      supervisor.start();
+    });
   }
 
   /** Resolves when it stands still: while others have the cores, its threads go on until one of them has taken the signal. */
@@ -221,7 +220,7 @@ export class ProcessCluster implements OwnCluster {
 
   async #stop(): Promise<void> {
     this.#ending = true;
-    const { control, between, ports, registry, smallDisks } = this.#options;
+    const { control, between, ports, registry, ownDisks } = this.#options;
     // A heal that hangs must not keep the processes alive; stopping them ends its request.
     const healed = control.reset().catch(() => undefined);
     const limit = new AbortController();
@@ -231,7 +230,7 @@ export class ProcessCluster implements OwnCluster {
     this.#direct.close();
     this.disks.close();
     // Without it the run goes on to its verdict.
-    await smallDisks?.save().catch(() => undefined);
+    await ownDisks?.save().catch(() => undefined);
     await Promise.all(between.map((each) => each.stop(PROXY_GRACE_MS)));
     await ports.close();
     registry.close();
@@ -250,7 +249,7 @@ export class ProcessCluster implements OwnCluster {
   }
 
   #start(member: MemberAddresses): ManagedProcess {
-    const { target, addresses, runDir, registry, logLevel, flags, disks, smallDisks } = this.#options;
+    const { target, addresses, runDir, registry, logLevel, flags, disks, ownDisks } = this.#options;
     const { name } = member;
     const program = this.#changed.get(name) ?? target;
     const { command, environment } = memberStart(
@@ -264,8 +263,8 @@ export class ProcessCluster implements OwnCluster {
     const joined = this.#joining.get(name);
     return ManagedProcess.start({
       name,
-      command: [...(smallDisks?.enter ?? []), ...(joined === undefined ? command : joining(command, joined))],
-      environment: { ...environment, ...(disks?.told === true ? { FAULTLINE_DISK: toldFile(runDir, name) } : {}) },
+      command: [...(ownDisks?.enter ?? []), ...(joined === undefined ? command : joining(command, joined))],
+      environment: { ...environment, ...(disks?.told === true ? { [TOLD_VARIABLE]: toldFile(runDir, name) } : {}) },
       logFile: memberLogFile(runDir, name),
       registry,
     });

@@ -1,13 +1,15 @@
-import { mkdirSync, renameSync, writeFileSync } from "node:fs";
-import { open, readFile, rm, statfs, truncate } from "node:fs/promises";
+import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { DiskTrouble, MemberDisks } from "./disks.ts";
 import { fillUp } from "./fill-up.ts";
-import { type SmallDisks, whyNoSmallDisks } from "./small-disks.ts";
+import { type OwnDisks, whyNoOwnDisks } from "./own-disks.ts";
+import { CANARY, whyNoPowerCut } from "./power-cut.ts";
 import { isToldServer, memberDataDir, type Program } from "./targets.ts";
 import { throttle, whyNoThrottle } from "./throttle.ts";
+import { type SharedFiles, ToldDisks, toldName } from "./told-disks.ts";
 
 const BALLAST = "ballast";
+const TOLD_FOLDER = "disks";
 /** What a file system writes for a sync of a log's last record, and for its own records, at the least. */
 const WRITES_PER_SYNC = 2;
 
@@ -15,56 +17,65 @@ export interface ProcessDisksOptions {
   readonly runDir: string;
   readonly target: Program;
   /** Null: members write to the machine's own disk. */
-  readonly small: SmallDisks | null;
+  readonly ownDisks: OwnDisks | null;
   readonly pidOf: (member: string) => number | null;
+  readonly kill: (member: string) => Promise<void>;
 }
 
 /**
  * The disks of members that are processes. Our own server is told by a file to be slow with its disk, or forgetful; what Go etcd writes is held
  * up by the system.
  */
-export class ProcessDisks implements MemberDisks {
+export class ProcessDisks extends ToldDisks implements MemberDisks {
   readonly #options: ProcessDisksOptions;
-  readonly #told = new Map<string, { readonly syncDelayMs: number; readonly forgetful: boolean }>();
   /** Each with how to end it. */
   readonly #throttles = new Map<string, () => void>();
 
   constructor(options: ProcessDisksOptions) {
+    super(filesIn(join(options.runDir, TOLD_FOLDER)));
     this.#options = options;
   }
 
+  /** Does `work` with the member's data folder while no loss of power takes that away. */
+  async use<T>(member: string, work: (folder: string) => Promise<T>): Promise<T> {
+    const folder = memberDataDir(this.#options.runDir, member);
+    return await (this.#options.ownDisks?.use(folder, work) ?? work(folder));
+  }
+
   async fill(member: string): Promise<number> {
-    const file = await open(this.#ballast(member), "a");
-    try {
-      return await fillUp((zeros) => file.write(zeros).then(({ bytesWritten }) => bytesWritten, endOfRoom));
-    } finally {
-      await file.close();
-    }
+    return await this.#own.use(memberDataDir(this.#options.runDir, member), async (folder) => {
+      const file = await open(join(folder, BALLAST), "a");
+      try {
+        return await fillUp((zeros) => file.write(zeros).then(({ bytesWritten }) => bytesWritten, endOfRoom));
+      } finally {
+        await file.close();
+      }
+    });
   }
 
   async clear(member: string): Promise<void> {
-    await rm(this.#ballast(member), { force: true });
+    await this.use(member, (folder) => removeForGood(folder, (name) => name === BALLAST));
+  }
+
+  /** Removes all that the member has stored. */
+  async empty(member: string): Promise<void> {
+    await this.use(member, (folder) => removeForGood(folder, (name) => name !== CANARY));
   }
 
   async freeBytes(member: string): Promise<number> {
-    const { bavail, bsize } = await statfs(this.#folder(member));
+    const { bavail, bsize } = await this.use(member, (folder) => statfs(folder));
     return bavail * bsize;
   }
 
-  async slow(member: string, delayMs: number): Promise<void> {
-    if (this.#options.target.kind === "ts") this.#tell(member, { syncDelayMs: delayMs });
-    else this.#holdUp(member, delayMs);
+  override async slow(member: string, delayMs: number): Promise<void> {
+    if (this.#options.target.kind === "ts") await super.slow(member, delayMs);
+    else await this.use(member, async (folder) => this.#holdUp(member, folder, delayMs));
   }
 
-  async forget(member: string, isForgetful: boolean): Promise<void> {
-    // Emptied, not removed: the member may have it open.
-    if (isForgetful) await truncate(this.#unsynced(member)).catch(unlessAbsent);
-    this.#tell(member, { forgetful: isForgetful });
-  }
-
-  async forgottenBytes(member: string): Promise<number | null> {
-    const text = await readFile(this.#unsynced(member), "utf8").catch(() => "");
-    return text.trim() === "" ? null : Number(text);
+  async cutPower(members: readonly string[]): Promise<number | null> {
+    const { runDir, kill } = this.#options;
+    const folders = members.map((member) => memberDataDir(runDir, member));
+    return await this.#own.cutPower(folders, () => Promise.all(members.map(kill)));
   }
 
   /** Ends what holds members up. */
@@ -73,61 +84,69 @@ export class ProcessDisks implements MemberDisks {
     this.#throttles.clear();
   }
 
-  #tell(member: string, change: { readonly syncDelayMs?: number; readonly forgetful?: boolean }): void {
-    const told = { ...(this.#told.get(member) ?? { syncDelayMs: 0, forgetful: false }), ...change };
-    this.#told.set(member, told);
-    const file = toldFile(this.#options.runDir, member);
-    mkdirSync(join(file, ".."), { recursive: true });
-    // By rename: it is read at any moment.
-    writeFileSync(`${file}.new`, JSON.stringify(told));
-    renameSync(`${file}.new`, file);
-  }
-
-  #holdUp(member: string, delayMs: number): void {
+  #holdUp(member: string, folder: string, delayMs: number): void {
     this.#throttles.get(member)?.();
     this.#throttles.delete(member);
     if (delayMs === 0) return;
-    const { pidOf, runDir } = this.#options;
-    const pid = pidOf(member);
+    const pid = this.#options.pidOf(member);
     if (pid === null) throw new Error(`${member} is down`);
     const writesPerSecond = Math.max(1, Math.round((WRITES_PER_SYNC * 1000) / delayMs));
-    this.#throttles.set(member, throttle(pid, memberDataDir(runDir, member), writesPerSecond));
+    this.#throttles.set(member, throttle(pid, folder, writesPerSecond));
   }
 
-  #unsynced(member: string): string {
-    return `${toldFile(this.#options.runDir, member)}.unsynced`;
-  }
-
-  #ballast(member: string): string {
-    return join(this.#folder(member), BALLAST);
-  }
-
-  #folder(member: string): string {
-    const { small, runDir } = this.#options;
-    if (small === null) throw new Error("the members were launched without disks of their own");
-    return small.pathOf(memberDataDir(runDir, member));
+  get #own(): OwnDisks {
+    const { ownDisks } = this.#options;
+    if (ownDisks === null) throw new Error("the members were launched without disks of their own");
+    return ownDisks;
   }
 }
 
 /** Why members of this program cannot have it as processes on this machine; null: they can. */
 export function whyNoTrouble(program: Program, trouble: DiskTrouble): string | null {
-  if (trouble === "full") return whyNoSmallDisks();
+  if (trouble === "full") return ofMachine(whyNoOwnDisks);
+  if (trouble === "power-loss")
+    return ofMachine(whyNoPowerCut) ?? (ofMachine(whyNoOwnDisks) && "this root may not mount file systems");
   if (program.kind === "ts")
     return isToldServer(program)
       ? null
       : `the etcd-ts of another checkout cannot be told to be ${trouble} with its disk`;
-  if (trouble === "forgetful")
-    return "no system lets Go etcd lose what it has not synced: only this package's etcd-ts has such a disk";
+  if (trouble === "forgetful") return "only this package's etcd-ts has such a disk: take the fault power-loss";
   return whyNoThrottle();
+}
+
+const ANSWERS = new Map<() => string | null, string | null>();
+
+/** Asks once: asking starts programs and holds this process up, and a nemesis asks in the middle of the load. */
+function ofMachine(ask: () => string | null): string | null {
+  if (!ANSWERS.has(ask)) ANSWERS.set(ask, ask());
+  return ANSWERS.get(ask) ?? null;
 }
 
 /** What a member's program reads to know how to be with its disk. */
 export function toldFile(runDir: string, member: string): string {
-  return join(runDir, "disks", `${member}.json`);
+  return join(runDir, TOLD_FOLDER, toldName(member));
 }
 
-function unlessAbsent(error: NodeJS.ErrnoException): void {
-  if (error.code !== "ENOENT") throw error;
+function filesIn(folder: string): SharedFiles {
+  const write = async (name: string, text: string): Promise<void> => {
+    await mkdir(folder, { recursive: true });
+    await writeFile(join(folder, name), text);
+  };
+  return {
+    async replace(name, text) {
+      await write(`${name}.new`, text);
+      await rename(join(folder, `${name}.new`), join(folder, name));
+    },
+    empty: (name) => write(name, ""),
+    read: (name) => readFile(join(folder, name), "utf8").catch(() => ""),
+  };
+}
+
+/** The folder is synced, or a loss of power would bring back what was removed. */
+async function removeForGood(folder: string, goes: (name: string) => boolean): Promise<void> {
+  for (const name of (await readdir(folder)).filter(goes)) await rm(join(folder, name), { recursive: true });
+  const handle = await open(folder, "r");
+  await handle.sync().finally(() => handle.close());
 }
 
 /** Written: nothing more. */

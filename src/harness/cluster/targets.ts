@@ -47,6 +47,7 @@ export function programLabel(program: Program): string {
 
 /** The program of servers that are broken on purpose. It can be told how its disk is to be, and a healthy server is one of them. */
 export const MUTANTS_MAIN: string = join(SOURCE_ROOT, "mutants", "main.js");
+export const HEALTHY = "healthy";
 
 export function isToldServer(program: Program): boolean {
   return program.kind === "ts" && (program.build?.script[0] ?? MUTANTS_MAIN) === MUTANTS_MAIN;
@@ -55,7 +56,7 @@ export function isToldServer(program: Program): boolean {
 /** This package's own server as one that can be told; any other stays as it is. */
 export function toldProgram(program: Program): Program {
   if (program.kind !== "ts" || program.build !== undefined) return program;
-  return { kind: "ts", build: { script: [MUTANTS_MAIN, "healthy"], label: programLabel(program) } };
+  return { kind: "ts", build: { script: [MUTANTS_MAIN, HEALTHY], label: programLabel(program) } };
 }
 
 /** How many entries members keep for those that lag. Under this name it is left out where a release does not know it. */

@@ -14,12 +14,12 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { deviceOf, wholeDiskOf } from "./device.ts";
 import { processStart } from "./identity.ts";
 
 const FIRST_VERSION = "/sys/fs/cgroup/blkio";
 const SECOND_VERSION = "/sys/fs/cgroup";
 const PREFIX = "faultline-";
-const MINOR_BITS = 8;
 
 /** Where groups are, and how one is told what a disk may do. */
 interface Hierarchy {
@@ -60,9 +60,8 @@ export function throttle(pid: number, folder: string, writesPerSecond: number): 
   if (found === null) throw new Error(whyNoThrottle() ?? "");
   const { root, file, rule } = found;
   const group = join(root, `${PREFIX}${process.pid}-${pid}`);
-  const { dev } = statSync(folder);
-  // As glibc and Linux put a device's two numbers together, as far as disks go.
-  const device = `${(dev >> MINOR_BITS) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}`;
+  // Linux takes no rule for a partition.
+  const device = wholeDiskOf(deviceOf(statSync(folder).dev));
   mkdirSync(group);
   try {
     writeFileSync(join(group, file), rule(device, writesPerSecond));

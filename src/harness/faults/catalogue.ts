@@ -12,6 +12,7 @@ import { MOVE_LEADER } from "./kinds/move-leader.ts";
 import { nemesisOf } from "./kinds/nemesis.ts";
 import { PARTITION } from "./kinds/partition.ts";
 import { PAUSE } from "./kinds/pause.ts";
+import { POWER_LOSS } from "./kinds/power-loss.ts";
 import { QUOTA } from "./kinds/quota.ts";
 import { REPLACE_MEMBER } from "./kinds/replace-member.ts";
 import { RING } from "./kinds/ring.ts";
@@ -28,6 +29,7 @@ const KINDS: readonly FaultKind[] = [
   CUT_CLIENTS,
   PAUSE,
   KILL,
+  POWER_LOSS,
   STOP,
   ROLLING_RESTART,
   FALL_BEHIND,

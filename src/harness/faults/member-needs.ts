@@ -17,5 +17,6 @@ export function allNeeds(all: readonly DiskNeeds[]): DiskNeeds {
   return {
     ...(sizes.length === 0 ? {} : { megabytes: Math.max(...sizes) }),
     ...(all.some(({ told }) => told) ? { told: true } : {}),
+    ...(all.some(({ losesPower }) => losesPower) ? { losesPower: true } : {}),
   };
 }

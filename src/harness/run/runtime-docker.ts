@@ -20,11 +20,16 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
   const engine = await connectEngine(environment);
   for (const line of await sweepEngine(engine)) say(`swept up: ${line}`);
   const imageOptions = { dockerode: engine.dockerode, environment: engine.environment, say, signal };
-  const images = await findImages(target, others, options.proxy, imageOptions);
+  const told = options.disks?.told === true;
+  const images = await findImages(target, others, options.proxy, { ...imageOptions, told });
   const connect = (url: string): ToxiproxyClient => new ToxiproxyClient(url);
   return {
     label: images.label,
-    builds: { own: images, others: images.others ?? new Map(), whyNoTrouble },
+    builds: {
+      own: images,
+      others: images.others ?? new Map(),
+      whyNoTrouble: (trouble) => whyNoTrouble(images, trouble),
+    },
     launch: async (runDir, seed) => {
       const made = {
         engine,
@@ -33,6 +38,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
         resources,
         logLevel,
         flags,
+        told,
         logins,
         runDir,
         connect,

@@ -69,7 +69,8 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   // Whoever cannot do without is refused; a nemesis draws something else.
   const { megabytes, ...needs } = options.disks ?? {};
   const isSmall = megabytes !== undefined && whyNoTrouble(target, "full") === null;
-  const disks = isSmall ? { ...needs, megabytes } : needs;
+  const losesPower = needs.losesPower === true && whyNoTrouble(target, "power-loss") === null;
+  const disks = { ...needs, losesPower, ...(isSmall ? { megabytes } : {}) };
   const others = new Map<string, Program>();
   for (const [name, other] of options.others ?? []) others.set(name, await findProgram(other, options));
   const proxy = proxyProgram(options.proxy, environment);
@@ -77,8 +78,8 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
     label: programLabel(target),
     builds: { own: target, others, whyNoTrouble: (trouble) => whyNoTrouble(target, trouble) },
     launch: async (runDir, seed) => {
-      const inMemory = isSmall ? storageEnvironment("tmpfs", null) : {};
-      const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...inMemory };
+      const own = losesPower || isSmall ? storageEnvironment(losesPower ? "ext4 on a loop device" : "tmpfs", null) : {};
+      const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...own };
       const made = {
         members,
         runDir,

@@ -7,8 +7,8 @@ import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { OwnCluster } from "../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../src/harness/cluster/launch.ts";
+import { whyNoOwnDisks } from "../../../src/harness/cluster/own-disks.ts";
 import { whyNoTrouble } from "../../../src/harness/cluster/process-disks.ts";
-import { whyNoSmallDisks } from "../../../src/harness/cluster/small-disks.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/proxy-program.ts";
 import { clientOf, eventually } from "../cluster/support.ts";
@@ -18,7 +18,7 @@ const timeout = 90_000;
 /** A busy machine takes its time, which proves nothing. */
 const PATIENT = { timeoutMs: timeout };
 const folder = mkdtempSync(join(tmpdir(), "faultline-"));
-const whyNotFull = whyNoSmallDisks();
+const whyNotFull = whyNoOwnDisks();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 let cluster: OwnCluster;
 

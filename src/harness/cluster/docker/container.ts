@@ -10,6 +10,7 @@ export interface ContainerSpec {
   readonly image: string;
   /** Arguments of the image's entry point. */
   readonly command: readonly string[];
+  readonly environment?: Record<string, string>;
   readonly labels: Record<string, string>;
   /** The first one is that of its published ports. */
   readonly networks: readonly { readonly name: string; readonly aliases: readonly string[] }[];
@@ -29,6 +30,7 @@ export async function startContainer(engine: Engine, spec: ContainerSpec): Promi
   const container = new testcontainers.GenericContainer(spec.image)
     .withName(name)
     .withCommand([...command])
+    .withEnvironment(spec.environment ?? {})
     .withLabels(labels)
     .withNetworkMode(networks[0]?.name ?? "none")
     .withExposedPorts(...[...ports].map(([inside, host]) => ({ container: inside, host })))

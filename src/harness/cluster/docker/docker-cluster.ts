@@ -104,7 +104,11 @@ export class DockerCluster implements OwnCluster {
     this.#options = options;
     this.logins = options.logins;
     const { topology, published, images } = options;
-    this.builds = { own: images, others: images.others ?? new Map(), whyNoTrouble };
+    this.builds = {
+      own: images,
+      others: images.others ?? new Map(),
+      whyNoTrouble: (trouble) => whyNoTrouble(images, trouble),
+    };
     this.disks = new DockerDisks(options.engine, topology.proxyContainer);
     this.proxyUrl = this.#url(published.proxyApi);
     this.control = options.connect(this.proxyUrl);

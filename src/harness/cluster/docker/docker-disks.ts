@@ -1,66 +1,71 @@
+import type { Build } from "../cluster.ts";
 import type { DiskTrouble, MemberDisks } from "../disks.ts";
+import { ToldDisks } from "../told-disks.ts";
 import { type Engine, engineTrouble } from "./engine.ts";
 
-const BALLAST = "ballast";
+/** Where the members' containers and the proxy's have the volume by which members are told how their disks are to behave. */
+export const TOLD_DIR = "/told";
 
-/** Runs in the proxy's container, which has all disks mounted: prints what the step has found. */
+/** Programs for the proxy's container, which has all volumes mounted. Each is given `fs`, `path` and `text`, and prints what it has found. */
 const STEPS = {
-  fill: `const fs = require("node:fs");
-const file = fs.openSync(path + "/${BALLAST}", "a");
+  // A file system in memory takes as much of a write as fits.
+  fill: `const [file, zeros] = [fs.openSync(path + "/ballast", "a"), Buffer.alloc(1048576)];
 let bytes = 0;
-for (const piece of [1048576, 4096, 1])
-  for (let written = piece; written === piece; bytes += written)
-    try { written = fs.writeSync(file, Buffer.alloc(piece)); }
-    catch (error) { if (error.code !== "ENOSPC") throw error; written = 0; }
-console.log(bytes);`,
-  clear: `require("node:fs").rmSync(path + "/${BALLAST}", { force: true }); console.log(0);`,
-  freeBytes: `const { bavail, bsize } = require("node:fs").statfsSync(path); console.log(bavail * bsize);`,
+try { for (;;) bytes += fs.writeSync(file, zeros); }
+catch (error) { if (error.code !== "ENOSPC") throw error; }
+console.log(String(bytes));`,
+  clear: `fs.rmSync(path + "/ballast", { force: true });`,
+  freeBytes: "const { bavail, bsize } = fs.statfsSync(path); console.log(String(bavail * bsize));",
+  replace: `fs.writeFileSync(path + ".new", text); fs.renameSync(path + ".new", path);`,
+  empty: `fs.writeFileSync(path, "");`,
+  read: "if (fs.existsSync(path)) process.stdout.write(fs.readFileSync(path));",
 } as const;
 
-/** The disks of members that are containers: file systems in memory, which the proxy's container holds. They can get full. */
-export class DockerDisks implements MemberDisks {
-  readonly #engine: Engine;
-  readonly #holder: string;
+type Run = (step: keyof typeof STEPS, path: string, text?: string) => Promise<string>;
+
+/** The disks of members that are containers. Those that can get full are file systems in memory, which the proxy's container holds. */
+export class DockerDisks extends ToldDisks implements MemberDisks {
+  readonly #run: Run;
 
   constructor(engine: Engine, holder: string) {
-    this.#engine = engine;
-    this.#holder = holder;
+    const run = runIn(engine, holder);
+    super({
+      replace: async (name, text) => void (await run("replace", `${TOLD_DIR}/${name}`, text)),
+      empty: async (name) => void (await run("empty", `${TOLD_DIR}/${name}`)),
+      read: (name) => run("read", `${TOLD_DIR}/${name}`),
+    });
+    this.#run = run;
   }
 
-  fill(member: string): Promise<number> {
-    return this.#run("fill", member);
+  async fill(member: string): Promise<number> {
+    return Number(await this.#run("fill", heldAt(member)));
   }
 
   async clear(member: string): Promise<void> {
-    await this.#run("clear", member);
+    await this.#run("clear", heldAt(member));
   }
 
-  freeBytes(member: string): Promise<number> {
-    return this.#run("freeBytes", member);
+  async freeBytes(member: string): Promise<number> {
+    return Number(await this.#run("freeBytes", heldAt(member)));
   }
 
-  async slow(): Promise<void> {
-    throw new Error(whyNoTrouble("slow") ?? "");
+  async cutPower(): Promise<never> {
+    throw new Error(NO_POWER_LOSS);
   }
+}
 
-  async forget(): Promise<void> {
-    throw new Error(whyNoTrouble("forgetful") ?? "");
-  }
-
-  async forgottenBytes(): Promise<null> {
-    return null;
-  }
-
-  async #run(step: keyof typeof STEPS, member: string): Promise<number> {
-    const { client, dockerode } = this.#engine;
-    const program = `const path = ${JSON.stringify(heldAt(member))};\n${STEPS[step]}`;
-    const holder = dockerode.getContainer(this.#holder);
-    const { exitCode, stdout, output } = await client.container.exec(holder, ["node", "-e", program]).catch((error) => {
-      throw new Error(engineTrouble(error));
-    });
+function runIn({ client, dockerode }: Engine, holder: string): Run {
+  return async (step, path, text = "") => {
+    const program = `const fs = require("node:fs"), [path, text] = ${JSON.stringify([path, text])};\n${STEPS[step]}`;
+    const container = dockerode.getContainer(holder);
+    const { exitCode, stdout, output } = await client.container
+      .exec(container, ["node", "-e", program])
+      .catch((error) => {
+        throw new Error(engineTrouble(error));
+      });
     if (exitCode !== 0) throw new Error(output.trim().split("\n").at(-1) ?? `exit code ${exitCode}`);
-    return Number(stdout);
-  }
+    return stdout;
+  };
 }
 
 /** Where the proxy's container has a member's disk. */
@@ -68,9 +73,12 @@ export function heldAt(member: string): string {
   return `/held/${member}`;
 }
 
-/** Why members cannot have it as containers; null: they can. */
-export function whyNoTrouble(trouble: DiskTrouble): string | null {
-  return trouble === "full"
-    ? null
-    : `only members that are processes can have a ${trouble} disk: leave --runtime docker out`;
+const NO_POWER_LOSS = "an engine's volumes cannot be taken from under it: leave --runtime docker out";
+
+/** Why members of this build cannot have it as containers; null: they can. */
+export function whyNoTrouble({ kind }: Build, trouble: DiskTrouble): string | null {
+  if (trouble === "power-loss") return NO_POWER_LOSS;
+  if (trouble === "full" || kind === "ts") return null;
+  const instead = trouble === "forgetful" ? ", and take the fault power-loss" : "";
+  return `in containers only etcd-ts can have one: leave --runtime docker out${instead}`;
 }

@@ -15,9 +15,10 @@ import { PROXY_NAME } from "../process-cluster.ts";
 import { membersServe, pollPause, READY_LIMIT_MS } from "../ready.ts";
 import { requireLogins } from "../require-logins.ts";
 import { etcdFlags, flagWords, logFlags } from "../targets.ts";
+import { TOLD_VARIABLE, toldName } from "../told-disks.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
 import { DockerCluster, type MemberLife, type PublishedPorts } from "./docker-cluster.ts";
-import { heldAt } from "./docker-disks.ts";
+import { heldAt, TOLD_DIR } from "./docker-disks.ts";
 import { type Engine, engineTrouble, isLocal, limited } from "./engine.ts";
 import type { ClusterImages } from "./image.ts";
 import { labelsOf, type Owner } from "./labels.ts";
@@ -35,6 +36,7 @@ import {
 
 /** As whom our images run, and who owns DATA_DIR in them. */
 const IMAGE_USER = 1000;
+const TOLD_MEGABYTES = 1;
 
 export interface DockerLaunchOptions {
   readonly engine: Engine;
@@ -44,6 +46,8 @@ export interface DockerLaunchOptions {
   readonly logLevel: LogLevel;
   /** Of each member, beyond those that it needs. */
   readonly flags: MemberFlags;
+  /** Members are to be told how their disks behave. */
+  readonly told?: boolean;
   /** The run's own folder: gets logs/, and data/ when that is to be kept. */
   readonly runDir: string;
   readonly connect: (url: string) => ProxyControl;
@@ -133,9 +137,12 @@ class Launch {
 
   async start(): Promise<void> {
     const { members } = this.#topology;
-    await Promise.all(
-      members.flatMap((member) => [this.#begin(this.#network(member)), this.#begin(this.#volume(member))]),
-    );
+    const { dataMegabytes } = this.#options.resources;
+    const made = [
+      ...members.flatMap((member) => [this.#network(member), this.#volume(member.object, member.name, dataMegabytes)]),
+      ...this.#shared.map(([volume]) => this.#volume(volume, PROXY_NAME, TOLD_MEGABYTES)),
+    ];
+    await Promise.all(made.map((each) => this.#begin(each)));
     const starts = members.map((member) =>
       this.#cluster.startMember(member.name, (life) =>
         startContainer(this.#options.engine, this.#memberSpec(member, life)),
@@ -209,18 +216,23 @@ class Launch {
     await dockerode.createNetwork({ Name: object, CheckDuplicate: true, Driver: "bridge", Labels, ...limited() });
   }
 
-  async #volume({ name, object }: MemberPlace): Promise<void> {
+  /** Volumes that all containers have, with their paths. Members are told by one of its own, since their disks may be full. */
+  get #shared(): readonly (readonly [string, string])[] {
+    return this.#options.told === true ? [[`${this.#topology.proxyContainer}-told`, TOLD_DIR]] : [];
+  }
+
+  /** In memory where it has a size. */
+  async #volume(object: string, name: string, megabytes: number | null): Promise<void> {
     const { dockerode } = this.#options.engine;
-    const { dataMegabytes } = this.#options.resources;
     const Labels = labelsOf(this.#owner, name);
-    const o = `size=${dataMegabytes}m,uid=${IMAGE_USER},gid=${IMAGE_USER},mode=0700`;
-    const inMemory = dataMegabytes === null ? {} : { DriverOpts: { type: "tmpfs", device: "tmpfs", o } };
+    const o = `size=${megabytes}m,uid=${IMAGE_USER},gid=${IMAGE_USER},mode=0700`;
+    const inMemory = megabytes === null ? {} : { DriverOpts: { type: "tmpfs", device: "tmpfs", o } };
     await dockerode.createVolume({ Name: object, Labels, Driver: "local", ...inMemory, ...limited() });
   }
 
   #memberSpec(member: MemberPlace, { image, containers, disks, joins }: MemberLife): ContainerSpec {
     const { name, object, alias } = member;
-    const { resources, engine, logLevel, flags: more } = this.#options;
+    const { resources, engine, logLevel, flags: more, told } = this.#options;
     const client = this.#published.client.get(name) as number;
     const direct = this.#published.direct.get(name) as number;
     const flags = etcdFlags({
@@ -245,7 +257,8 @@ class Launch {
       labels: labelsOf(this.#owner, name),
       networks: [{ name: object, aliases: [alias] }],
       ports: new Map([[CLIENT_PORT, direct]]),
-      volumes: new Map([[object, DATA_DIR]]),
+      volumes: new Map([[object, DATA_DIR], ...this.#shared]),
+      environment: told === true ? { [TOLD_VARIABLE]: `${TOLD_DIR}/${toldName(name)}` } : {},
       limits: resources,
       created: async () => (containers === 0 ? await this.#release([direct]) : undefined),
     };
@@ -266,7 +279,7 @@ class Launch {
       labels: labelsOf(this.#owner, PROXY_NAME),
       networks: members.map((member) => ({ name: member.object, aliases: proxyAliases(member, this.#topology) })),
       ports,
-      volumes: new Map(held.map(({ name, object }) => [object, heldAt(name)])),
+      volumes: new Map([...held.map(({ name, object }) => [object, heldAt(name)] as const), ...this.#shared]),
       limits: { cpus: null, memoryMegabytes: null },
       created: () => this.#release([...ports.values()]),
     };

@@ -8,6 +8,8 @@ export interface ImageOptions {
   /** Told before something that takes long. */
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
+  /** etcd-ts is to be one that can be told how its disk behaves. */
+  readonly told?: boolean;
 }
 
 /** Of a Toxiproxy, either kind. */

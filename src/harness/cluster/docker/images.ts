@@ -3,7 +3,7 @@ import { basename, delimiter, join, resolve } from "node:path";
 import type { LaunchedTarget, ProxyChoice } from "../../model/plan.ts";
 import { CommandFailure, runCommand } from "../command.ts";
 import { findProgram } from "../programs.ts";
-import { type Program, programLabel } from "../targets.ts";
+import { HEALTHY, type Program, programLabel } from "../targets.ts";
 import { type ClusterImages, ImageError, type ImageOptions, type MemberImage, type ProxyImage } from "./image.ts";
 import { buildImage, builtImage, inspectImage, pullImage } from "./image-engine.ts";
 import { BUILT, packageRoot } from "./package-root.ts";
@@ -47,9 +47,14 @@ async function findMember(target: LaunchedTarget, options: ImageOptions): Promis
     if (official !== null) return { kind: "etcd", version, label: `etcd ${version} (its own image)`, member: official };
   }
   const program = await findProgram(target, options);
-  if (target.kind === "mutant") {
+  if (target.kind === "mutant" || (target.kind === "ts" && options.told === true)) {
     const member = await serverImage("etcd-ts-mutant", options);
-    return { ...program, label: programLabel(program), member, first: [target.name] };
+    return {
+      ...program,
+      label: programLabel(program),
+      member,
+      first: [target.kind === "mutant" ? target.name : HEALTHY],
+    };
   }
   return { ...program, label: programLabel(program), member: await memberImage(program, options) };
 }

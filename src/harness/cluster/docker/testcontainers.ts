@@ -35,6 +35,7 @@ export interface GenericContainer {
   readonly hostConfig: HostConfig;
   withName(name: string): this;
   withCommand(command: string[]): this;
+  withEnvironment(variables: Record<string, string>): this;
   withLabels(labels: Record<string, string>): this;
   withNetworkMode(mode: string): this;
   withExposedPorts(...ports: { readonly container: number; readonly host: number }[]): this;

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { readMetrics } from "../../../client/metrics.ts";
-import { DISK_TROUBLES, type DiskTrouble } from "../../cluster/disks.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import { chooseMember } from "../choose.ts";
 import type { Effect, FaultContext, FaultKind } from "../fault.ts";
 
+const TROUBLES = ["full", "slow", "forgetful"] as const;
 const CHOICES = [...MEMBER_CHOICES, "all"] as const;
 /** Go etcd sets two pieces of its log of 64 MB each aside as it starts. */
 const MEGABYTES = 192;
@@ -26,7 +26,7 @@ interface Syncs {
 }
 
 interface DiskFault {
-  readonly is: DiskTrouble;
+  readonly is: (typeof TROUBLES)[number];
   readonly member: MemberChoice | "all";
   readonly syncMs?: number | undefined;
   readonly megabytes?: number | undefined;
@@ -35,7 +35,7 @@ interface DiskFault {
 const settings: z.ZodType<DiskFault> = z
   .strictObject({
     is: z
-      .enum(DISK_TROUBLES)
+      .enum(TROUBLES)
       .describe(
         "Without any room; or slow to sync; or what the member wrote and did not sync is lost when it is killed at the end of the fault's time.",
       ),

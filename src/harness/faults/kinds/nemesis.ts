@@ -10,7 +10,7 @@ import { allNeeds, leastOf } from "../member-needs.ts";
 
 const TRIES = 100;
 const BY_ITSELF =
-  "All alike by itself, but for those for which members have to be started in another way (`quota`, `disk`, `fall-behind`): these come only where they are named.";
+  "All alike by itself, but for those for which members have to be started in another way (`quota`, `disk`, `power-loss`, `fall-behind`): these come only where they are named.";
 
 interface Nemesis {
   /** Relative weights by the kind's name; absent: all alike. */

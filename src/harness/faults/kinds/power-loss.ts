@@ -1,0 +1,22 @@
+import { type Downed, downed, takeDown } from "../down.ts";
+import type { FaultKind } from "../fault.ts";
+
+/** Unlike a kill it takes the system's cache along, so it shows syncs that are missing: of the log, of the store and of folders. */
+export const POWER_LOSS: FaultKind<Downed> = {
+  name: "power-loss",
+  about:
+    "Ends a member, or all of them, and its file system loses whatever was not synced; it starts on what is left when the fault is over.",
+  settings: downed,
+  needs: ["own-cluster"],
+  fewestMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  diskNeeds: () => ({ losesPower: true }),
+  refuse(_, { whyNoTrouble }) {
+    const why = whyNoTrouble?.("power-loss") ?? null;
+    return why === null ? null : `no loss of power: ${why}`;
+  },
+  inject: (settings, context) =>
+    takeDown(settings, "lost power", context, async (members) => {
+      const bytes = await context.cluster.disks.cutPower(members);
+      if (bytes !== null) context.figure({ name: "lost", value: bytes, unit: "bytes" });
+    }),
+};
