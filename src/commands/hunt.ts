@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { stringify } from "yaml";
@@ -75,6 +75,9 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
         return runDrawn(seed + number, target, avoided, runs);
       },
       shrink: (found, failure, stopped) => shrinkFound(found, failure, stopped, runs, progress),
+      discard: ({ folder }) => {
+        if (folder !== "") rmSync(folder, { recursive: true, force: true });
+      },
       say: (text) => progress.say(text),
     });
     progress.end();
@@ -82,7 +85,7 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
     if (hunted.kinds.some(({ first }) => first.broken.some((failure) => !isCrashFailure(failure)))) return EXIT.safety;
     if (interrupt.by !== null) return stoppedBy(interrupt.by);
     if (hunted.kinds.some(({ failure }) => failure !== TOO_QUIET)) return EXIT.gate;
-    return hunted.kinds.length > 0 || hunted.plans === 0 ? EXIT.inconclusive : EXIT.pass;
+    return hunted.kinds.length > 0 || hunted.passed === 0 ? EXIT.inconclusive : EXIT.pass;
   } finally {
     interrupt.close();
   }
@@ -131,8 +134,8 @@ async function shrinkFound(
   return shrunk;
 }
 
-function huntText({ plans, kinds }: Hunted, target: string, seed: number): string {
-  const end = `${plans} plans on ${target} from seed ${seed}: ${kinds.length === 0 ? "nothing found" : `${kinds.length} kind${kinds.length === 1 ? "" : "s"} of failure`}`;
+function huntText({ plans, passed, kinds }: Hunted, target: string, seed: number): string {
+  const end = `${plans} plans on ${target} from seed ${seed}, ${passed} of them passed: ${kinds.length === 0 ? "nothing found" : `${kinds.length} kind${kinds.length === 1 ? "" : "s"} of failure`}`;
   return [...kinds.flatMap((kind) => kindLines(kind, target)), end].join("\n");
 }
 

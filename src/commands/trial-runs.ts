@@ -1,12 +1,13 @@
 import { rmSync } from "node:fs";
 import { dirname } from "node:path";
+import { readEvents } from "../harness/history/run-files.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { planText } from "../harness/plan/plan.ts";
 import { RunError } from "../harness/run/error.ts";
 import { runPlan } from "../harness/run/run.ts";
+import type { Catch } from "../harness/series/hunt/hunt.ts";
 import { failuresOf, odditiesOf } from "../harness/series/trials/failure.ts";
-import type { Trial } from "../harness/series/trials/trial.ts";
 import type { Interrupt } from "./interrupt.ts";
 import { faultlineVersion } from "./package.ts";
 import { PLAN_KINDS } from "./plan-file.ts";
@@ -22,15 +23,7 @@ export interface TrialRunsOptions {
   readonly howFar?: () => string;
 }
 
-/** A trial and where its files are; they stay only where a promise was broken or something else is odd. */
-export interface KeptTrial extends Trial {
-  readonly plan: Plan;
-  readonly folder: string;
-  /** See `odditiesOf`; a run without a verdict is one, too. */
-  readonly odd: readonly string[];
-}
-
-/** Runs plans one after the other for commands that ask how often something fails. */
+/** Runs plans one after the other for commands that ask how often something fails. Their files stay only where something broke or is odd. */
 export class TrialRuns {
   readonly #options: TrialRunsOptions;
   #made = 0;
@@ -40,7 +33,7 @@ export class TrialRuns {
   }
 
   /** Rejects with `RunError` when the very first cannot begin, or when whoever interrupted insists. Later ones say nothing instead. */
-  async run(planned: Plan): Promise<KeptTrial> {
+  async run(planned: Plan): Promise<Catch> {
     const { reportsDir, progress, interrupt, firstSeed } = this.#options;
     const seed = (firstSeed + this.#made++) % Number.MAX_SAFE_INTEGER;
     const plan = { ...planned, seed };
@@ -62,14 +55,17 @@ export class TrialRuns {
       const broken = failuresOf(verdict);
       const folder = dirname(reportPath);
       const odd = interrupt.by === null ? odditiesOf(verdict) : [];
+      const unproven = readEvents(folder).flatMap((event) =>
+        event.kind === "fault-unproven" ? [`fault ${event.fault} is not proven: ${event.reason}`] : [],
+      );
       if (broken.length + odd.length === 0) rmSync(folder, { recursive: true, force: true });
-      return { plan, folder, broken, odd, passed: verdict.exitCode === EXIT.pass };
+      return { plan, folder, broken, odd, unproven, passed: verdict.exitCode === EXIT.pass };
     } catch (error) {
       if (!(error instanceof RunError) || this.#made === 1 || interrupt.insisted) throw error;
       // Whoever interrupted wants what the runs before have shown.
       const odd = interrupt.by === null ? ["no verdict"] : [];
       progress.say(`a run without a verdict: ${error.message}`);
-      return { plan, folder: "", broken: [], odd, passed: false };
+      return { plan, folder: "", broken: [], odd, unproven: [], passed: false };
     }
   }
 }

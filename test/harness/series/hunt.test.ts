@@ -22,7 +22,12 @@ const SOME: Ends = {
 };
 
 /** Each run takes a second. */
-async function hunted(budgetMs: number, ends: Ends = SOME, shrunk: string[] = []): Promise<Hunted> {
+async function hunted(
+  budgetMs: number,
+  ends: Ends = SOME,
+  shrunk: string[] = [],
+  told: string[] = [],
+): Promise<Hunted> {
   let nowMs = 0;
   return await hunt({
     budgetMs,
@@ -31,14 +36,23 @@ async function hunted(budgetMs: number, ends: Ends = SOME, shrunk: string[] = []
     stopped: () => false,
     run: async (number) => {
       nowMs += 1000;
-      return { plan, broken: [], odd: [], folder: `run ${number}`, ...ends[number] };
+      return {
+        plan,
+        broken: [],
+        odd: [],
+        unproven: [],
+        passed: !(number in ends),
+        folder: `run ${number}`,
+        ...ends[number],
+      };
     },
     shrink: async ({ folder }, failure, stopped) => {
       while (!stopped()) nowMs += 1000;
       shrunk.push(`${failure} of ${folder} until ${nowMs / 1000} s`);
       return null;
     },
-    say: () => {},
+    discard: ({ folder }) => told.push(`${folder} is removed`),
+    say: (text) => told.push(text),
   });
 }
 
@@ -59,5 +73,22 @@ test("what fails alike is one kind, and the first of each broken promise is shru
 
 test("a hunt that finds nothing to shrink takes all its time for plans", async () => {
   assert.equal((await hunted(20_000, { 4: { odd: ["too little was answered"] } })).plans, 20);
-  assert.deepEqual(await hunted(3000), { plans: 3, kinds: [] });
+  assert.deepEqual(await hunted(3000), { plans: 3, passed: 3, kinds: [] });
+});
+
+test("a run whose fault had no effect is told of, and has not passed", async () => {
+  const told: string[] = [];
+  const ends = { 1: { unproven: ["fault kill is not proven: n1 runs"] } };
+  assert.deepEqual(await hunted(3000, ends, [], told), { plans: 3, passed: 2, kinds: [] });
+  assert.deepEqual(told, ["p: fault kill is not proven: n1 runs"]);
+});
+
+test("ten runs of a kind keep their files, and all are counted", async () => {
+  const told: string[] = [];
+  const ends = Array.from({ length: 12 }, () => ({ odd: ["watch undecided"] }));
+  assert.equal((await hunted(12_000, ends, [], told)).kinds[0]?.count, 12);
+  assert.deepEqual(
+    told.filter((text) => text.endsWith("removed")),
+    ["run 10 is removed", "run 11 is removed"],
+  );
 });

@@ -1,12 +1,14 @@
 import type { Plan } from "../../model/plan.ts";
 import type { Shrunk } from "../shrink/shrink.ts";
 import type { Failure } from "../trials/failure.ts";
+import type { Trial } from "../trials/trial.ts";
 
-/** One run of a drawn plan. */
-export interface Catch {
+/** One run of a plan. */
+export interface Catch extends Trial {
   readonly plan: Plan;
-  readonly broken: readonly Failure[];
-  /** What else somebody has to look at. */
+  /** Each fault whose effect was not proven, with what was seen instead. */
+  readonly unproven: readonly string[];
+  /** What else somebody has to look at (`odditiesOf`); a run without a verdict is odd, too. */
   readonly odd: readonly string[];
   /** Where its files are, when anything is. */
   readonly folder: string;
@@ -22,6 +24,8 @@ export interface HuntOptions {
   readonly run: (number: number) => Promise<Catch>;
   /** Of a broken promise or a crash. Null: it did not come again. Ends soon after `stopped` says so. */
   readonly shrink: (found: Catch, failure: Failure, stopped: () => boolean) => Promise<Shrunk | null>;
+  /** Removes the files of a run of which there are enough like it. */
+  readonly discard: (found: Catch) => void;
   readonly say: (text: string) => void;
 }
 
@@ -35,11 +39,15 @@ export interface Kind {
 
 export interface Hunted {
   readonly plans: number;
+  /** Of those, the runs that kept every promise with every fault proven. */
+  readonly passed: number;
   readonly kinds: readonly Kind[];
 }
 
 /** Of the time, while there is something to shrink: the rest is for that. */
 const HUNTING_SHARE = 0.6;
+/** A week on a broken store would fill any disk. */
+const KEPT_OF_A_KIND = 10;
 
 /**
  * Runs drawn plans one after the other, groups those that fail by how they fail first, and makes the first of each kind smaller.
@@ -48,31 +56,34 @@ const HUNTING_SHARE = 0.6;
 export async function hunt(options: HuntOptions): Promise<Hunted> {
   const { budgetMs, plansMax, nowMs, stopped, say } = options;
   const startMs = nowMs();
-  const found = new Map<Failure, Catch[]>();
-  let plans = 0;
+  const found = new Map<Failure, Pick<Kind, "first" | "count">>();
+  let [plans, passed] = [0, 0];
   // What is only odd cannot be looked for again.
   let toShrink = 0;
   const isOver = (): boolean => nowMs() - startMs >= budgetMs * (toShrink > 0 ? HUNTING_SHARE : 1);
   while (plans < plansMax && !stopped() && !isOver()) {
     const one = await options.run(plans++);
+    if (one.passed) passed++;
+    for (const text of one.unproven) say(`${one.plan.name}: ${text}`);
     const failures = [...one.broken, ...one.odd];
     const [failure] = failures;
     if (failure === undefined) continue;
-    const alike = found.get(failure) ?? [];
-    found.set(failure, [...alike, one]);
-    if (alike.length === 0 && one.broken.includes(failure)) toShrink++;
-    say(`${one.plan.name}: ${failures.join(", ")}${alike.length === 0 ? " (new)" : ""}: ${one.folder}`);
+    const { first = one, count = 0 } = found.get(failure) ?? {};
+    found.set(failure, { first, count: count + 1 });
+    if (count === 0 && one.broken.includes(failure)) toShrink++;
+    const isKept = count < KEPT_OF_A_KIND;
+    if (!isKept) options.discard(one);
+    say(`${one.plan.name}: ${failures.join(", ")}${count === 0 ? " (new)" : ""}${isKept ? `: ${one.folder}` : ""}`);
   }
   const kinds: Kind[] = [];
-  for (const [failure, alike] of found) {
-    const first = alike[0] as Catch;
+  for (const [failure, { first, count }] of found) {
     const leftMs = budgetMs - (nowMs() - startMs);
     const isBroken = first.broken.includes(failure);
     const untilMs = nowMs() + leftMs / toShrink;
     if (isBroken) toShrink--;
     const canShrink = isBroken && leftMs > 0 && !stopped();
     const shrunk = canShrink ? await options.shrink(first, failure, () => stopped() || nowMs() >= untilMs) : null;
-    kinds.push({ failure, count: alike.length, first, shrunk });
+    kinds.push({ failure, count, first, shrunk });
   }
-  return { plans, kinds };
+  return { plans, passed, kinds };
 }
