@@ -22,6 +22,7 @@ interface ShrinkCommandOptions {
   readonly promise?: string;
   readonly runs: number;
   readonly out: string;
+  readonly json?: true;
 }
 
 const RUNS_MAX = 10_000;
@@ -37,6 +38,7 @@ export function addShrink(program: Command, exit: (code: number) => void): void 
     .option("--promise <name>", "which failure, where there are several: linearizable, watch (Ordered), crash")
     .option("--runs <n>", "at most so many runs", (text: string) => parseCount(text, RUNS_MAX, "runs"), 200)
     .option("--out <dir>", "where the folders of runs that fail go", "reports")
+    .option("--json", "print the plan and its rates as JSON")
     .action(async (run: string, options: ShrinkCommandOptions) => exit(await shrink(run, options)));
 }
 
@@ -64,11 +66,12 @@ async function shrink(run: string, options: ShrinkCommandOptions): Promise<numbe
       say: (text) => progress.say(text),
     });
     progress.end();
-    if (shrunk === null) throw new CommandError(`${run}: ${failure}: not once in 20 fresh runs`, EXIT.inconclusive);
+    if (shrunk === null)
+      throw new CommandError(`${run}: ${failure}: no fresh run of this plan failed so`, EXIT.inconclusive);
     const text = shrunkText(shrunk, failure);
     // Hours may have gone into it, and a terminal forgets.
     if (existsSync(join(run, RUN_FILES.plan))) writeFileSync(join(run, "shrunk.yaml"), text);
-    await print(text.trimEnd());
+    await print(options.json ? JSON.stringify({ failure, ...shrunk, text }, null, 2) : text.trimEnd());
     return interrupt.by === null ? EXIT.pass : stoppedBy(interrupt.by);
   } finally {
     interrupt.close();

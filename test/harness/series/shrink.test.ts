@@ -90,3 +90,26 @@ test("when the runs are used up, the best so far is handed over", async () => {
   assert.ok(shrunk.plan.faults.length < plan.faults.length);
   assert.equal(shrunk.stoppedBy, "30 runs were made");
 });
+
+test("a failure that the first seven runs miss is still looked for", async () => {
+  let runs = 0;
+  const rare = await shrunkOn(() => (++runs === 12 ? 1 : 0));
+  assert.deepEqual([rare?.stoppedBy, rare?.before], ["it fails too seldom", { failed: 1, runs: 12 }]);
+});
+
+test("a failure that shows only when the faults come again is shrunk", async () => {
+  const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 1 ? 1 : 0), 400);
+  assert.deepEqual([shrunk?.before, shrunk?.plan.faults.length], [{ failed: 0, runs: 20 }, 2]);
+});
+
+test("a step that was kept by luck is taken back, and the plan still names no checks", async () => {
+  // The last step has fewer leases: it fails three times, and never again.
+  let lucky = 3;
+  const shrunk = await shrunkOn((candidate) => {
+    const { count = 0 } = (candidate["leases"] ?? {}) as { readonly count?: number };
+    return count === 64 || (count === 8 && lucky-- > 0) ? 1 : 0;
+  });
+  assert.ok(shrunk !== null && lucky < 0);
+  assert.match(shrunkText(shrunk, "lease"), /count: 64/);
+  assert.doesNotMatch(shrunkText(shrunk, "lease"), /checks:/);
+});

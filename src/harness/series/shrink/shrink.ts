@@ -3,7 +3,8 @@ import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
 import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
 import { DECIDING_RUNS_MAX, type Rate } from "../trials/statistics.ts";
 import { countFailures, type RunTrial, stillFails, type Trial } from "../trials/trial.ts";
-import { type Amount, amountsOf, bare, repeated, simplificationsOf, simplified, withFaults } from "./simpler.ts";
+import { repeated, withFaults } from "./schedule.ts";
+import { type Amount, amountsOf, bare, simplificationsOf, simplified } from "./simpler.ts";
 
 export interface ShrinkOptions {
   readonly plan: Plan;
@@ -85,9 +86,10 @@ class Shrinker {
     let without: Shrunk["without"] | null = null;
     let stoppedBy: string | null = null;
     try {
-      before = await this.#measure(plan, FAILED_AT_ONCE);
-      if (before.failed === 0) return null;
+      before = await this.#measure(plan, isFirstRateKnown);
+      if (before.runs === 0) return null;
       const often = isOften(before) ? plan : await this.#moreChances(plan);
+      if (often === null && before.failed === 0) return null;
       if (often === null)
         return {
           plan: this.#options.plan,
@@ -124,15 +126,9 @@ class Shrinker {
     return await this.#options.run(plan);
   }
 
-  /** As many fresh runs as tell whether it fails often; so many that all fail are enough. */
-  #measure(plan: Plan, atOnce: number = FRESH.failed): Promise<Rate> {
-    const { failure } = this.#options;
-    const decided = ({ failed, runs }: Rate): boolean =>
-      (failed === runs && runs >= atOnce) ||
-      runs >= FRESH.runs ||
-      failed >= FRESH.failed ||
-      runs - failed > FRESH.runs - FRESH.failed;
-    return countFailures(() => this.#run(plan), failure, decided);
+  /** As many fresh runs as tell whether it fails often. */
+  #measure(plan: Plan, isKnown: (rate: Rate) => boolean = isOftenKnown): Promise<Rate> {
+    return countFailures(() => this.#run(plan), this.#options.failure, isKnown);
   }
 
   async #moreChances(plan: Plan): Promise<Plan | null> {
@@ -164,8 +160,6 @@ class Shrinker {
       return this.#try(`plainer in ${taken.length} of ${ways.length} ways`, simplified(whole, taken));
     });
     await this.#lessOfAll(undefined);
-    // Last, since they take time: a plan that names no check shows whatever else breaks.
-    await this.#try("every check", { ...this.#plan, checks: this.#options.checksOf(this.#plan) });
   }
 
   /** All the other runs are still to come: a phase ends early before anything else is tried, and again once its faults are shorter. */
@@ -230,14 +224,17 @@ class Shrinker {
   /** The last step is taken back, then two more, four more, until what is left fails often in fresh runs, too. */
   async #confirm(): Promise<void> {
     for (let back = 1; ; back *= 2) {
+      const steps = this.#steps.length;
+      // A plan that names no check shows whatever else breaks. Checks take time and do nothing to the cluster: so they come last, and are
+      // not the step to blame when it fails too seldom.
+      await this.#try("every check", { ...this.#plan, checks: this.#options.checksOf(this.#plan) });
       const rate = await this.#measure(this.#plan);
       this.#options.say(`fresh runs of what is left: ${rateText(rate)}`);
-      if (isOften(rate) || this.#steps.length === 1) {
+      if (isOften(rate) || steps === 1) {
         this.#after = rate;
         return;
       }
-      for (const step of this.#steps.splice(Math.max(1, this.#steps.length - back)))
-        this.#refused.set(JSON.stringify(step), rate);
+      for (const step of this.#steps.splice(Math.max(1, steps - back))) this.#refused.set(JSON.stringify(step), rate);
     }
   }
 
@@ -258,6 +255,16 @@ class Shrinker {
     }
     return rates;
   }
+}
+
+function isOftenKnown({ failed, runs }: Rate): boolean {
+  return failed >= FRESH.failed || runs - failed > FRESH.runs - FRESH.failed;
+}
+
+/** Of the plan as it was handed in. It gets all its runs before it is said not to fail: seven runs miss a rate of 1 in 10 every other time. */
+function isFirstRateKnown(rate: Rate): boolean {
+  if (rate.failed === 0) return rate.runs >= FRESH.runs;
+  return (rate.failed === rate.runs && rate.runs >= FAILED_AT_ONCE) || isOftenKnown(rate);
 }
 
 function isOften({ failed, runs }: Rate): boolean {

@@ -1,6 +1,5 @@
 /** Ways to make a plan smaller. Whether what comes out still fails is for runs to say, and whether it is a plan for its reader. */
 import { isDeepStrictEqual } from "node:util";
-import { withNames } from "../../model/fault-names.ts";
 import { KEYS_BY_DEFAULT, type Phase, type Plan, type PlannedFault } from "../../model/plan.ts";
 
 /** One number of a plan. */
@@ -25,31 +24,6 @@ const FAULT_MIN_MS = 500;
 /** Without what does not touch the cluster: other checks, thresholds (which may name faults that go), words. */
 export function bare(plan: Plan, check: string): Plan {
   return { ...plan, description: "", thresholds: [], checks: [check] };
-}
-
-/** With only these faults, named as by themselves where they were. */
-export function withFaults(plan: Plan, faults: readonly PlannedFault[]): Plan {
-  const unnamed = plan.faults.map(({ name: _, ...fault }) => fault);
-  const own = withNames(unnamed, plan.phases);
-  const kept = faults.map((fault) => {
-    const { name, ...rest } = fault;
-    return own[plan.faults.indexOf(fault)]?.name === name ? rest : fault;
-  });
-  return { ...plan, faults: withNames(kept, plan.phases) };
-}
-
-/** The phases that have faults come so many times, one after the other, each time with the same faults. */
-export function repeated(plan: Plan, times: number): Plan {
-  const faulty = (phase: Phase): boolean => plan.faults.some((fault) => fault.phase === phase.name);
-  const nameOf = (name: string, time: number): string => (time === 1 ? name : `${name.slice(0, 55)} ${time}`);
-  const each = Array.from({ length: times }, (_, i) => i + 1);
-  const phases = plan.phases.flatMap((phase) =>
-    faulty(phase) ? each.map((time) => ({ ...phase, name: nameOf(phase.name, time) })) : [phase],
-  );
-  const faults = each.flatMap((time) =>
-    plan.faults.map(({ name: _, ...fault }) => ({ ...fault, phase: nameOf(fault.phase, time) })),
-  );
-  return { ...plan, phases, faults: withNames(faults, phases) };
 }
 
 /**

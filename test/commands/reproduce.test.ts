@@ -1,0 +1,39 @@
+/** From a red run on, by the command line and with real members. The searches themselves are tested in harness/series. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { faultline, Workplace } from "../support/faultline.ts";
+
+const BROKEN = "mutant:ignore-compares";
+/** The first hundred requests start at once and are waited for, so that a slow machine sees the same failure. */
+const PLAN = `
+name: contended
+seed: 1
+members: 1
+keys: { count: 1 }
+clients: { deadline: 30s }
+phases:
+  - { name: rush, closed: { concurrency: 100 }, duration: 300ms, mix: { update: 1 } }
+checks: [linearizable]
+`;
+
+test("shrink hands over a plan of a red run, and fixed tells the healthy server from the broken one", {
+  timeout: 300_000,
+}, async (t) => {
+  const place = new Workplace(PLAN);
+  t.after(() => place.remove());
+  assert.equal((await place.run("--target", BROKEN).ended).code, 2);
+  const [run = ""] = place.runs();
+  const flags = ["--out", place.reports, "--json"];
+
+  const shrunk = await faultline("shrink", run, "--runs", "1", ...flags);
+  assert.equal(shrunk.code, 0, shrunk.stderr);
+  const { failure, runs, text } = JSON.parse(shrunk.stdout);
+  const file = join(run, "shrunk.yaml");
+  assert.deepEqual([failure, runs, text], ["linearizable", 1, readFileSync(file, "utf8")]);
+
+  const fixed = await faultline("fixed", place.plan, "--old", BROKEN, "--new", "ts", "--was", "200/200", ...flags);
+  assert.equal(fixed.code, 0, fixed.stdout + fixed.stderr);
+  assert.deepEqual(JSON.parse(fixed.stdout).new, { failed: 0, runs: 1 });
+});
