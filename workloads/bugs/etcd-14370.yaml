@@ -1,12 +1,14 @@
-# etcd issue 14370: a single member answers writes while it still writes them to its log, and loses them when it cannot.
+# etcd issue 14370: a single member answers writes while it still writes them to its log, before 3.4.21 and 3.5.5.
+#
+# Each value takes new blocks of the log, which count only once the sync is through. A loss of power needs root.
 name: etcd-14370
-description: A single member's disk gets full; it ends when its log wants more of it, and comes back without a write that it had acknowledged.
+description: A single member loses power again and again while it is written to; it must come back with every write that it acknowledged.
 target: etcd@3.5.4
 members: 1
-flags: { backend-batch-interval: 1m, backend-batch-limit: 1000000 }
-keys: { valueBytes: 300000 }
+flags: { heartbeat-interval: 10, election-timeout: 100 }
+keys: { valueBytes: 8000 }
 phases:
-  - { name: full disk, open: { ratePerSecond: 70 }, duration: 7s, mix: { put: 1 } }
+  - { name: outages, open: { ratePerSecond: 500 }, duration: 15s, mix: { put: 1 } }
 faults:
-  - { disk: { is: full, member: leader }, phase: full disk, at: 1s }
-checks: [converged]
+  - { nemesis: { kinds: { power-loss: 1 }, each: 10ms, rest: 200ms }, phase: outages }
+checks: [linearizable, converged]

@@ -25,9 +25,7 @@ export class Operator {
 
   constructor(context: FaultContext) {
     this.#context = context;
-    context.undo(async () => {
-      for (const client of this.#clients.values()) client.close();
-    });
+    context.undo(async () => this.#hangUp());
   }
 
   at(member: string): EtcdClient {
@@ -82,14 +80,16 @@ export class Operator {
     figure({ name: `slowest ${what}`, value: Math.round(slowestMs * 1e6), unit: "ns" });
   }
 
-  /** Hangs up on a member that does not get done, and at once when the run is interrupted: a snapshot has no time limit of its own. */
+  /** Hangs up when work does not get done, and at once when the run is interrupted: a snapshot has no time limit of its own. */
   async #inTime(member: string, work: (member: string) => Promise<void>): Promise<void> {
     const over = AbortSignal.any([this.#context.interrupted, AbortSignal.timeout(WORK_LIMIT_MS)]);
-    const hangUp = (): void => {
-      this.#clients.get(member)?.close();
-      this.#clients.delete(member);
-    };
+    const hangUp = (): void => this.#hangUp();
     over.addEventListener("abort", hangUp);
     await work(member).finally(() => over.removeEventListener("abort", hangUp));
+  }
+
+  #hangUp(): void {
+    for (const client of this.#clients.values()) client.close();
+    this.#clients.clear();
   }
 }

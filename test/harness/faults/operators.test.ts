@@ -43,6 +43,7 @@ after(async () => {
 const WORK: readonly (readonly [Fault, string])[] = [
   [{ kind: "compact", everyMs: 1, keep: 10 }, "compactions"],
   [{ kind: "defragment", everyMs: 1 }, "defragmentations"],
+  [{ kind: "defragment", everyMs: 1, together: 3 }, "defragmentations"],
   [{ kind: "save-snapshots", everyMs: 1 }, "snapshots"],
   [{ kind: "move-leader", everyMs: 1 }, "handovers"],
   [{ kind: "replace-member", member: "follower", learner: true }, "replaced after"],
@@ -53,7 +54,9 @@ const WORK: readonly (readonly [Fault, string])[] = [
 ];
 
 for (const [fault, figure] of WORK)
-  test(`${fault.kind} does what it says, and the store has all it had`, { timeout }, async () => {
+  test(`${fault.kind}${"together" in fault ? " together" : ""} does what it says, and the store has all it had`, {
+    timeout,
+  }, async () => {
     await eventually(async () => (await cluster.leader()) !== null);
     const { effect, figures, differences, heal } = begin(fault, cluster);
     const { goOn, lasted } = await effect;
