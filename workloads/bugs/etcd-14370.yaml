@@ -6,9 +6,9 @@ description: A single member loses power again and again while it is written to;
 target: etcd@3.5.4
 members: 1
 flags: { heartbeat-interval: 10, election-timeout: 100 }
-keys: { valueBytes: 8000 }
+keys: { valueBytes: 4000 }
 phases:
-  - { name: outages, open: { ratePerSecond: 500 }, duration: 15s, mix: { put: 1 } }
+  - { name: outages, open: { ratePerSecond: 500 }, duration: 25s, mix: { put: 1 } }
 faults:
   - { nemesis: { kinds: { power-loss: 1 }, each: 10ms, rest: 200ms }, phase: outages }
 checks: [linearizable, converged]

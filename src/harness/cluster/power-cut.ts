@@ -6,6 +6,7 @@ import { spawnSync } from "node:child_process";
 import { closeSync, fstatSync, openSync, readdirSync, realpathSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { getSystemErrorName } from "node:util";
 import { deviceOf, imageBehind } from "./device.ts";
 
@@ -14,6 +15,8 @@ const PROCESSORS = ["x64", "arm64"];
 const EXT4_IOC_SHUTDOWN = 0x8004587d;
 const EXT4_GOING_FLAGS_NOLOGFLUSH = 2;
 const SYS_CACHESTAT = 451;
+
+const LOAD_RESUMES_MS = 20;
 
 /**
  * A file of ours on each disk, zeros as far as it is synced. It is written over just before the cut, which a full disk allows, too, and must
@@ -68,6 +71,8 @@ export async function cutPower(disks: readonly Mounted[], kill: () => Promise<un
     });
     // After the cut nothing can be opened.
     const files = disks.flatMap(({ folder }) => openAllIn(folder, (path) => open(path, "r")));
+    // All this has held up the load, which runs in this process: a cut right now would find members that have nothing left to write.
+    await delay(LOAD_RESUMES_MS);
     for (const canary of canaries) writeSync(canary, "never synced");
     ended = kill();
     for (const canary of canaries) libc.shutDown(canary);
