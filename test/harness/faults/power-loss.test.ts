@@ -9,6 +9,7 @@ import { launchCluster } from "../../../src/harness/cluster/launch.ts";
 import { cutPower } from "../../../src/harness/cluster/power-cut.ts";
 import type { ProcessCluster } from "../../../src/harness/cluster/process-cluster.ts";
 import { whyNoTrouble } from "../../../src/harness/cluster/process-disks.ts";
+import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/proxy-program.ts";
 import { clientOf, eventually } from "../cluster/support.ts";
 import { begin } from "./support.ts";
@@ -85,4 +86,11 @@ describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") 
     assert.deepEqual(readdirSync(join(runDir, "data")), ["n1"]);
     await eventually(() => !hasLoopDevice());
   });
+});
+
+test("where there is none, a nemesis that has nothing else to draw is refused before the run", () => {
+  const builds = { own: target, others: new Map(), whyNoTrouble: () => "no root" };
+  const refusal = (kinds: object) => FAULT_KINDS.find(({ name }) => name === "nemesis")?.refuse?.({ kinds }, builds);
+  assert.equal(refusal({ "power-loss": 1 }), "no loss of power: no root");
+  assert.equal(refusal({ "power-loss": 1, kill: 1 }), null);
 });

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import type { Prng } from "../../../base/prng.ts";
-import type { OwnCluster } from "../../cluster/cluster.ts";
+import { Prng } from "../../../base/prng.ts";
+import type { Builds } from "../../cluster/cluster.ts";
 import type { Fault } from "../../model/plan.ts";
 import { duration, moment } from "../../plan/duration.ts";
 import { drawSettings } from "../draw-settings.ts";
@@ -52,6 +52,10 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
       leastOf(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ memberFlags }) => memberFlags?.({}) ?? {})),
     diskNeeds: ({ kinds }) =>
       allNeeds(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ diskNeeds }) => diskNeeds?.({}) ?? {})),
+    refuse({ kinds }, builds) {
+      const fault = draw(drawn, kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
+      return typeof fault === "string" ? fault : null;
+    },
     async inject({ kinds, eachMs, restMs }, { cluster, chance, name, also }) {
       const members = cluster.members.map((member) => member.name);
       return {
@@ -59,7 +63,8 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
         description: `faults drawn from the seed, ${eachMs} ms each`,
         async goOn(ended) {
           for (let number = 1; !ended.aborted; number++) {
-            const fault = draw(drawn, kinds, cluster, chance);
+            const fault = draw(drawn, kinds, { members: members.length, builds: cluster.builds }, chance);
+            if (typeof fault === "string") throw new Error(fault);
             await also({ name: `${name}-${number}-${fault.kind}`, fault, durationMs: eachMs }, ended);
             await delay(restMs, undefined, { signal: ended }).catch(() => undefined);
           }
@@ -69,19 +74,21 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
   };
 }
 
+/** A fault that this cluster can have, or why none could be drawn. */
 function draw(
   all: readonly FaultKind[],
   weights: Nemesis["kinds"],
-  { members, builds }: Pick<OwnCluster, "members" | "builds">,
+  { members, builds }: { readonly members: number; readonly builds: Builds },
   chance: Prng,
-): Fault {
+): Fault | string {
+  let reason: string | null = null;
   for (let tries = 0; tries < TRIES; tries++) {
     const kind = pick(all, weights, chance);
     const settings = kind.settings.parse(drawSettings(chance, kind)) as object;
-    const isRefused = (kind.refuse?.(settings, builds) ?? null) !== null;
-    if (!isRefused && kind.fewestMembers(settings) <= members.length) return { kind: kind.name, ...settings };
+    reason = kind.refuse?.(settings, builds) ?? null;
+    if (reason === null && kind.fewestMembers(settings) <= members) return { kind: kind.name, ...settings };
   }
-  throw new Error(`none of these kinds can be had here, with ${members.length} members`);
+  return reason ?? `none of these kinds can be had here, with ${members} members`;
 }
 
 function pick(kinds: readonly FaultKind[], weights: Nemesis["kinds"], chance: Prng): FaultKind {
