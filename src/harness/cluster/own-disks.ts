@@ -12,7 +12,7 @@ import { shellWord } from "../../base/shell-word.ts";
 import { LaunchError } from "./cluster.ts";
 import { runCommand } from "./command.ts";
 import type { DiskNeeds } from "./disks.ts";
-import { CANARY, cutPower } from "./power-cut.ts";
+import { CANARY, cutPower, preparePowerCut } from "./power-cut.ts";
 import { logTail, ManagedProcess } from "./process.ts";
 import type { ProcessRegistry } from "./registry.ts";
 
@@ -57,6 +57,7 @@ export class OwnDisks {
     needs: DiskNeeds,
     { logFile, registry }: { readonly logFile: string; readonly registry: ProcessRegistry },
   ): Promise<OwnDisks> {
+    if (needs.losesPower === true) await preparePowerCut();
     const script = folders
       .flatMap((folder) => stepsToMake(resolve(folder), needs))
       .map((step) => step.map(shellWord).join(" "));

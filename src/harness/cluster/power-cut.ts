@@ -40,6 +40,11 @@ export function whyNoPowerCut(): string | null {
   }
 }
 
+/** Loads what a cut takes, so that the first one does not come late. */
+export async function preparePowerCut(): Promise<void> {
+  await loadLibc();
+}
+
 /** A mounted file system, and the file that it lies in. */
 export interface Mounted {
   readonly folder: string;
