@@ -6,8 +6,8 @@ import type { RunEvent } from "../model/events.ts";
 /** Sending a small store takes some milliseconds, and somebody waits for the first of them. */
 const POLL_MS = 2;
 const PIECE_BYTES = 64 * 1024;
-/** As etcd 3.4 has it, later releases, and etcd-ts. */
-const SENDS = /\b(?:start to send|sending) database snapshot\b/;
+/** As etcd 3.4 has it, later releases, and etcd-ts. Go etcd tells of a client's backup in nearly the same words. */
+const SENDS = /\b(?:start to send|sending) database snapshot\b(?! to client)/;
 
 export interface SnapshotWatchOptions {
   readonly cluster: Pick<OwnCluster, "members" | "logFile">;

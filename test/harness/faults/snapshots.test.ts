@@ -9,10 +9,11 @@ import { watchSnapshots } from "../../../src/harness/faults/snapshots.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { eventually, temporaryDirectory } from "../cluster/support.ts";
 
-/** As etcd 3.4, later releases and etcd-ts say it; the last two say something else. */
+/** As etcd 3.4, later releases and etcd-ts say it; the last three say something else. */
 const LINES = [
   "2026-01-01 10:00:00.000000 I | rafthttp: start to send database snapshot [index: 7, to a1]...\n",
   `{"level":"info","msg":"sending database snapshot","snapshot-index":7,"remote-peer-id":"a1"}\n`,
+  `{"level":"info","msg":"sending database snapshot to client","total-bytes":20480}\n`,
   `{"level":"info","msg":"sent database snapshot"}\n`,
   `{"level":"info","msg":"failed to send database snapshot"}\n`,
 ];
