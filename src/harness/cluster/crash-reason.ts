@@ -1,23 +1,31 @@
 /** Why a server ended by itself, from what it said last. */
+import { statSync } from "node:fs";
 import { endOfLog } from "./process.ts";
 
-/** Others may go on writing for a moment while a server dies. What stands further up is from an earlier life. */
-const LINES_BEHIND_MAX = 20;
+/** A dying server may name the cause and then its consequences, with other lines between. It has survived what stands further up. */
+const LINES_BETWEEN_MAX = 20;
 const REASON_MAX_CHARACTERS = 200;
 
-/** Null: the log is not there, or does not say. */
-export function crashReason(logFile: string): string | null {
-  return reasonIn(endOfLog(logFile));
+/** A member writes to the same log after each restart, so this keeps where the lines of its latest process begin. */
+export class CrashReasons {
+  readonly #fromByte = new Map<string, number>();
+
+  /** To be called whenever a member's process has ended. Null: it did not crash, or its log is not there or does not say. */
+  ended(logFile: string, crashed: boolean): string | null {
+    const reason = crashed ? reasonIn(endOfLog(logFile, this.#fromByte.get(logFile))) : null;
+    this.#fromByte.set(logFile, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
+    return reason;
+  }
 }
 
 /** The first of the last words by which Go's runtime, etcd's loggers, Node or etcd-ts name what ended them. */
 export function reasonIn(log: string): string | null {
   let reason: string | null = null;
-  let behind = 0;
+  let between = 0;
   for (const line of log.split("\n").reverse()) {
     const words = lastWords(line);
     if (words !== null) reason = words;
-    else if (isEntry(line) && ++behind > LINES_BEHIND_MAX) break;
+    else if (reason !== null && isEntry(line) && ++between > LINES_BETWEEN_MAX) break;
   }
   if (reason === null) return null;
   const plain = reason.replace(/[\p{Cc}\s]+/gu, " ").trim();

@@ -131,13 +131,13 @@ export function logTail(logFile: string, linesMax = 15): string {
   return endOfLog(logFile).trimEnd().split("\n").slice(-linesMax).join("\n");
 }
 
-/** As much of a log as holds Go's stack traces of some thousand goroutines; empty when it cannot be read. */
-export function endOfLog(logFile: string): string {
+/** As much of a log as holds Go's stack traces of some thousand goroutines, but nothing before `fromByte`; empty when it cannot be read. */
+export function endOfLog(logFile: string, fromByte = 0): string {
   let log: number | null = null;
   try {
     log = openSync(logFile, "r");
     const { size } = fstatSync(log);
-    const end = Buffer.alloc(Math.min(size, LOG_END_MAX_BYTES));
+    const end = Buffer.alloc(Math.min(size - fromByte, LOG_END_MAX_BYTES));
     return end.toString("utf8", 0, readSync(log, end, 0, end.length, size - end.length));
   } catch {
     return "";

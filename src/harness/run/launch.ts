@@ -6,7 +6,7 @@ import { nodeStreams } from "../../env/node/streams.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { crashReason } from "../cluster/crash-reason.ts";
+import { CrashReasons } from "../cluster/crash-reason.ts";
 import { connectEndpoints } from "../cluster/endpoints.ts";
 import { inspectEnvironment } from "../cluster/environment.ts";
 import { logTail } from "../cluster/process.ts";
@@ -54,12 +54,13 @@ export async function launchMembers(
   for (const { name, pid } of cluster.members)
     if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
   cluster.onStart((member, pid) => journal.record({ atNs: journal.nowNs(), kind: "member-started", member, pid }));
+  const reasons = new CrashReasons();
   cluster.onExit(({ member, code, signal, planned, crashed }) => {
-    if (planned) return;
     const atNs = journal.nowNs();
+    const log = memberLogFile(folder, member);
+    const reason = reasons.ended(log, crashed);
+    if (planned) return;
     if (cluster.members.some(({ name }) => name === member)) {
-      const log = memberLogFile(folder, member);
-      const reason = crashed ? crashReason(log) : null;
       const exit = { atNs, kind: "member-exited", member, code, signal, planned, crashed } as const;
       journal.record(reason === null ? exit : { ...exit, reason });
       journal.note(`what ${member} said last:\n${logTail(log, LAST_LINES)}`);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { crashReason, reasonIn } from "../../../src/harness/cluster/crash-reason.ts";
+import { CrashReasons, reasonIn } from "../../../src/harness/cluster/crash-reason.ts";
 import { temporaryDirectory } from "./support.ts";
 
 const info = (msg: string): string => JSON.stringify({ level: "info", ts: "2026-12-24T02:55:27.9Z", msg });
@@ -26,12 +26,26 @@ test("each kind of server says in its own way why it ends", () => {
   for (const [reason, lines] of said) assert.ok(reasonIn(lines.join("\n"))?.endsWith(reason), reason);
 });
 
-test("a server that others outlive by some lines has a reason, one that says nothing has none of an earlier life", () => {
+test("a reason is found however much is written after it, and is not something that the server had survived", () => {
   const lines = (count: number): string => Array.from({ length: count }, () => info("going on")).join("\n");
   assert.equal(reasonIn(`panic: it broke\n${lines(10)}`), "it broke");
-  assert.equal(reasonIn(`panic: it broke\n${lines(100)}`), null);
+  assert.equal(reasonIn(`panic: it broke\n${lines(100)}`), "it broke");
+  assert.equal(reasonIn(`${fatal("dpanic", "odd")}\n${lines(100)}\npanic: it broke`), "it broke");
   assert.equal(reasonIn(lines(3)), null);
   assert.equal(reasonIn(""), null);
+});
+
+test("a member is never given the reason of an earlier process", (t) => {
+  const file = join(temporaryDirectory(t), "n1.log");
+  const reasons = new CrashReasons();
+  const endsWith = (line: string, crashed: boolean) => {
+    appendFileSync(file, `${line}\n`);
+    return reasons.ended(file, crashed);
+  };
+  assert.equal(endsWith("panic: the first", true), "the first");
+  assert.equal(endsWith("panic: the second", true), "the second");
+  assert.equal(endsWith("panic: just as it was killed", false), null);
+  assert.equal(endsWith(info("going on"), true), null);
 });
 
 test("long and strange words come as one short line", () => {
@@ -42,7 +56,7 @@ test("long and strange words come as one short line", () => {
 
 test("only the end of a large log is read, and one that is not there has no reason", (t) => {
   const file = join(temporaryDirectory(t), "n1.log");
-  assert.equal(crashReason(file), null);
+  assert.equal(new CrashReasons().ended(file, true), null);
   writeFileSync(file, `${`${info("\u{e9}".repeat(1000))}\n`.repeat(5000)}panic: at last\n`);
-  assert.equal(crashReason(file), "at last");
+  assert.equal(new CrashReasons().ended(file, true), "at last");
 });
