@@ -71,6 +71,13 @@ test("what a failure needs is left, and nothing else", async () => {
   assert.deepEqual({ ...parsePlan(text, "small", () => 1, PLAN_KINDS), seed: 1 }, { ...small, seed: 1 });
 });
 
+test("a fault that must not start at once is started half as late, not a few milliseconds in", async () => {
+  const pauseOf = ({ faults }: Plan) => faults.find(({ fault }) => fault.kind === "pause");
+  const shrunk = await shrunkOn((candidate) => ((pauseOf(candidate)?.atMs ?? 0) > 0 ? 1 : 0));
+  assert.ok(shrunk !== null);
+  assert.equal(pauseOf(shrunk.plan)?.atMs, 1250);
+});
+
 test("a failure that needs luck gets more chances in one run", async () => {
   const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 1 ? 0.95 : 0.3 * pauses(candidate)), 400);
   assert.ok(shrunk !== null && shrunk.after !== null);

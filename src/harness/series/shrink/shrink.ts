@@ -190,7 +190,7 @@ class Shrinker {
     );
   }
 
-  /** The least at once, unless that has been refused, or something between: by ratios, since nobody knows how large is large. */
+  /** The least at once, unless that has been refused, or something between. */
   async #lessOf(name: string): Promise<void> {
     const amount = amountsOf(this.#plan, this.#options.loads).find((each) => each.name === name);
     if (amount === undefined) return;
@@ -200,7 +200,7 @@ class Shrinker {
       return;
     const most = amount.time !== undefined ? GUESSES.time : GUESSES.other;
     for (let guesses = 0; guesses < most && enough > 1.5 * Math.max(1, tooSmall); guesses++) {
-      const guess = Math.round(Math.sqrt(Math.max(1, tooSmall) * enough));
+      const guess = between(tooSmall, enough, amount);
       if (await this.#try(`${name}: ${guess}`, amount.write(this.#plan, guess))) enough = guess;
       else tooSmall = guess;
     }
@@ -255,6 +255,14 @@ class Shrinker {
     }
     return rates;
   }
+}
+
+/**
+ * Guesses go by ratios, since nobody knows how large is large. A start is halved instead: a ratio to 0 comes to a few milliseconds, which
+ * is the plan that was just refused, and luck may then keep it.
+ */
+function between(tooSmall: number, enough: number, { time }: Amount): number {
+  return Math.round(time === "start" ? (tooSmall + enough) / 2 : Math.sqrt(Math.max(1, tooSmall) * enough));
 }
 
 function isOftenKnown({ failed, runs }: Rate): boolean {
