@@ -14,7 +14,7 @@ const settings: z.ZodType<Defragment> = z
     together: z
       .int()
       .min(1)
-      .max(32)
+      .max(64)
       .meta({
         examples: [1, 3],
         description:
