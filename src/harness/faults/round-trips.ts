@@ -6,7 +6,6 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import type { TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 
-/** The shortest of several answers is what the way takes: whatever else the machine does only makes one later. */
 const SAMPLES = 10;
 /** After that long no other question is asked. */
 const ASK_MS = 500;
@@ -26,7 +25,7 @@ export interface Question {
 /** Nanoseconds; null: no answer in time. */
 export type RoundTrips = Readonly<Record<string, number | null>>;
 
-/** The shortest round trip to each endpoint, name -> URL, side by side. Ends early, without answers, when the signal aborts. */
+/** The round trip (`roundTripMs`) to each endpoint, name -> URL, side by side. Ends early, without answers, when the signal aborts. */
 export async function measureRoundTrips(
   endpoints: ReadonlyMap<string, string>,
   question: Question,
@@ -40,10 +39,10 @@ export async function measureRoundTrips(
     signal.addEventListener("abort", close, { once: true });
     try {
       const untilMs = nodeClock.monotonicMs() + ASK_MS;
-      let shortestMs = await timed(client, question);
-      for (let i = 1; i < SAMPLES && nodeClock.monotonicMs() < untilMs; i++)
-        shortestMs = Math.min(shortestMs, await timed(client, question));
-      return [name, Math.round(shortestMs * 1e6)] as const;
+      const samplesMs = [await timed(client, question)];
+      while (samplesMs.length < SAMPLES && nodeClock.monotonicMs() < untilMs)
+        samplesMs.push(await timed(client, question));
+      return [name, Math.round(roundTripMs(samplesMs, question.bytes) * 1e6)] as const;
     } catch {
       return [name, null] as const;
     } finally {
@@ -52,6 +51,15 @@ export async function measureRoundTrips(
     }
   });
   return Object.fromEntries(await Promise.all(trips));
+}
+
+/**
+ * What the way takes, by questions that followed one another. For a delay it is the shortest: a busy machine only makes answers later.
+ * For questions that carry `bytes` it is the mean: a bandwidth holds on average only, because Toxiproxy makes up for a late timer by
+ * letting the next bytes pass at once.
+ */
+export function roundTripMs(samplesMs: readonly number[], bytes: number): number {
+  return bytes === 0 ? Math.min(...samplesMs) : samplesMs.reduce((sum, ms) => sum + ms, 0) / samplesMs.length;
 }
 
 async function timed(client: EtcdClient, question: Question): Promise<number> {

@@ -38,7 +38,7 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "fault-healed"; readonly fault: string }
   /** What it did, once that is known: at its end, or some time after it. */
   | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultFigure[] }
-  /** The shortest time in which each member answered over the ways that the fault is about; null: it did not answer. */
+  /** The time in which each member answered over the ways that the fault is about; null: it did not answer. */
   | {
       readonly kind: "round-trips";
       readonly fault: string;

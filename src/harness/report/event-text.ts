@@ -31,7 +31,7 @@ export function eventText(event: RunEvent): string {
       const trips = Object.entries(event.membersNs).map(
         ([name, ns]) => `${name} ${ns === null ? "none" : formatDuration(ns)}`,
       );
-      return `shortest answers ${event.when} ${event.fault}: ${trips.join(", ")}`;
+      return `round trips ${event.when} ${event.fault}: ${trips.join(", ")}`;
     }
     case "interrupted":
       return `interrupted by ${event.signal}`;

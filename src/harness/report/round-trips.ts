@@ -15,7 +15,7 @@ export function roundTrips(events: readonly RunEvent[]): Html | null {
   });
   if (faults.length === 0) return null;
   return html`<h2 id="round-trips">Round trips</h2>
-<p>What a latency did, as it was measured: the shortest of several answers from each member. Between members it is a read that a quorum
+<p>What a latency did, as it was measured: the shortest of several answers from each member, or their mean where a bandwidth is limited. Between members it is a read that a quorum
 confirms; between clients and members the member answers alone. An answer sooner than the delay allows would have disproved the fault.</p>
 <div class="scroll"><table><thead><tr><th>member</th>${WHEN.map((when) => html`<th>${when}</th>`)}</tr></thead><tbody>
 ${faults.map(

@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import type { OwnCluster } from "../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../src/harness/cluster/launch.ts";
 import { EMBEDDED_TOXIPROXY, proxyProgram } from "../../../src/harness/faults/proxy-program.ts";
+import { roundTripMs } from "../../../src/harness/faults/round-trips.ts";
 import type { Fault } from "../../../src/harness/model/plan.ts";
 import { ToxiproxyClient } from "../../../src/toxiproxy/client.ts";
 import { findReal } from "../../toxiproxy/servers.ts";
@@ -103,6 +104,12 @@ async function measureAll(cluster: OwnCluster): Promise<void> {
 
 test("members that are further apart answer later, which proves it", { timeout }, async (t) => {
   await measureAll(await launch(t, 3));
+});
+
+test("a proxy that makes up for a stall does not disprove its bandwidth; one early answer disproves a delay", () => {
+  const samplesMs = [50, 194, 2, 2, 2, 50];
+  assert.equal(roundTripMs(samplesMs, 5000), 50);
+  assert.equal(roundTripMs(samplesMs, 0), 2);
 });
 
 // It may have to be built first, which no test's time is made for.

@@ -19,7 +19,7 @@ const LOOK_LIMIT_MS = 1000;
 /** What is sent to prove a bandwidth keeps the line busy for so long, and is no more than every etcd takes. */
 const TRANSFER_MS = 50;
 const TRANSFER_MAX_BYTES = 1_000_000;
-/** Toxiproxy takes off a transfer by how much its timer was late for the one before: on a busy machine that is some milliseconds. */
+/** Of the transfers' time, so much is demanded: Toxiproxy may still be making up for a timer that was late before they began. */
 const TRANSFER_SHARE = 0.5;
 
 interface Latency {
