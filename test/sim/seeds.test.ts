@@ -153,7 +153,7 @@ const WRONG_DECISIONS = {
   "learner-votes": 24,
   "unmatched-append": 1,
   "truncate-always": 1,
-  "read-unconfirmed": 18,
+  "read-unconfirmed": 167,
   "overlapping-changes": 100,
   "stale-transfer": 6,
   "forget-members": 11,

@@ -66,7 +66,7 @@ export class Progress {
 
   /** Whether an append should go even without entries: to probe, or to find out if what was sent has arrived. */
   get mustSend(): boolean {
-    return this.#state === "probe" ? !this.#probeSent : this.#nudged;
+    return this.#nudged || (this.#state === "probe" && !this.#probeSent);
   }
 
   /** An append up to `last` is on its way; `last` is `next - 1` when it carries no entry. */
@@ -75,7 +75,7 @@ export class Progress {
     assert(this.#state !== "snapshot", "no append passes a snapshot");
     this.#nudged = false;
     if (this.#state === "probe") {
-      assert(!this.#probeSent, "one probe at a time");
+      assert(!this.#probeSent || last < this.#next, "one probe with entries at a time");
       this.#probeSent = true;
       return;
     }
@@ -103,6 +103,7 @@ export class Progress {
   #replicate(): void {
     this.#state = "replicate";
     this.#probeSent = false;
+    this.#nudged = false;
     this.#inFlight = [];
     this.#next = plus(this.#match, 1);
   }
@@ -172,12 +173,14 @@ export class Progress {
     return this.#wasActive;
   }
 
-  /** The peer lives. If it has answered no append for a whole heartbeat interval, the append or its answer may be lost. */
+  /**
+   * The peer lives. If it has answered no append for a whole heartbeat interval, the append or its answer may be lost. An empty one
+   * finds out: the first may as well be on a narrow line still, which copies of its entries would fill for good.
+   */
   alive(): void {
     this.heard();
     if (!this.#stalled || this.#state === "snapshot") return;
     this.#stalled = false;
-    if (this.#state === "probe") this.#probeSent = false;
-    else this.#nudged = true;
+    this.#nudged = true;
   }
 }
