@@ -56,6 +56,7 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
   #waiting = new Set<ClientRpc>();
   #state: "connecting" | "ready" | "closed" = "connecting";
   #draining = false;
+  #isHeard = false;
 
   constructor(stream: ByteStream, options: ConnectionOptions) {
     this.#options = options;
@@ -71,6 +72,7 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     this.#responses = new Responses(this);
     stream.handle({
       data: (bytes) => {
+        this.#isHeard = true;
         const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
         if (this.#state === "connecting" && buffer.subarray(0, OLDER_HTTP.length).equals(OLDER_HTTP))
           http2.close(new Error("the server speaks no HTTP/2, but HTTP/1"));
@@ -94,6 +96,13 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
   /** Calls that have not ended. */
   get activeCalls(): number {
     return this.#http2.streams.size + this.#waiting.size;
+  }
+
+  /** Whether any byte has come from the server since the last call. */
+  takeHeard(): boolean {
+    const isHeard = this.#isHeard;
+    this.#isHeard = false;
+    return isHeard;
   }
 
   onReady(fn: () => void): void {

@@ -11,6 +11,8 @@ export interface Http2Options {
   readonly streamQueueBytes: number;
   /** How rarely the peer may send pings. Default: the limit for all control frames is enough. */
   readonly pingMinMs?: number | undefined;
+  /** While bytes arrive, a PING or the answer to one leaves about so often. Default: only answers do. */
+  readonly receiptEveryMs?: number | undefined;
 }
 
 /** The half above: a server's or a client's calls. `Head` is what a header block means to it. */

@@ -59,6 +59,8 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
   #ackTimer: Timer | null = null;
   #closed = false;
   #readPaused = false;
+  /** When a PING or the answer to one left last. */
+  #receiptAtMs: number;
 
   constructor(stream: ByteStream, owner: Http2Owner<S, Head>, options: Http2Options) {
     this.#stream = stream;
@@ -71,6 +73,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.#blocks = new HeaderBlocks<Head>((fields, tooLarge) => owner.interpret(fields, tooLarge), this);
     this.#windows = new ReceiveWindows(this.output);
     this.#control = new FloodGuard(options.clock, CONTROL_BURST, CONTROL_PER_SECOND);
+    this.#receiptAtMs = options.clock.monotonicMs();
     this.#pings = options.pingMinMs === undefined ? null : new PingPolicy(options.clock, options.pingMinMs);
   }
 
@@ -104,6 +107,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.output.cork();
     try {
       this.#parser.push(chunk);
+      this.#giveReceipt();
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
       this.fail(error);
@@ -115,6 +119,15 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
       this.#readPaused = true;
       this.#stream.pause();
     }
+  }
+
+  #giveReceipt(): void {
+    const { receiptEveryMs, clock } = this.#options;
+    if (receiptEveryMs === undefined || this.#closed) return;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#receiptAtMs < receiptEveryMs) return;
+    this.#receiptAtMs = nowMs;
+    this.output.ping(false, Buffer.alloc(8));
   }
 
   drained(): void {
@@ -319,6 +332,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
       this.fail(new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings"));
       return;
     }
+    this.#receiptAtMs = this.#options.clock.monotonicMs();
     this.output.ping(true, payload);
   }
 

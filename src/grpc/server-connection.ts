@@ -47,6 +47,7 @@ export interface ServerConnectionOptions {
   /** Responses that wait for windows, over all streams, above which late answers wait and new calls are refused; also the most for one stream, and for incomplete requests. */
   readonly connectionQueueBytes: number;
   readonly pingMinMs: number | undefined;
+  readonly receiptEveryMs: number | undefined;
   /** Null: nobody wants to know how long calls take. */
   readonly callEnded: ((method: Method<unknown, unknown>, seconds: number) => void) | null;
   /** Null: nobody wants to know of them. */
@@ -76,6 +77,7 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
       maxConcurrentStreams: options.maxConcurrentStreams,
       streamQueueBytes: options.streamQueueBytes,
       pingMinMs: options.pingMinMs,
+      receiptEveryMs: options.receiptEveryMs,
     });
     this.#plain = new PlainCalls(this.http2, stream, options);
     this.#late = new LateAnswers(options.answerTime, this);

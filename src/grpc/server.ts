@@ -29,6 +29,8 @@ export interface GrpcServerOptions {
   readonly maxConnections?: number;
   /** How rarely a client may ask whether the connection lives. Default: as often as it likes, within reason. */
   readonly pingMinMs?: number;
+  /** A client whose bytes arrive hears a PING so often, when its own wait behind those bytes. Default: it hears none. */
+  readonly receiptEveryMs?: number;
   /** Told how long each call took. Default: nobody looks at the clock. */
   readonly callEnded?: (method: Method<unknown, unknown>, seconds: number) => void;
   /** Told of unary calls whose answers came late. Default: nobody is. */
@@ -123,6 +125,7 @@ export class GrpcServer {
       streamQueueBytes: options.streamQueueBytes ?? 1024 * 1024,
       connectionQueueBytes: options.connectionQueueBytes ?? 64 * 1024 * 1024,
       pingMinMs: options.pingMinMs,
+      receiptEveryMs: options.receiptEveryMs,
       callEnded: options.callEnded ?? null,
       slowCalls: options.slowCalls ?? null,
     };

@@ -1,19 +1,21 @@
-/** Transports of one member each, on real sockets of 127.0.0.1, and what arrives there. */
+/** Transports of one member each, on real sockets of 127.0.0.1 by default, and what arrives there. */
 import type { TestContext } from "node:test";
 import type { ClusterId, LogIndex, MemberId, Term } from "../../src/base/ids.ts";
 import { Prng } from "../../src/base/prng.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { nodeStreams } from "../../src/env/node/streams.ts";
+import type { StreamNetwork } from "../../src/env/streams.ts";
 import { SILENT, type Trace } from "../../src/env/trace.ts";
 import type { ClusterTransportHandler, SnapshotSink, SnapshotSource } from "../../src/env/transport.ts";
 import type { Message } from "../../src/etcd/model.ts";
 import { PeerTransport } from "../../src/etcd/peer/transport.ts";
-import { GrpcServer } from "../../src/grpc/server.ts";
 import { eventually } from "../support/etcd-server.ts";
+import type { ManualClock } from "../support/manual-clock.ts";
 
 export const CLUSTER: ClusterId = 0xc1n as ClusterId;
 export const A: MemberId = 1n as MemberId;
 export const B: MemberId = 2n as MemberId;
+export const HEARTBEAT_MS = 20;
 
 export interface Peer {
   readonly transport: PeerTransport;
@@ -32,6 +34,8 @@ export interface PeerSpec {
   readonly peerUrls?: readonly string[];
   readonly cluster?: ClusterId;
   readonly trace?: Trace;
+  readonly network?: StreamNetwork;
+  readonly clock?: ManualClock;
   readonly snapshot?: ClusterTransportHandler<Message>["snapshot"];
   readonly request?: ClusterTransportHandler<Message>["request"];
 }
@@ -41,22 +45,21 @@ export function urlOf(port: number): string {
 }
 
 export async function startPeer(context: TestContext, spec: PeerSpec): Promise<Peer> {
-  const { id, port, peers, cluster = CLUSTER, trace = SILENT } = spec;
+  const { id, port, peers, cluster = CLUSTER, trace = SILENT, network = nodeStreams, clock = nodeClock } = spec;
   const transport = new PeerTransport({
     identity: { cluster, member: id },
     peerUrls: spec.peerUrls ?? [urlOf(port)],
     addressesOf: (_, urls) => urls.map((url) => ({ host: "127.0.0.1", port: Number(new URL(url).port) })),
-    heartbeatMs: 20,
+    heartbeatMs: HEARTBEAT_MS,
     electionMs: 200,
-    network: nodeStreams,
-    clock: nodeClock,
+    network,
+    clock,
     trace,
     prng: new Prng(Number(id)),
   });
   transport.setPeers(new Map(peers.map(([peer, at]) => [peer, [urlOf(at)]])), new Set());
-  const server = new GrpcServer({ trace, clock: nodeClock });
-  transport.serve(server);
-  const listener = await nodeStreams.listen({ host: "127.0.0.1", port }, (stream) => server.accept(stream));
+  const server = transport.makeServer();
+  const listener = await network.listen({ host: "127.0.0.1", port }, (stream) => server.accept(stream));
   const received: Peer["received"] = [];
   const unreachable: MemberId[] = [];
   let removals = 0;
@@ -75,7 +78,9 @@ export async function startPeer(context: TestContext, spec: PeerSpec): Promise<P
   const stop = async (): Promise<void> => {
     await listener.close();
     await transport.close();
-    await server.close(0);
+    const closed = server.close(0);
+    spec.clock?.advance(0);
+    await closed;
   };
   const peer = { transport, received, unreachable, removals: () => removals, stop: () => (stopped ??= stop()) };
   context.after(() => peer.stop());

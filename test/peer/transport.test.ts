@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClusterId } from "../../src/base/ids.ts";
+import type { ClusterId, Term } from "../../src/base/ids.ts";
 import { SILENT, type Trace } from "../../src/env/trace.ts";
 import { eventually, freePorts } from "../support/etcd-server.ts";
 import { TcpLink } from "../support/tcp-link.ts";
-import { A, arrives, B, heartbeat, type Peer, startPeer as start } from "./peers.ts";
+import { A, arrives, B, startPeer as start } from "./peers.ts";
 
 test("each side's messages arrive, in order, over the connection it dialled", async (context) => {
   const [portA, portB] = (await freePorts(context, 2)) as [number, number];
@@ -13,23 +13,14 @@ test("each side's messages arrive, in order, over the connection it dialled", as
   await arrives(a, b, A, B, 1);
   await arrives(b, a, B, A, 1);
   b.received.length = 0;
-  const batch = Array.from({ length: 100 }, (_, i) => heartbeat(A, B, 10 + i));
-  for (const message of batch) a.transport.send(B, [message]);
-  await eventually(() => last(b) === 109, "the batch");
-  const commits = b.received
-    .map(({ message }) => (message.kind === "heartbeat" ? message.commit : 0))
-    .filter((c) => c >= 10);
-  assert.deepEqual(
-    commits,
-    Array.from({ length: 100 }, (_, i) => 10 + i),
-  );
+  // No heartbeats: on a busy machine their copies may take the detour.
+  const ids = Array.from({ length: 100 }, (_, id) => id);
+  for (const id of ids) a.transport.send(B, [{ kind: "read-index", from: A, to: B, term: 1 as Term, id }]);
+  const arrived = () => b.received.flatMap(({ message }) => (message.kind === "read-index" ? [message.id] : []));
+  await eventually(() => arrived().includes(99), "the batch");
+  assert.deepEqual(arrived(), ids);
   assert.ok(b.received.every(({ from }) => from === A));
 });
-
-function last(peer: Peer): number {
-  const message = peer.received.at(-1)?.message;
-  return message?.kind === "heartbeat" ? message.commit : 0;
-}
 
 test("a peer that went away is told as unreachable and dialled again", async (context) => {
   const [portA, portB] = (await freePorts(context, 2)) as [number, number];

@@ -4,13 +4,13 @@
  *   idle -> dialling -> greeted (hello sent, messages follow) -> broken -> back-off -> dialling ...
  *
  * Messages wait in a queue of limited size only while a connection is up or coming up; what does not fit is dropped, because
- * raft repeats what matters. A ping goes out every so often: one unanswered for a whole election time-out means that the way is
- * cut, whatever TCP believes.
+ * raft repeats what matters. A ping goes out every so often, and a peer that gets bytes but no ping says so unasked. Silence for a
+ * whole election time-out therefore means that the way is cut, whatever TCP believes, and not that it is narrow.
  */
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
-import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
+import type { ByteStream, StreamAddress, StreamNetwork } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
 import { type ClientStream, GrpcConnection } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
@@ -18,6 +18,7 @@ import { Frame } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
 import type { Message } from "../model.ts";
 import type { PeerCounts } from "./counts.ts";
+import { Detour } from "./detour.ts";
 import { type Introduced, makeHello, saysRemoved } from "./hello.ts";
 import { isOfGoEtcd, tellOtherKind } from "./other-kind.ts";
 import { sizeOf, toWire } from "./wire.ts";
@@ -50,6 +51,8 @@ const QUEUE_MAX_BYTES = 64 * 1024 * 1024;
 const REASONS_MAX = 16;
 /** Of an election time-out: a peer that is back must not lose its first elections, or what it forwards, to our waiting. */
 const BACKOFF_MAX_SHARE = 1 / 4;
+/** A connection on which no ping has come through for so many heartbeat intervals is jammed. */
+export const JAM_BEATS = 2;
 
 export class PeerSender {
   readonly #options: SenderOptions;
@@ -163,19 +166,25 @@ class Link {
   readonly #events: LinkEvents;
   readonly #connection: GrpcConnection;
   readonly #stream: ClientStream<Frame>;
+  readonly #detour: Detour;
   #waiting: Message[] = [];
   #waitingBytes = 0;
   #blocked = false;
   #over = false;
   #timer: Timer | null = null;
-  /** Beats since the last answer. Counted, not measured: time in which this process did not run is no evidence against a peer. */
+  /** Beats since the peer's last byte. Counted, not measured: time in which this process did not run is no evidence against a peer. */
+  #silent = 0;
+  /** Beats since a ping was last answered. */
   #unanswered = 0;
 
   constructor(options: SenderOptions, address: StreamAddress, events: LinkEvents) {
     this.#options = options;
     this.#events = events;
-    const { network, clock, peer } = options;
-    this.#connection = new GrpcConnection(network.connect(address), { clock });
+    const { network, clock, peer, electionMs } = options;
+    const hello = makeHello(options, peer);
+    const dial = (): ByteStream => network.connect(address);
+    this.#detour = new Detour({ dial, hello, clock, timeoutMs: electionMs });
+    this.#connection = new GrpcConnection(dial(), { clock });
     this.#connection.onClosed((error) => this.#break(error?.message ?? "closed by peer"));
     this.#stream = this.#connection.stream(
       Peer.Messages,
@@ -186,16 +195,15 @@ class Link {
         closed: (error: GrpcError | null) => this.#break(error?.message ?? "stream ended by peer"),
       },
     );
-    this.#write(Frame.create({ hello: makeHello(options, peer) }));
+    this.#write(Frame.create({ hello }));
     this.#schedulePing();
   }
 
   send(messages: readonly Message[]): void {
     if (this.#over) return;
+    this.#detour.offer(messages);
     if (!this.#blocked) {
-      this.#write(Frame.create({ messages: messages.map(toWire) }));
-      // The peer's disk is to work while this member goes on with its turn.
-      this.#connection.flush();
+      this.#writeBatch(messages);
       return;
     }
     let dropped = false;
@@ -225,7 +233,14 @@ class Link {
   close(): void {
     this.#over = true;
     this.#timer?.cancel();
+    this.#detour.close();
     this.#connection.close();
+  }
+
+  #writeBatch(messages: readonly Message[]): void {
+    this.#write(Frame.create({ messages: messages.map(toWire) }));
+    // The peer's disk is to work while this member goes on with its turn.
+    this.#connection.flush();
   }
 
   #write(frame: Frame): void {
@@ -240,18 +255,20 @@ class Link {
     const messages = this.#waiting;
     this.#waiting = [];
     this.#waitingBytes = 0;
-    this.send(messages);
+    this.#writeBatch(messages);
   }
 
   /** Covers the dial too: a SYN into a cut goes unanswered like anything else. */
   #schedulePing(): void {
     const { clock, heartbeatMs, electionMs } = this.#options;
     this.#timer = clock.after(heartbeatMs, () => {
-      this.#unanswered++;
-      if (this.#unanswered * heartbeatMs > electionMs) this.#break("ping unanswered");
+      this.#silent = this.#connection.takeHeard() ? 1 : this.#silent + 1;
+      if (this.#silent * heartbeatMs > electionMs) this.#break("ping unanswered");
       else this.#schedulePing();
     });
     if (this.#connection.state !== "ready") return;
+    // Pings pass what waits for the stream's window, so they alone do not tell.
+    this.#detour.beat(++this.#unanswered >= JAM_BEATS || this.#stream.queuedBytes > 0);
     const { answered, peer } = this.#options;
     const sentMs = clock.monotonicMs();
     this.#connection.ping((error) => {

@@ -1,7 +1,7 @@
 /**
  * A snapshot's way to a peer: a connection of its own, dialled by the sender (D7), so that messages and heartbeats never wait behind
  * it. Pieces are read as the peer takes them. A peer that gives no sign of life for some election time-outs, neither by taking
- * bytes nor by answering pings, or takes nothing for very long, is given up; raft asks for another snapshot then.
+ * bytes nor by sending any, or takes nothing for very long, is given up; raft asks for another snapshot then.
  */
 import { crc32c } from "../../base/crc32c.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
@@ -142,15 +142,12 @@ export class SnapshotSender {
       const bytes = this.#sentBytes - this.#stream.queuedBytes;
       const isMoving = bytes > this.#seenBytes;
       this.#seenBytes = Math.max(this.#seenBytes, bytes);
-      this.#silent = isMoving ? 0 : this.#silent + 1;
+      this.#silent = this.#connection.takeHeard() || isMoving ? 0 : this.#silent + 1;
       this.#still = isMoving ? 0 : this.#still + 1;
       if (this.#silent * heartbeatMs > SILENT_MAX_ELECTIONS * electionMs) this.#end("the peer gives no sign of life");
       else if (this.#still * heartbeatMs > STILL_MAX_MS) this.#end("the stream stands still");
       else this.#watch();
     });
-    if (this.#connection.state !== "ready") return;
-    this.#connection.ping((error) => {
-      if (error === null) this.#silent = 0;
-    });
+    if (this.#connection.state === "ready") this.#connection.ping(() => {});
   }
 }

@@ -7,7 +7,7 @@ import type { Clock } from "../../env/clock.ts";
 import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { ClusterTransport, ClusterTransportHandler, SnapshotSource } from "../../env/transport.ts";
-import type { GrpcServer, ServerStream } from "../../grpc/server.ts";
+import { GrpcServer, type ServerStream } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import type { Frame, Hello, Question, Reply } from "../../proto/gen/peerpb.ts";
 import { Welcome } from "../../proto/gen/peerpb.ts";
@@ -15,7 +15,7 @@ import { Peer } from "../../proto/gen/rpc.ts";
 import type { Message } from "../model.ts";
 import { PeerCounts } from "./counts.ts";
 import { type Introduced, makeHello, refusalOf } from "./hello.ts";
-import { PeerSender, type PeerTimes } from "./sender.ts";
+import { JAM_BEATS, PeerSender, type PeerTimes } from "./sender.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import { fromWire } from "./wire.ts";
@@ -33,6 +33,8 @@ export interface PeerTransportOptions extends PeerTimes, Introduced {
 
 /** Members that others have added while this one lagged behind. */
 const NEWCOMERS_MAX = 16;
+/** Appends and forwarded proposals of a member. */
+const FRAME_MAX_BYTES = 256 * 1024 * 1024;
 
 type MessageStream = ServerStream<Frame, Welcome>;
 
@@ -75,11 +77,16 @@ export class PeerTransport implements ClusterTransport<Message> {
     });
   }
 
-  /** Answers peers on a server of its own: clients have no business there. */
-  serve(server: GrpcServer): void {
+  /** A server for peers alone: clients have no business there. The caller gives it connections, and closes it. */
+  makeServer(): GrpcServer {
+    const { trace, clock, heartbeatMs } = this.#options;
+    const receiptEveryMs = JAM_BEATS * heartbeatMs;
+    const server = new GrpcServer({ trace, clock, maxRequestBytes: FRAME_MAX_BYTES, receiptEveryMs });
     server.streaming(Peer.Messages, (stream) => this.#accept(stream));
+    server.unary(Peer.Overtake, (frame) => this.#overtake(frame));
     server.streaming(Peer.Snapshot, (stream) => this.#receiver.accept(stream));
     server.unary(Peer.Ask, (question) => this.#answer(question));
+    return server;
   }
 
   receive(handler: ClusterTransportHandler<Message>): void {
@@ -239,6 +246,21 @@ export class PeerTransport implements ClusterTransport<Message> {
     this.#known(from)?.sender?.peerDialled();
   }
 
+  /** Its messages count as those of the sender's stream: without one they are dropped. */
+  #overtake(frame: Frame): Welcome {
+    const from = this.#admit(frame.hello);
+    const stream = this.#incoming.get(from);
+    if (stream !== undefined) this.#deliver(from, frame, stream);
+    return Welcome.create();
+  }
+
+  /** Who makes a call. Throws the refusal for a stranger. */
+  #admit(hello: Hello | null): MemberId {
+    const refusal = this.#refusal(hello);
+    if (refusal !== null) throw new GrpcError(StatusCode.FAILED_PRECONDITION, refusal);
+    return hello?.from as MemberId;
+  }
+
   #deliver(from: MemberId, frame: Frame, stream: MessageStream): void {
     const { member } = this.#options.identity;
     try {
@@ -253,9 +275,8 @@ export class PeerTransport implements ClusterTransport<Message> {
   }
 
   async #answer({ hello, question }: Question): Promise<Reply> {
-    const refusal = this.#refusal(hello);
-    if (refusal !== null) throw new GrpcError(StatusCode.FAILED_PRECONDITION, refusal);
-    const answer = (await this.#handler?.request(hello?.from as MemberId, question.slice())) ?? null;
+    const from = this.#admit(hello);
+    const answer = (await this.#handler?.request(from, question.slice())) ?? null;
     return { answered: answer !== null, answer: answer ?? new Uint8Array() };
   }
 

@@ -5,7 +5,7 @@ import { makePrng } from "../../env/node/chance.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
-import { GrpcServer } from "../../grpc/server.ts";
+import type { GrpcServer } from "../../grpc/server.ts";
 import { Durations } from "../api/durations.ts";
 import { type DataEvents, lockDataDirectory, openData } from "../boot/data-directory.ts";
 import { messageOf } from "../boot/environment.ts";
@@ -27,9 +27,6 @@ import type { Wraps } from "../wraps.ts";
 import { withFounders } from "./discovery.ts";
 import { listenAll } from "./listeners.ts";
 import { makeServices, type Services } from "./services.ts";
-
-/** Appends and forwarded proposals of a member. */
-const PEER_FRAME_MAX_BYTES = 256 * 1024 * 1024;
 
 /** What another member may take to hash its data: some seconds for a million keys. */
 const HASH_MS = 30_000;
@@ -204,8 +201,7 @@ function makeCorruptionCheck(
 }
 
 function makePeerServer(transport: PeerTransport, member: Member, trace: Trace): GrpcServer {
-  const server = new GrpcServer({ trace, clock: nodeClock, maxRequestBytes: PEER_FRAME_MAX_BYTES });
-  transport.serve(server);
+  const server = transport.makeServer();
   server.http1(answerGoEtcd(trace));
   serveDescription(server, () => describe(transport, member));
   return server;

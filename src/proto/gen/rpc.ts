@@ -397,6 +397,7 @@ export const Health: {
 
 export const Peer: {
   readonly Messages: Method<peerpb.Frame, peerpb.Welcome>;
+  readonly Overtake: Method<peerpb.Frame, peerpb.Welcome>;
   readonly Snapshot: Method<peerpb.SnapshotPart, peerpb.SnapshotAnswer>;
   readonly Ask: Method<peerpb.Question, peerpb.Reply>;
   readonly Describe: Method<peerpb.DescribeRequest, peerpb.ClusterDescription>;
@@ -405,6 +406,13 @@ export const Peer: {
     path: "/peerpb.Peer/Messages",
     requestStream: true,
     responseStream: true,
+    request: peerpb.Frame,
+    response: peerpb.Welcome,
+  },
+  Overtake: {
+    path: "/peerpb.Peer/Overtake",
+    requestStream: false,
+    responseStream: false,
     request: peerpb.Frame,
     response: peerpb.Welcome,
   },
