@@ -23,15 +23,18 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 let cluster: OwnCluster;
 let client: EtcdClient;
 
+const clientOf = (members: OwnCluster["members"]) =>
+  new EtcdClient({
+    ...{ endpoints: members.map(({ directClientEndpoint }) => directClientEndpoint) },
+    ...{ network: nodeStreams, clock: nodeClock, prng: new Prng(1) },
+  });
+
 before(async () => {
   const options = { members: 3, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
   // So that whoever was away needs a snapshot soon.
   const flags = { "--snapshot-count": 300, "--snapshot-catchup-entries": 300 };
   cluster = await launchCluster({ ...options, flags, runDir: join(folder, "run-1") });
-  client = new EtcdClient({
-    ...{ endpoints: cluster.members.map(({ directClientEndpoint }) => directClientEndpoint) },
-    ...{ network: nodeStreams, clock: nodeClock, prng: new Prng(1) },
-  });
+  client = clientOf(cluster.members);
   for (let i = 0; i < KEYS; i++) await client.kv.put({ key: bytes(`k${i}`), value: bytes("v") });
 });
 after(async () => {
@@ -146,4 +149,25 @@ test("a snapshot that never ends does not outlive an interrupted run", { timeout
   interrupted.abort();
   await going;
   await heal();
+});
+
+test("who fell behind comes back, though more is written meanwhile than its narrow line carries", {
+  timeout,
+}, async (t) => {
+  const restart = cluster.restart.bind(cluster);
+  t.mock.method(
+    cluster,
+    "restart",
+    async (member: string) => {
+      const running = clientOf(cluster.members.filter(({ pid }) => pid !== null));
+      t.after(() => running.close());
+      for (let i = 0; i < 12; i++) await running.kv.put({ key: bytes("large"), value: new Uint8Array(1_000_000) });
+      await restart(member);
+    },
+    { times: 1 },
+  );
+  const { effect, figures, heal } = begin({ kind: "fall-behind", member: "follower", transferMs: 2000 }, cluster);
+  t.after(heal);
+  await (await effect).goOn?.(AbortSignal.abort());
+  assert.ok(figures.has("back after"));
 });

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
@@ -10,7 +11,7 @@ import { peerLines } from "../lines.ts";
 import { Operator } from "../operator.ts";
 import { comeBack } from "../rolling.ts";
 import { neverWritten } from "../round-trips.ts";
-import { addToxics } from "../toxics.ts";
+import { addToxics, type PlacedToxic, removeToxics } from "../toxics.ts";
 
 /** After so many entries members cut their logs, and as many they keep for those that lag. */
 const SNAPSHOT_COUNT = 300;
@@ -19,6 +20,8 @@ const KEPT_ENTRIES = 5000;
 const WRITERS = 64;
 const WRITE_LIMIT_MS = 5000;
 const AWAY_LIMIT_MS = 90_000;
+/** For a member to start and be found lacking, before its snapshot is on its way. */
+const START_MS = 5000;
 /** Of the history, for whoever reads or watches it. */
 const KEPT_REVISIONS = 100;
 const RECEIVED = "etcd_network_snapshot_receive_success";
@@ -67,8 +70,6 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
           ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
         const untilMs = performance.now() + AWAY_LIMIT_MS;
         const kept = canKeepFewEntries(cluster.builds.own) ? SNAPSHOT_COUNT : KEPT_ENTRIES;
-        const { dbSize } = await operator.at(others[0] ?? "").maintenance.status();
-        await narrow(member, others, Number(dbSize) / transferMs, context);
         // Members cut their logs behind what their disks hold, and nobody tells how far that is: fast writes can be well ahead of it.
         for (let behind = kept + 2 * SNAPSHOT_COUNT; ; behind *= 2) {
           figure({
@@ -76,10 +77,16 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
             value: await writeOn(operator, others, behind, untilMs, context),
             unit: "count",
           });
-          await compact(operator.at(others[0] ?? ""));
+          const storeBytes = await compact(others.map((other) => operator.at(other)));
+          const toxics = narrowing(context.name, member, others, storeBytes / transferMs);
+          await addToxics(context, toxics);
           const startMs = performance.now();
           await cluster.restart(member);
-          await comeBack(member, context);
+          const back = comeBack(member, context);
+          // The load may write more than the narrow line carries: behind it the member would never catch up.
+          await atMost(START_MS + transferMs, back);
+          await removeToxics(context.toxiproxy, toxics);
+          await back;
           figure({ name: "back after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
           if (context.interrupted.aborted || (await hadSnapshot())) return;
           if (performance.now() > untilMs) throw new Error(`${member} came back without a snapshot`);
@@ -114,27 +121,34 @@ async function writeOn(
   return written;
 }
 
-/** All but the newest history. Others may have compacted further. */
-async function compact({ kv, maintenance }: EtcdClient): Promise<void> {
-  const { header } = await maintenance.status();
+/** All but the newest history, through any member that answers; others may have compacted further. Resolves with the store's bytes. */
+async function compact(members: readonly EtcdClient[]): Promise<number> {
+  const answers = members.map(async ({ kv, maintenance }) => ({ kv, ...(await maintenance.status()) }));
+  const { kv, header, dbSize } = await Promise.any(answers).catch(({ errors }: AggregateError) =>
+    Promise.reject(errors[0]),
+  );
   const revision = (header?.revision ?? 0) - KEPT_REVISIONS;
   if (revision > 0) await kv.compact({ revision }).catch(() => undefined);
+  return Number(dbSize);
 }
 
 /** What it gets from the others comes at `kilobytesPerSecond`, on each connection. */
-async function narrow(
+function narrowing(
+  fault: string,
   member: string,
   others: readonly string[],
   kilobytesPerSecond: number,
-  context: FaultContext,
-): Promise<void> {
+): readonly PlacedToxic[] {
   const rate = Math.max(1, Math.round(kilobytesPerSecond));
   const lines = others.flatMap((other) => peerLines(other, member));
-  await addToxics(
-    context,
-    lines.map(({ proxy, stream }) => {
-      const name = `${context.name}-${stream}`;
-      return { proxy, toxic: { name, stream, toxicity: 1, type: "bandwidth", attributes: { rate } } };
-    }),
-  );
+  return lines.map(({ proxy, stream }) => {
+    const name = `${fault}-${stream}`;
+    return { proxy, toxic: { name, stream, toxicity: 1, type: "bandwidth", attributes: { rate } } };
+  });
+}
+
+/** Waits for `work`, but no longer than `ms`. Rejects as it does within that time. */
+async function atMost(ms: number, work: Promise<void>): Promise<void> {
+  const over = new AbortController();
+  await Promise.race([work, delay(ms, undefined, { signal: over.signal })]).finally(() => over.abort());
 }
