@@ -54,10 +54,10 @@ export class TrialRuns {
       });
       const broken = failuresOf(verdict);
       const folder = dirname(reportPath);
-      const odd = interrupt.by === null ? odditiesOf(verdict) : [];
       const unproven = readEvents(folder).flatMap((event) =>
         event.kind === "fault-unproven" ? [`fault ${event.fault} is not proven: ${event.reason}`] : [],
       );
+      const odd = interrupt.by === null ? odditiesOf(verdict, unproven) : [];
       if (broken.length + odd.length === 0) rmSync(folder, { recursive: true, force: true });
       return { plan, folder, broken, odd, unproven, passed: verdict.exitCode === EXIT.pass };
     } catch (error) {

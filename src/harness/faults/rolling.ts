@@ -5,6 +5,7 @@ import type { FaultContext } from "./fault.ts";
 const BACK_LIMIT_MS = 60_000;
 const SERVES_LIMIT_MS = 1000;
 const POLL_MS = 50;
+const NOT_BACK = `does not serve ${BACK_LIMIT_MS / 1000} s after its restart`;
 
 /** One member's restart. */
 export interface Turn {
@@ -58,8 +59,12 @@ export async function comeBack(
     if (interrupted.aborted) return;
     const { pid = null } = cluster.members.find(({ name }) => name === member) ?? {};
     if (pid === null) throw new Error(`${member} ended when it was started again`);
-    if (performance.now() > untilMs)
-      throw new Error(`${member} does not serve ${BACK_LIMIT_MS / 1000} s after its restart`);
+    if (performance.now() > untilMs) throw new Error(`${member} ${NOT_BACK}`);
     await delay(POLL_MS);
   }
+}
+
+/** Whether a fault is unproven because `comeBack` waited in vain for a member that runs. */
+export function saysNotBack(reason: string): boolean {
+  return reason.endsWith(NOT_BACK);
 }

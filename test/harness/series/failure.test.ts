@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WATCH_CHECKS } from "../../../src/harness/checks/watch.ts";
+import { comeBack } from "../../../src/harness/faults/rolling.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import {
   checkOf,
@@ -9,6 +10,7 @@ import {
   odditiesOf,
   TOO_QUIET,
 } from "../../../src/harness/series/trials/failure.ts";
+import { fakeCluster } from "../faults/support.ts";
 
 const result = (check: string, verdict: CheckResult["verdict"], ...texts: readonly string[]): CheckResult => ({
   ...{ check, verdict, summary: "", findingsTotal: texts.length, tookMs: 0 },
@@ -51,4 +53,13 @@ test("checks that had nothing to judge are odd in one way, whichever they are", 
     { ...result("lists", "unknown"), judged: 0 },
   ];
   assert.deepEqual(odditiesOf({ checks }), ["watch undecided", TOO_QUIET]);
+});
+
+test("a member that never serves again is odd; faults in each other's way are not", async (t) => {
+  const { cluster } = await fakeCluster(t);
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => (nowMs += 40_000));
+  const reason = await comeBack("n2", { cluster, interrupted: t.signal }).then(() => "", String);
+  assert.deepEqual(odditiesOf({ checks: [] }, [reason]), ["a member did not come back"]);
+  assert.deepEqual(odditiesOf({ checks: [] }, ["n2 runs"]), []);
 });

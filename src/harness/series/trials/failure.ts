@@ -1,3 +1,4 @@
+import { saysNotBack } from "../../faults/rolling.ts";
 import type { Verdict } from "../../model/verdict.ts";
 
 /** The promise by whose name a finding begins, where a check has several: "Ordered: watcher 3 on n1 ...". */
@@ -44,10 +45,11 @@ export function checkOf(failure: Failure): string {
 /** That checks had nothing to judge: the store hung, or the machine has no time for a cluster. */
 export const TOO_QUIET = "too little was answered";
 
-/** What else somebody has to look at: checks that should have decided and did not. */
-export function odditiesOf({ checks }: Pick<Verdict, "checks">): readonly string[] {
+/** What else somebody has to look at: members that did not come back, by why faults are `unproven`, and checks that did not decide. */
+export function odditiesOf({ checks }: Pick<Verdict, "checks">, unproven: readonly string[] = []): readonly string[] {
+  const stuck = unproven.some(saysNotBack) ? ["a member did not come back"] : [];
   const unknown = checks.filter(({ verdict }) => verdict === "unknown");
   const undecided = unknown.filter(({ judged }) => judged !== 0).map(({ check }) => `${check} undecided`);
   const quiet = unknown.length > undecided.length ? [TOO_QUIET] : [];
-  return [...undecided, ...quiet];
+  return [...stuck, ...undecided, ...quiet];
 }
