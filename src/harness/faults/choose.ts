@@ -17,7 +17,10 @@ export async function chooseMember(
   );
   const leader = await soonLeader(cluster, interrupted);
   if (leader === null) throw new Error(`there is no leader, so no ${choice} to choose`);
-  const chosen = order.find((name) => (name === leader.member) === (choice === "leader"));
+  const fitting = order.filter((name) => (name === leader.member) === (choice === "leader"));
+  // One that another fault has taken down would not feel this one.
+  const runs = (member: string): boolean => cluster.members.some(({ name, pid }) => name === member && pid !== null);
+  const chosen = fitting.find(runs) ?? fitting[0];
   if (chosen === undefined) throw new Error(`there is no ${choice}`);
   return chosen;
 }
