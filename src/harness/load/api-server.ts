@@ -22,6 +22,7 @@ const LEASE_SECONDS = 24 * 3600;
 const FUTURE_REVISIONS = 1_000_000_000;
 /** The API server asks again as often while it waits for its watch to have caught up with a read. */
 const PROGRESS_EVERY_MS = 100;
+const POLL_MS = 20;
 const decoder = new TextDecoder();
 
 /**
@@ -104,14 +105,15 @@ export class ApiServer {
     while (this.#running) {
       const { connection } = this.#link;
       if (connection !== null) await work(connection);
-      await this.#pause(everyMs);
+      // A turn without a connection is not lost: the first comes before the dial has ended.
+      await this.#pause(connection === null ? POLL_MS : everyMs);
     }
   }
 
   /** Ends early when the phase does. */
   async #pause(ms: number): Promise<void> {
     const untilNs = this.#options.nowNs() + ms * 1e6;
-    while (this.#running && this.#options.nowNs() < untilNs) await this.#wait(Math.min(ms, 20));
+    while (this.#running && this.#options.nowNs() < untilNs) await this.#wait(Math.min(ms, POLL_MS));
   }
 
   #wait(ms: number): Promise<void> {

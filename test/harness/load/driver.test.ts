@@ -518,3 +518,17 @@ test("a member that cannot be reached is named", async () => {
 async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setTimeout(resolve, 2));
 }
+
+test("API servers list as soon as they are connected, not an interval later", async () => {
+  const long: Phase = { ...open, durationMs: LONG_MS };
+  const rarelyMs = 10 * LONG_MS;
+  const kubernetes = { apiServers: 1, pageKeys: 5, listEveryMs: rarelyMs, compactEveryMs: rarelyMs, keysPerLease: 10 };
+  await withDriver(
+    async ({ driver, abort }) => {
+      const phase = driver.runPhase(long);
+      await until(() => driver.recorder.lists.some(({ type }) => type === "list")).finally(() => abort.abort());
+      await phase;
+    },
+    { plan: { ...plan, phases: [long], kubernetes } },
+  );
+});
