@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { sweepEngine } from "../../src/harness/cluster/docker/leftovers.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
-import { Faultline, faultline, Workplace } from "../support/faultline.ts";
+import { Faultline, faultline, GROWING, Workplace } from "../support/faultline.ts";
 import { clustersOf, engineFor, timeout } from "./support.ts";
 
 test("after kill -9 the next start sweeps up, and touches nothing that is not labelled", { timeout }, async (t) => {
@@ -42,6 +42,18 @@ test("a server that is broken on purpose runs in containers, and is found out", 
   const flags = ["--runtime", "docker", "--proxy", "embedded", "--target", "mutant:read-locally"];
   const { code, stdout, stderr } = await place.run(...flags).ended;
   assert.equal(code, 2, stderr + stdout);
+});
+
+test("a cluster in containers grows, shrinks again, and leaves nothing", { timeout }, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  const place = new Workplace(GROWING);
+  t.after(() => place.remove());
+  const run = place.run("--runtime", "docker", "--target", "ts");
+  const { code, stdout, stderr } = await run.ended;
+  assert.equal(code, 0, stderr + stdout);
+  assert.match(stderr, /n2 started/);
+  assert.deepEqual(await clustersOf(engine, run.process.pid as number), []);
 });
 
 test("without an engine it is one line and exit code 69, at once; a named engine is never replaced by another", async (t) => {

@@ -86,6 +86,18 @@ faults:
 checks: [linearizable, serializable, watch, converged]
 `;
 
+/** One member becomes two, and one again. */
+export const GROWING = `
+name: growing
+members: 1
+clients: { deadline: 5s }
+flags: { strict-reconfig-check: false }
+phases:
+  - { name: steady, open: { ratePerSecond: 100 }, duration: 3s, mix: { get-linearizable: 1, put: 1 } }
+faults:
+  - { grow: { by: 1 }, phase: steady, at: 1s, duration: 1s }
+`;
+
 /** A folder of the test's own with the small plan in it. */
 export class Workplace {
   readonly folder: string = mkdtempSync(join(tmpdir(), "faultline-test-"));

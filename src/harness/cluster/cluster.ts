@@ -20,6 +20,27 @@ export interface ClusterMember {
   readonly dataDir: string;
 }
 
+/** One that a fault may add to the cluster. It is among `members` from `emptyDisk` until `vacate`. */
+export interface Spare extends Pick<ClusterMember, "name" | "clientEndpoint" | "directClientEndpoint"> {
+  /** What the cluster has to be told of it. */
+  readonly peerUrl: string;
+}
+
+/** Whether it is one of the cluster's members just now. */
+export function belongs({ members }: Pick<Cluster, "members">, member: string): boolean {
+  return members.some(({ name }) => name === member);
+}
+
+/** The names of all members that the cluster has or may get. */
+export function everyName({ members, spares }: Pick<OwnCluster, "members" | "spares">): readonly string[] {
+  return [...new Set([...members, ...spares].map(({ name }) => name))];
+}
+
+/** The names of those that belong to it from its launch to its end. */
+export function founderNames({ members, spares }: Pick<OwnCluster, "members" | "spares">): readonly string[] {
+  return members.map(({ name }) => name).filter((member) => !spares.some(({ name }) => name === member));
+}
+
 /** Whether those that have not crashed can still decide anything. */
 export function mayHaveQuorum(members: readonly Pick<ClusterMember, "hasCrashed">[]): boolean {
   return members.filter(({ hasCrashed }) => !hasCrashed).length > members.length / 2;
@@ -27,6 +48,7 @@ export function mayHaveQuorum(members: readonly Pick<ClusterMember, "hasCrashed"
 
 /** A running cluster, whoever launched it, and what may be asked of it. */
 export interface Cluster {
+  /** Those that belong to it just now. The questions below go to these. */
   readonly members: readonly ClusterMember[];
   /** The same cluster with what may be done to it. Null: somebody else launched it, and nothing may. */
   readonly own: OwnCluster | null;
@@ -84,6 +106,7 @@ export interface OwnCluster extends Cluster {
   readonly proxyUrl: string;
   readonly builds: Builds;
   readonly disks: MemberDisks;
+  readonly spares: readonly Spare[];
   /** Grows as the member says something. */
   logFile(member: string): string;
   /**
@@ -91,6 +114,10 @@ export interface OwnCluster extends Cluster {
    * `restart`.
    */
   mayEnd(member: string, may: boolean): void;
+  /** The spare is about to be removed: until `vacate` it may end in order by itself, and then stays down. A crash is still one. */
+  mayLeave(spare: string): void;
+  /** Ends the spare, which has been removed or never came, as `terminate` does. Afterwards it is not among `members`. */
+  vacate(spare: string): Promise<void>;
   /** SIGKILL; the member stays down until `restart`. */
   kill(member: string): Promise<void>;
   /** SIGTERM, so that it ends in order (SIGKILL when it does not); the member stays down until `restart`. */
@@ -101,7 +128,7 @@ export interface OwnCluster extends Cluster {
    */
   changeProgram(member: string, target: string | null): Promise<string>;
   /**
-   * The member, which is down and no longer one of the cluster's, has an empty disk from its next start on, and joins the others: they have
+   * The member, which is down and not one of the cluster's, has an empty disk from its next start on, and joins the others: they have
    * to be told of it before. `peerUrls`: of all that belong to the cluster then, this one among them.
    */
   emptyDisk(member: string, peerUrls: readonly string[]): Promise<void>;

@@ -19,6 +19,8 @@ const PROXY_GRACE_MS = 1000;
 
 export interface LaunchOptions {
   readonly members: number;
+  /** So many more get their ports, proxies and disks, and join when a fault adds them. Default: none. */
+  readonly spares?: number;
   /** The run's own folder: gets data/, logs/ and, while it runs, processes.json. */
   readonly runDir: string;
   /** `findProgram` makes it from a plan's target. */
@@ -48,13 +50,13 @@ export interface LaunchOptions {
  */
 export async function launchCluster(options: LaunchOptions): Promise<OwnCluster> {
   options.signal?.throwIfAborted();
-  const { runDir, members } = options;
+  const { runDir, members, spares = 0 } = options;
   const registry = new ProcessRegistry(runDir, options);
   const ports = new Ports();
   const between: ManagedProcess[] = [];
   let cluster: ProcessCluster | null = null;
   try {
-    const addresses = await reserveAddresses(members, ports);
+    const addresses = await reserveAddresses(members + spares, ports);
     for (const { name } of addresses) mkdirSync(memberDataDir(runDir, name), { recursive: true });
     const proxyPort = await ports.reserve();
     const proxyUrl = localUrl(proxyPort);

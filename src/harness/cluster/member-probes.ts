@@ -10,11 +10,18 @@ type Questions = Pick<
 
 export class MemberProbes implements Questions {
   readonly #probes: ReadonlyMap<string, MemberProbe>;
+  readonly #belongs: (name: string) => boolean;
   /** Learned from the members' answers. */
   readonly #nameOfId = new Map<bigint, string>();
 
-  /** `endpoints`: name -> URL. Owns its connections until `close`. */
-  constructor(endpoints: ReadonlyMap<string, string>, prng: Prng, options: ProbeOptions = {}) {
+  /** `endpoints`: name -> URL. `belongs`: whether one is a member just now. Owns its connections until `close`. */
+  constructor(
+    endpoints: ReadonlyMap<string, string>,
+    prng: Prng,
+    options: ProbeOptions = {},
+    belongs: (name: string) => boolean = () => true,
+  ) {
+    this.#belongs = belongs;
     this.#probes = new Map([...endpoints].map(([name, url]) => [name, new MemberProbe(url, prng.fork(), options)]));
   }
 
@@ -67,6 +74,7 @@ export class MemberProbes implements Questions {
 
   /** All at the same time. */
   async #ask<T>(question: (probe: MemberProbe) => Promise<T>): Promise<(readonly [string, T])[]> {
-    return await Promise.all([...this.#probes].map(async ([name, probe]) => [name, await question(probe)] as const));
+    const asked = [...this.#probes].filter(([name]) => this.#belongs(name));
+    return await Promise.all(asked.map(async ([name, probe]) => [name, await question(probe)] as const));
   }
 }

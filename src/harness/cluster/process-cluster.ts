@@ -3,10 +3,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { LogLevel } from "../model/plan.ts";
-import type { Builds, Cluster, ClusterMember, MemberFlags, OwnCluster } from "./cluster.ts";
+import type { Builds, Cluster, ClusterMember, MemberFlags, OwnCluster, Spare } from "./cluster.ts";
 import type { DiskNeeds } from "./disks.ts";
 import { isStopped } from "./identity.ts";
-import { joining } from "./joining.ts";
+import { founding, joining } from "./joining.ts";
 import type { Logins } from "./logins.ts";
 import { MemberProbes } from "./member-probes.ts";
 import { localUrl, type MemberAddresses, type ProxyControl } from "./network.ts";
@@ -15,8 +15,9 @@ import type { Ports } from "./ports.ts";
 import { ManagedProcess } from "./process.ts";
 import { ProcessDisks, toldFile, whyNoTrouble } from "./process-disks.ts";
 import type { ProcessRegistry } from "./registry.ts";
+import { Seats } from "./seats.ts";
 import { type MemberExit, Supervisor, TERMINATE_LIMIT_MS } from "./supervisor.ts";
-import { memberDataDir, memberStart, type Program, programLabel, toldProgram } from "./targets.ts";
+import { memberDataDir, memberStart, type Program, peerUrlOf, programLabel, toldProgram } from "./targets.ts";
 import { TOLD_VARIABLE } from "./told-disks.ts";
 
 export const PROXY_NAME = "toxiproxy";
@@ -39,6 +40,8 @@ export interface ProcessClusterOptions {
   /** What they write to. Null: the machine's own. */
   readonly ownDisks: OwnDisks | null;
   readonly addresses: readonly MemberAddresses[];
+  /** So many of those, the last ones, do not start with the others. Default: none. */
+  readonly spares?: number;
   readonly ports: Ports;
   readonly registry: ProcessRegistry;
   /** What stands between the members: the proxy, and the peer dialer where the target needs it. */
@@ -62,7 +65,9 @@ export class ProcessCluster implements OwnCluster {
   readonly builds: Builds;
   readonly logins: Logins | undefined;
   readonly disks: ProcessDisks;
+  readonly spares: readonly Spare[];
   readonly #options: ProcessClusterOptions;
+  readonly #seats: Seats<MemberAddresses>;
   readonly #members: readonly Member[];
   /** Of those that do not run the plan's own target. */
   readonly #changed = new Map<string, Program>();
@@ -91,28 +96,33 @@ export class ProcessCluster implements OwnCluster {
       addresses,
       supervisor: this.#supervise(addresses),
     }));
+    this.#seats = new Seats(options.addresses, options.spares);
+    this.spares = this.#seats.spares.map((each) => ({
+      ...endpointsOf(each),
+      peerUrl: peerUrlOf(options.target, each),
+    }));
+    const belongs = (name: string): boolean => this.#seats.isTaken(name);
     const endpoints = options.addresses.map(({ name, clientPort }) => [name, localUrl(clientPort)] as const);
-    this.#direct = new MemberProbes(new Map(endpoints), options.prng, { login: options.logins?.operator });
+    this.#direct = new MemberProbes(new Map(endpoints), options.prng, { login: options.logins?.operator }, belongs);
     for (const { name, exited } of options.between)
       void exited.then((exit) => {
         this.#emitExit({ member: name, ...exit, planned: this.#ending, crashed: !this.#ending });
       });
   }
 
-  /** Frees the members' ports and starts them. */
+  /** Frees the members' ports and starts the founders. */
   async startMembers(): Promise<void> {
     for (const { addresses, supervisor } of this.#members) {
       await this.#options.ports.release(addresses.clientPort);
       await this.#options.ports.release(addresses.peerPort);
-      supervisor.start();
+      if (this.#seats.isTaken(addresses.name)) supervisor.start();
     }
   }
 
   get members(): readonly ClusterMember[] {
-    return this.#members.map(({ addresses, supervisor }) => ({
-      name: addresses.name,
-      clientEndpoint: localUrl(addresses.proxiedClientPort),
-      directClientEndpoint: localUrl(addresses.clientPort),
+    const seated = this.#members.filter(({ addresses }) => this.#seats.isTaken(addresses.name));
+    return seated.map(({ addresses, supervisor }) => ({
+      ...endpointsOf(addresses),
       pid: supervisor.process?.pid ?? null,
       hasCrashed: supervisor.hasCrashed,
       dataDir: memberDataDir(this.#options.runDir, addresses.name),
@@ -163,6 +173,16 @@ export class ProcessCluster implements OwnCluster {
     this.#member(member).supervisor.mayEnd = may;
   }
 
+  mayLeave(spare: string): void {
+    this.#member(spare).supervisor.mayLeave = true;
+  }
+
+  async vacate(spare: string): Promise<void> {
+    this.#seats.vacate(spare);
+    await this.terminate(spare);
+    this.#member(spare).supervisor.mayLeave = false;
+  }
+
   async kill(member: string): Promise<void> {
     await this.#member(member).supervisor.kill();
   }
@@ -181,6 +201,7 @@ export class ProcessCluster implements OwnCluster {
   async emptyDisk(member: string, peerUrls: readonly string[]): Promise<void> {
     await this.disks.empty(member);
     this.#joining.set(member, peerUrls);
+    this.#seats.take(member);
   }
 
   async restart(member: string): Promise<void> {
@@ -261,9 +282,13 @@ export class ProcessCluster implements OwnCluster {
       flags,
     );
     const joined = this.#joining.get(name);
+    const founders = this.#seats.founders.map((each) => peerUrlOf(target, each));
     return ManagedProcess.start({
       name,
-      command: [...(ownDisks?.enter ?? []), ...(joined === undefined ? command : joining(command, joined))],
+      command: [
+        ...(ownDisks?.enter ?? []),
+        ...(joined === undefined ? founding(command, founders) : joining(command, joined)),
+      ],
       environment: { ...environment, ...(disks?.told === true ? { [TOLD_VARIABLE]: toldFile(runDir, name) } : {}) },
       logFile: memberLogFile(runDir, name),
       registry,
@@ -279,6 +304,10 @@ export class ProcessCluster implements OwnCluster {
     if (member === undefined) throw new Error(`the cluster has no member ${name}`);
     return member;
   }
+}
+
+function endpointsOf({ name, proxiedClientPort, clientPort }: MemberAddresses): Omit<Spare, "peerUrl"> {
+  return { name, clientEndpoint: localUrl(proxiedClientPort), directClientEndpoint: localUrl(clientPort) };
 }
 
 export function memberLogFile(runDir: string, name: string): string {

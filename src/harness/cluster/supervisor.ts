@@ -52,6 +52,8 @@ export class Supervisor {
   #crashed = false;
   /** Something is done to it by which it may well end. */
   mayEnd = false;
+  /** The cluster is removing it, and it ends in order when it hears of that. */
+  mayLeave = false;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -109,7 +111,7 @@ export class Supervisor {
     const { member, clock, exited } = this.#options;
     this.#process = null;
     // One that was told to end and ended otherwise did so by itself; after the run nobody asks.
-    const planned = (this.#asked && (this.#stopped || !isCrash(exit))) || (this.mayEnd && isCrash(exit));
+    const planned = (this.#asked && this.#stopped) || (isCrash(exit) ? this.mayEnd : this.#asked || this.mayLeave);
     const crashed = !planned && isCrash(exit);
     this.#crashed = crashed;
     exited({ member, ...exit, planned, crashed });

@@ -94,8 +94,7 @@ export function memberStart(
   switch (program.kind) {
     case "ts": {
       const dials = [...member.dialPorts].map(([name, port]) => `${name}=${localUrl(port)}`).join(",");
-      // Members announce their real peer URLs, so that ids do not depend on the proxies.
-      const flags = processFlags(member, members, runDir, ({ peerPort }) => localUrl(peerPort));
+      const flags = processFlags(program, member, members, runDir);
       return {
         command: [
           process.execPath,
@@ -114,7 +113,7 @@ export function memberStart(
       return {
         command: [
           program.binary,
-          ...processFlags(member, members, runDir, (peer) => `http://${peerAuthority(peer)}`),
+          ...processFlags(program, member, members, runDir),
           ...logFlags(program.kind, logLevel),
           ...more,
         ],
@@ -141,11 +140,16 @@ export function needsDialer(program: Program): boolean {
   return program.kind === "etcd";
 }
 
+/** Members announce their own peer URLs, so that ids do not depend on the proxies. */
+export function peerUrlOf(program: Program, member: MemberAddresses): string {
+  return needsDialer(program) ? `http://${peerAuthority(member)}` : localUrl(member.peerPort);
+}
+
 function processFlags(
+  program: Program,
   member: MemberAddresses,
   members: readonly MemberAddresses[],
   runDir: string,
-  peerUrl: (member: MemberAddresses) => string,
 ): readonly string[] {
   return etcdFlags({
     name: member.name,
@@ -154,7 +158,7 @@ function processFlags(
     listenPeerUrl: localUrl(member.peerPort),
     listenClientUrl: localUrl(member.clientPort),
     advertiseClientUrl: localUrl(member.proxiedClientPort),
-    peerUrls: new Map(members.map((each) => [each.name, peerUrl(each)])),
+    peerUrls: new Map(members.map((each) => [each.name, peerUrlOf(program, each)])),
   });
 }
 

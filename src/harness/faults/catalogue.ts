@@ -6,6 +6,7 @@ import { CUT_CLIENTS } from "./kinds/cut-clients.ts";
 import { DEFRAGMENT } from "./kinds/defragment.ts";
 import { DISK } from "./kinds/disk.ts";
 import { FALL_BEHIND } from "./kinds/fall-behind.ts";
+import { GROW } from "./kinds/grow.ts";
 import { KILL } from "./kinds/kill.ts";
 import { LATENCY } from "./kinds/latency.ts";
 import { MOVE_LEADER } from "./kinds/move-leader.ts";
@@ -43,6 +44,7 @@ const KINDS: readonly FaultKind[] = [
   MOVE_LEADER,
   REPLACE_MEMBER,
   SHRINK,
+  GROW,
   UPGRADE,
 ];
 

@@ -6,10 +6,12 @@ import { soonLeader } from "./leaders.ts";
 /**
  * The member a fault is meant for, as things stand now: the first that fits in an order of all members that was drawn once, so that who
  * leads does not shift what else is drawn. Rejects when nobody leads for long, so that nobody can tell, or nobody fits.
+ * `preferred`: who of several that fit comes first.
  */
 export async function chooseMember(
   choice: MemberChoice,
   { cluster, chance, interrupted }: Pick<FaultContext, "cluster" | "chance" | "interrupted">,
+  preferred: readonly string[] = [],
 ): Promise<string> {
   const order = inAnyOrder(
     cluster.members.map(({ name }) => name),
@@ -17,7 +19,9 @@ export async function chooseMember(
   );
   const leader = await soonLeader(cluster, interrupted);
   if (leader === null) throw new Error(`there is no leader, so no ${choice} to choose`);
-  const fitting = order.filter((name) => (name === leader.member) === (choice === "leader"));
+  const fitting = order
+    .filter((name) => (name === leader.member) === (choice === "leader"))
+    .toSorted((a, b) => Number(preferred.includes(b)) - Number(preferred.includes(a)));
   // One that another fault has taken down would not feel this one.
   const runs = (member: string): boolean => cluster.members.some(({ name, pid }) => name === member && pid !== null);
   const chosen = fitting.find(runs) ?? fitting[0];

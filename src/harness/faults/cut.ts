@@ -3,6 +3,7 @@ import type { ToxicSettings } from "../../toxiproxy/client.ts";
 import type { TrafficJson } from "../../toxiproxy/traffic.ts";
 import { comeAndGo } from "./come-and-go.ts";
 import type { Effect, FaultContext } from "./fault.ts";
+import { hold, type Release } from "./holds.ts";
 import { knock } from "./knock.ts";
 import { type Line, proxiesOf } from "./lines.ts";
 import { type PlacedToxic, putToxics, removeToxics } from "./toxics.ts";
@@ -40,6 +41,8 @@ export class Cut {
   #isPlaced = false;
   /** To those who undo the fault. */
   #isKnown = false;
+  /** Of a refusal: opens the proxies that no other fault keeps closed. */
+  #reopen: Release | null = null;
   #heldBytes = 0;
   #leakedBytes = 0;
   #openBytes = 0;
@@ -62,7 +65,7 @@ export class Cut {
     if (!this.#isKnown) undo(() => this.#remove());
     this.#isKnown = true;
     this.#isPlaced = true;
-    if (this.#toxic === null) await this.#enable(false);
+    if (this.#toxic === null) await this.#close();
     else await putToxics(toxiproxy, this.#toxics(this.#toxic));
     this.#placed = await toxiproxy.traffic();
   }
@@ -163,13 +166,20 @@ export class Cut {
   }
 
   async #remove(): Promise<void> {
-    if (this.#toxic === null) await this.#enable(true);
+    if (this.#toxic === null) await this.#reopen?.();
     else await removeToxics(this.#context.toxiproxy, this.#toxics(this.#toxic));
   }
 
-  async #enable(enabled: boolean): Promise<void> {
-    const { toxiproxy } = this.#context;
-    await Promise.all(proxiesOf(this.#lines).map((proxy) => toxiproxy.setEnabled(proxy, enabled)));
+  async #close(): Promise<void> {
+    const { cluster, toxiproxy } = this.#context;
+    const proxies = proxiesOf(this.#lines);
+    this.#reopen = await hold(
+      cluster,
+      proxies,
+      "closed",
+      async (proxy) => void (await toxiproxy.setEnabled(proxy, true)),
+    );
+    await Promise.all(proxies.map((proxy) => toxiproxy.setEnabled(proxy, false)));
   }
 }
 

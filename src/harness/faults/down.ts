@@ -1,7 +1,9 @@
 import { z } from "zod";
+import type { OwnCluster } from "../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../model/plan.ts";
 import { chooseMember } from "./choose.ts";
 import type { Effect, FaultContext } from "./fault.ts";
+import { hold, type Release } from "./holds.ts";
 
 export interface Downed {
   readonly member: MemberChoice | "all";
@@ -19,7 +21,7 @@ export async function takeDown(
 ): Promise<Effect> {
   const { cluster, undo } = context;
   const members = choice === "all" ? cluster.members.map(({ name }) => name) : [await chooseMember(choice, context)];
-  undo(async () => void (await Promise.all(members.map((member) => cluster.restart(member)))));
+  undo(await keepDown(cluster, members));
   await end(members);
   const running = async (): Promise<string | null> => {
     const found = cluster.members.find(({ name, pid }) => members.includes(name) && pid !== null);
@@ -27,4 +29,16 @@ export async function takeDown(
   };
   const who = choice === "all" ? "all members" : `${choice} ${members[0]}`;
   return { members, description: `${who} ${how}`, prove: running, lasted: running };
+}
+
+/** Keeps other faults from starting members that the caller is about to end. Whoever lets go of one last starts it. */
+export function keepDown(cluster: OwnCluster, members: readonly string[]): Promise<Release> {
+  return hold(cluster, members, "down", async (member) => {
+    if (isDown(cluster, member)) await cluster.restart(member);
+  });
+}
+
+/** Whether it belongs to the cluster and has no process. */
+export function isDown(cluster: OwnCluster, member: string): boolean {
+  return cluster.members.some(({ name, pid }) => name === member && pid === null);
 }

@@ -24,6 +24,8 @@ export interface FaultKind<Settings = unknown> extends FaultWords<Settings> {
   memberFlags?(settings: Partial<Settings>): FlagNumbers;
   /** What members' disks have to be from their start on; `settings` as above. */
   diskNeeds?(settings: Partial<Settings>): DiskNeeds;
+  /** How many members beyond the plan's it may add; `settings` as above. */
+  spares?(settings: Partial<Settings>): number;
   /** Asked before the run, with what members run and what `programs` are: why it cannot be done with these; null when it can. */
   refuse?(settings: Settings, builds: Builds): string | null;
   /** Once. Rejects when it could not be done; what was registered to be undone is undone all the same. */

@@ -1,4 +1,5 @@
 import type { Prng } from "../../base/prng.ts";
+import { everyName } from "../cluster/cluster.ts";
 import type { MemberChoice } from "../model/plan.ts";
 import { chooseMember, inAnyOrder } from "./choose.ts";
 import type { FaultContext } from "./fault.ts";
@@ -30,8 +31,9 @@ export async function isolate(
     ? [await chooseMember(choice, context)]
     : inAnyOrder(all, context.chance).slice(0, choice === "minority" ? all.length - quorum : quorum);
   const apart = choice === "majority";
+  // Who joins during the cut must not reach across it.
   const pairs = members.flatMap((inside) =>
-    all
+    everyName(context.cluster)
       .filter((other) => other !== inside && (apart || !members.includes(other)))
       .flatMap((other) => [
         ...(way === "in" ? [] : [[inside, other] as const]),
@@ -46,13 +48,21 @@ function isOne(choice: GroupChoice): choice is MemberChoice {
   return choice === "leader" || choice === "follower";
 }
 
-/** Two halves that reach each other only through one member, a follower: of an odd number, each half has a quorum with it. */
-export function bridge(members: readonly string[], leader: string, chance: Prng): Isolation {
+/**
+ * Two halves that reach each other only through one member, a follower: of an odd number, each half has a quorum with it.
+ * `later`: who may join meanwhile.
+ */
+export function bridge(
+  members: readonly string[],
+  leader: string,
+  chance: Prng,
+  later: readonly string[] = [],
+): Isolation {
   const [middle = "", ...others] = inAnyOrder(members, chance).toSorted(
     (a, b) => Number(a === leader) - Number(b === leader),
   );
   const half = others.slice(0, Math.floor(others.length / 2));
-  const rest = others.slice(half.length);
+  const rest = [...others.slice(half.length), ...later];
   return { members: [middle], pairs: bothWays(half.flatMap((a) => rest.map((b) => [a, b] as const))) };
 }
 

@@ -1,5 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { belongs } from "../cluster/cluster.ts";
+import { isDown, keepDown } from "./down.ts";
 import type { FaultContext } from "./fault.ts";
+import { isHeld } from "./holds.ts";
 
 /** For a member to come back after a restart and confirm a read: it may have a large store to open. */
 const BACK_LIMIT_MS = 60_000;
@@ -23,7 +26,7 @@ export interface Turn {
  */
 export async function restartInTurn(
   turns: readonly Turn[],
-  { cluster, durationMs, interrupted }: Pick<FaultContext, "cluster" | "durationMs" | "interrupted">,
+  { cluster, durationMs, interrupted, undo }: Pick<FaultContext, "cluster" | "durationMs" | "interrupted" | "undo">,
   ended: AbortSignal,
 ): Promise<number> {
   const beganMs = performance.now();
@@ -33,33 +36,34 @@ export async function restartInTurn(
     await delay(Math.max(0, dueMs - performance.now()), undefined, { signal: ended }).catch(() => undefined);
     if (interrupted.aborted) break;
     const downMs = performance.now();
+    const start = await keepDown(cluster, [member]);
+    undo(start);
     await cluster.terminate(member);
     await between?.();
-    await cluster.restart(member);
+    await start();
     await comeBack(member, { cluster, interrupted });
     longestMs = Math.max(longestMs, performance.now() - downMs);
-    if (!interrupted.aborted) await after?.();
+    if (!interrupted.aborted && belongs(cluster, member)) await after?.();
   }
   return Math.round(longestMs * 1e6);
 }
 
-/** Those that are down in the middle of their restart. */
-export async function startAll(cluster: FaultContext["cluster"]): Promise<void> {
-  const down = cluster.members.filter(({ pid }) => pid === null);
-  await Promise.all(down.map(({ name }) => cluster.restart(name)));
-}
-
-/** Resolves when it serves, or the run has been interrupted. Rejects when it ends, or takes too long. */
+/**
+ * Resolves when it serves, has left the cluster, or the run has been interrupted. Rejects when it ends by itself, or takes too long. Its
+ * time begins anew when another fault has kept it down.
+ */
 export async function comeBack(
   member: string,
   { cluster, interrupted }: Pick<FaultContext, "cluster" | "interrupted">,
 ): Promise<void> {
-  const untilMs = performance.now() + BACK_LIMIT_MS;
+  const beganMs = performance.now();
+  let startedMs = beganMs;
   while (!(await cluster.servesLinearizable(member, SERVES_LIMIT_MS))) {
-    if (interrupted.aborted) return;
-    const { pid = null } = cluster.members.find(({ name }) => name === member) ?? {};
-    if (pid === null) throw new Error(`${member} ended when it was started again`);
-    if (performance.now() > untilMs) throw new Error(`${member} ${NOT_BACK}`);
+    if (interrupted.aborted || !belongs(cluster, member)) return;
+    if (isHeld(cluster, member, "down")) startedMs = performance.now();
+    else if (isDown(cluster, member)) throw new Error(`${member} ended when it was started again`);
+    if (startedMs > beganMs + BACK_LIMIT_MS) throw new Error(`another fault keeps ${member} down`);
+    if (performance.now() > startedMs + BACK_LIMIT_MS) throw new Error(`${member} ${NOT_BACK}`);
     await delay(POLL_MS);
   }
 }

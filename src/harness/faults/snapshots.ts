@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import type { OwnCluster } from "../cluster/cluster.ts";
+import { everyName, type OwnCluster } from "../cluster/cluster.ts";
 import type { RunEvent } from "../model/events.ts";
 
 /** Sending a small store takes some milliseconds, and somebody waits for the first of them. */
@@ -10,7 +10,7 @@ const PIECE_BYTES = 64 * 1024;
 const SENDS = /\b(?:start to send|sending) database snapshot\b(?! to client)/;
 
 export interface SnapshotWatchOptions {
-  readonly cluster: Pick<OwnCluster, "members" | "logFile">;
+  readonly cluster: Pick<OwnCluster, "members" | "spares" | "logFile">;
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
@@ -20,7 +20,7 @@ export interface SnapshotWatchOptions {
 
 /** Reads in the members' logs, from their beginning on, when one begins to send a snapshot to another, and records it. */
 export async function watchSnapshots({ cluster, nowNs, record, signal }: SnapshotWatchOptions): Promise<void> {
-  const logs = cluster.members.map(({ name }) => ({ name, log: new GrowingFile(cluster.logFile(name)) }));
+  const logs = everyName(cluster).map((name) => ({ name, log: new GrowingFile(cluster.logFile(name)) }));
   try {
     while (!signal.aborted) {
       for (const { name, log } of logs)
@@ -39,7 +39,8 @@ class GrowingFile {
   #begun = "";
 
   constructor(path: string) {
-    this.#file = openSync(path, "r");
+    // A spare has no log before its first start.
+    this.#file = openSync(path, "a+");
   }
 
   /** Those that have ended since the last look. */

@@ -6,12 +6,14 @@ export interface CpuReading {
   readonly atNs: number;
   /** Seconds of each member's process; null where it did not say. */
   readonly members: Readonly<Record<string, number | null>>;
+  /** How often a member had been started since the launch. */
+  readonly starts?: number;
   /** Of the load generator's process. */
   readonly clientMicros: number;
 }
 
 export interface CpuUsed {
-  /** Null where a member did not say, or was started again in between. */
+  /** Null where a member did not say, or one was started or left in between. */
   readonly serverMicros: number | null;
   readonly clientMicros: number;
 }
@@ -24,7 +26,7 @@ export function cpuIn(spans: readonly Span[], readings: readonly CpuReading[]): 
     const start = readings.find(({ atNs }) => atNs === startNs);
     const end = readings.find(({ atNs }) => atNs === endNs);
     if (start === undefined || end === undefined) return null;
-    const server = membersBetween(start.members, end.members);
+    const server = start.starts === end.starts ? membersBetween(start.members, end.members) : null;
     serverMicros = serverMicros === null || server === null ? null : serverMicros + server;
     clientMicros += end.clientMicros - start.clientMicros;
   }
@@ -33,8 +35,8 @@ export function cpuIn(spans: readonly Span[], readings: readonly CpuReading[]): 
 
 function membersBetween(before: CpuReading["members"], after: CpuReading["members"]): number | null {
   let seconds = 0;
-  for (const [member, end] of Object.entries(after)) {
-    const start = before[member] ?? null;
+  for (const member of Object.keys({ ...before, ...after })) {
+    const [start, end] = [before[member] ?? null, after[member] ?? null];
     if (end === null || start === null || end < start) return null;
     seconds += end - start;
   }

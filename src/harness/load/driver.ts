@@ -9,11 +9,11 @@ import { KV } from "../../proto/gen/rpc.ts";
 import { Recorder } from "../history/recorder.ts";
 import type { RunEvent } from "../model/events.ts";
 import { FINAL_PHASE } from "../model/history.ts";
-import { OPERATION_CLASSES } from "../model/operations.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import { askedOf } from "../plan/load.ts";
 import { Calls, NO_LANE, type Tally } from "./calls.ts";
 import { LOAD_KINDS } from "./catalogue.ts";
+import { asksByRole, type Client, clientPicker } from "./clients.ts";
 import { type KeyPicker, Keys, keyPicker } from "./keys.ts";
 import { type LoadContext, LoadError, type LoadMember, type SideLoad } from "./kind.ts";
 import { GET_LINEARIZABLE, KvWorkload, PUT_KIND } from "./kv.ts";
@@ -36,6 +36,8 @@ const LEADER_LIMIT_MS = 5000;
 
 export interface LoadOptions {
   readonly members: readonly LoadMember[];
+  /** Those that may join: they are sent operations while they answer, and nothing else. */
+  readonly spares?: readonly LoadMember[];
   /** With what goes on beside the operations, by the names of its kinds. */
   readonly plan: Pick<Plan, "keys" | "clients" | "phases"> & Readonly<Record<string, unknown>>;
   /** As whom clients call, in turn, and who may do everything. Absent: nobody asks. */
@@ -81,14 +83,16 @@ export interface LoadProgress extends Readonly<Tally> {
 
 /**
  * Puts a cluster under load as its plan says, and records every request (D6, D9, D11, D12). Clients are numbered member by
- * member in turn, `connectionsPerMember` of them on each, one connection a client, and stay with their member.
+ * member in turn, `connectionsPerMember` of them on each, one connection a client, and stay with their member. Those of spares follow.
  */
 export class LoadDriver {
   readonly recorder: Recorder;
   readonly #options: LoadOptions;
   readonly #keys: Keys;
   readonly #workload: KvWorkload;
-  readonly #links: Link[] = [];
+  readonly #clients: (Client & { readonly link: Link })[] = [];
+  /** Of the clients of `members`. */
+  readonly #links: readonly Link[];
   readonly #watchers: Watcher[] = [];
   readonly #beside: SideLoad[] = [];
   readonly #calls: Calls;
@@ -124,7 +128,7 @@ export class LoadDriver {
   }
 
   private constructor(options: LoadOptions) {
-    const { members, plan, prng, clock, network } = options;
+    const { members, spares = [], plan, prng, clock, network } = options;
     this.#options = options;
     this.#keys = new Keys(plan.keys);
     this.#linkPrng = prng.fork();
@@ -133,11 +137,14 @@ export class LoadDriver {
     const ownKeys = LOAD_KINDS.reduce((sum, kind) => sum + (askedOf(plan, kind) === null ? 0 : kind.ownKeys), 0);
     this.#ordinaryKeys = plan.keys.count - ownKeys;
     this.#pick = keyPicker(this.#ordinaryKeys, plan.keys.distribution);
-    const inTurn = (perMember: number): number[] =>
-      Array.from({ length: perMember * members.length }, (_, i) => i % members.length);
+    const inTurn = (perMember: number, count = members.length, first = 0): number[] =>
+      Array.from({ length: perMember * count }, (_, i) => first + (i % count));
+    const { connectionsPerMember } = plan.clients;
+    const all = [...members, ...spares];
+    const clients = [...inTurn(connectionsPerMember), ...inTurn(connectionsPerMember, spares.length, members.length)];
     this.recorder = new Recorder({
-      members: members.map(({ name }) => name),
-      clients: inTurn(plan.clients.connectionsPerMember),
+      members: all.map(({ name }) => name),
+      clients,
       watchers: inTurn(plan.clients.watchersPerMember),
       phases: [...plan.phases.map(({ name }) => name), FINAL_PHASE],
       keyText: (key) => this.#keys.text(key),
@@ -148,13 +155,15 @@ export class LoadDriver {
       perRange: plan.keys.perRange,
       chance: this.#chance.fork(),
     });
-    for (const [client, member] of inTurn(plan.clients.connectionsPerMember).entries()) {
-      const { address, scheme = "http" } = members[member] as LoadMember;
+    for (const [client, member] of clients.entries()) {
+      const { name, address, scheme = "http" } = all[member] as LoadMember;
       const login = this.#loginOf(client);
-      this.#links.push(new Link({ network, address, scheme, clock, prng: this.#linkPrng.fork(), login }));
+      const link = new Link({ network, address, scheme, clock, prng: this.#linkPrng.fork(), login });
+      this.#clients.push({ member: name, isOfSpare: member >= members.length, link });
     }
+    this.#links = this.#clients.flatMap(({ isOfSpare, link }) => (isOfSpare ? [] : [link]));
     this.#calls = new Calls({
-      links: this.#links,
+      links: this.#clients.map(({ link }) => link),
       workload: this.#workload,
       recorder: this.recorder,
       nowNs: this.#nowNs,
@@ -207,25 +216,17 @@ export class LoadDriver {
   }
 
   /** Where nobody is known to lead, all members are asked. */
-  async #clientsFor({ name, ask = "any" }: Phase): Promise<ClientPicker> {
-    const { members, leader = async () => null, onEvent, signal } = this.#options;
-    const all = this.#links.map((_, client) => client);
-    const asked = OPERATION_CLASSES.map((one) => (typeof ask === "string" ? ask : (ask[one] ?? "any")));
-    if (asked.every((one) => one === "any")) return (_, place) => all[place % all.length] as number;
+  async #clientsFor(phase: Phase): Promise<ClientPicker> {
+    const { leader = async () => null, onEvent, signal } = this.#options;
+    if (!asksByRole(phase)) return clientPicker(this.#clients, phase, null);
     let leading = await leader();
     for (let tries = 0; leading === null && tries < LEADER_LIMIT_MS / POLL_MS && !signal.aborted; tries++) {
       await this.#pause();
       leading = await leader();
     }
-    const leads = (client: number): boolean => members[client % members.length]?.name === leading;
-    const known = all.some(leads);
-    if (!known) onEvent({ atNs: this.#nowNs(), kind: "note", text: `${name}: nobody leads, so all members are asked` });
-    const of = known ? { any: all, leader: all.filter(leads), follower: all.filter((client) => !leads(client)) } : null;
-    const clients = asked.map((one) => of?.[one] ?? all);
-    return (kind, place) => {
-      const those = clients[kind] as readonly number[];
-      return those[place % those.length] as number;
-    };
+    if (this.#clients.some(({ member }) => member === leading)) return clientPicker(this.#clients, phase, leading);
+    onEvent({ atNs: this.#nowNs(), kind: "note", text: `${phase.name}: nobody leads, so all members are asked` });
+    return clientPicker(this.#clients, phase, null);
   }
 
   /**
@@ -341,7 +342,7 @@ export class LoadDriver {
     assert(this.#running === null, "a driver is closed between phases");
     for (const one of this.#beside) one.close();
     for (const watcher of this.#watchers) watcher.close();
-    for (const link of this.#links) link.close();
+    for (const { link } of this.#clients) link.close();
   }
 
   #nowNs = (): number => Math.round((this.#options.clock.monotonicMs() - this.#options.originMs) * 1e6);

@@ -44,7 +44,9 @@ export async function readEvidence(folder: string): Promise<Evidence> {
   const crashes = events.filter((event) => event.kind === "member-exited" && event.crashed);
   const atNs = Math.min(...[...findings, ...crashes].map((one) => one.atNs ?? Number.POSITIVE_INFINITY));
   const logs: Record<string, readonly string[]> = {};
-  for (const member of header.members) {
+  // Spares are not in the history's header.
+  const started = events.flatMap((event) => (event.kind === "member-started" ? [event.member] : []));
+  for (const member of new Set([...header.members, ...started])) {
     const file = join(folder, RUN_FILES.logs, `${member}.log`);
     const isNear = (lineNs: number): boolean => Math.abs(lineNs - atNs) <= AROUND_NS;
     const { lines } = await readMemberLog(file, Date.parse(samples.startedAt), /./, isNear);

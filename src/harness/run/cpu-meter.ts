@@ -8,16 +8,19 @@ const CUTS: readonly RunEvent["kind"][] = ["phase-started", "phase-ended", "faul
 export class CpuMeter {
   readonly #cluster: Pick<Cluster, "cpuSeconds">;
   readonly #readings: Promise<CpuReading>[] = [];
+  #starts = 0;
 
-  constructor(cluster: Pick<Cluster, "cpuSeconds">) {
+  constructor(cluster: Pick<Cluster, "cpuSeconds" | "onStart">) {
     this.#cluster = cluster;
+    cluster.onStart(() => this.#starts++);
   }
 
   happened({ kind, atNs }: RunEvent): void {
     if (!CUTS.includes(kind)) return;
     const { user, system } = process.cpuUsage();
     const members = this.#cluster.cpuSeconds().catch(() => ({}));
-    this.#readings.push(members.then((seconds) => ({ atNs, members: seconds, clientMicros: user + system })));
+    const known = { atNs, starts: this.#starts, clientMicros: user + system };
+    this.#readings.push(members.then((seconds) => ({ ...known, members: seconds })));
   }
 
   readings(): Promise<readonly CpuReading[]> {

@@ -5,7 +5,7 @@ import type { Credentials } from "../../client/credentials.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
-import type { Cluster } from "../cluster/cluster.ts";
+import { type Cluster, everyName } from "../cluster/cluster.ts";
 import { CrashReasons } from "../cluster/crash-reason.ts";
 import { connectEndpoints } from "../cluster/endpoints.ts";
 import { inspectEnvironment } from "../cluster/environment.ts";
@@ -60,7 +60,7 @@ export async function launchMembers(
     const log = memberLogFile(folder, member);
     const reason = reasons.ended(log, crashed);
     if (planned) return;
-    if (cluster.members.some(({ name }) => name === member)) {
+    if (everyName(cluster).includes(member)) {
       const exit = { atNs, kind: "member-exited", member, code, signal, planned, crashed } as const;
       journal.record(reason === null ? exit : { ...exit, reason });
       journal.note(`what ${member} said last:\n${logTail(log, LAST_LINES)}`);

@@ -3,7 +3,7 @@ import { parseEndpoint } from "../../client/endpoints.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
-import type { Cluster } from "../cluster/cluster.ts";
+import type { Cluster, ClusterMember, Spare } from "../cluster/cluster.ts";
 import { FaultController } from "../faults/controller.ts";
 import type { InjectionOptions } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/leaders.ts";
@@ -11,6 +11,7 @@ import { watchSnapshots } from "../faults/snapshots.ts";
 import type { CpuReading } from "../figures/cpu.ts";
 import { LoadDriver, type PhaseRun } from "../load/driver.ts";
 import { driverLimits } from "../load/driver-limit.ts";
+import type { LoadMember } from "../load/kind.ts";
 import type { RunEvent } from "../model/events.ts";
 import { type Plan, SNAPSHOT } from "../model/plan.ts";
 import { formatCount, formatRate } from "../report/format.ts";
@@ -61,10 +62,6 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     newestChange: () => driver?.newestChange ?? 0,
     putLarge: () => driver?.putLarge() ?? false,
   });
-  const members = cluster.members.map(({ name, clientEndpoint, directClientEndpoint: metricsUrl }) => {
-    const { address, secure } = parseEndpoint(clientEndpoint);
-    return { name, address, scheme: secure ? "https" : "http", metricsUrl } as const;
-  });
   const leadersEnd = new AbortController();
   const leaders = watchLeaders({ cluster, nowNs, record, signal: leadersEnd.signal });
   const awaitsSnapshot = plan.faults.some(({ after }) => after === SNAPSHOT);
@@ -76,7 +73,8 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   let display: NodeJS.Timeout | undefined;
   try {
     driver = await LoadDriver.open({
-      members,
+      members: cluster.members.map(loadMember),
+      spares: cluster.own?.spares.map(loadMember) ?? [],
       plan,
       network: context.network,
       logins: cluster.logins,
@@ -112,6 +110,11 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     driver?.close();
     context.progress.end();
   }
+}
+
+function loadMember({ name, clientEndpoint, directClientEndpoint: metricsUrl }: ClusterMember | Spare): LoadMember {
+  const { address, secure } = parseEndpoint(clientEndpoint);
+  return { name, address, scheme: secure ? "https" : "http", metricsUrl };
 }
 
 /** Null: the cluster is not ours, so the plan has no faults (needs.ts). */

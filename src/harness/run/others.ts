@@ -24,6 +24,11 @@ export function diskNeeds({ faults }: Plan): DiskNeeds {
   return allNeeds(faults.map(({ fault }) => kindOf(fault.kind)?.diskNeeds?.(fault) ?? {}));
 }
 
+/** How many members the plan's faults may add to its own. They take turns, so the most that one of them adds. */
+export function sparesOf({ faults }: Plan): number {
+  return Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind)?.spares?.(fault) ?? 0));
+}
+
 /** As far as the target's own words tell. */
 export function buildOf(target: LaunchedTarget): Build {
   if (target.kind !== "etcd") return { kind: "ts" };

@@ -21,7 +21,7 @@ import { Journal } from "./journal.ts";
 import { judgeRecorded } from "./judge.ts";
 import { type Access, connectMembers, launchMembers, type Subject } from "./launch.ts";
 import { type LoadResult, runLoad } from "./load.ts";
-import { buildOf, diskNeeds, memberFlags, otherTargets, refuseBuilds } from "./others.ts";
+import { buildOf, diskNeeds, memberFlags, otherTargets, refuseBuilds, sparesOf } from "./others.ts";
 import { findRuntime, isEnvironmental, type Runtime } from "./runtime.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
 
@@ -211,6 +211,7 @@ class Run {
         others,
         flags: memberFlags(plan),
         disks: diskNeeds(plan),
+        spares: sparesOf(plan),
         logins: users > 0 ? makeLogins(users) : undefined,
         keep,
         environment,

@@ -11,7 +11,7 @@ import type { Runtime, RuntimeOptions } from "./runtime.ts";
 
 /** Members as containers of the engine that Docker's own client would take. */
 export async function findContainers(options: RuntimeOptions): Promise<Runtime> {
-  const { members, logLevel, flags = {}, logins, keep, environment, say, signal, target } = options;
+  const { members, spares = 0, logLevel, flags = {}, logins, keep, environment, say, signal, target } = options;
   const dataMegabytes = options.resources.dataMegabytes ?? options.disks?.megabytes ?? null;
   const resources = { ...options.resources, dataMegabytes };
   const others = options.others ?? new Map<string, LaunchedTarget>();
@@ -35,6 +35,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
         engine,
         images,
         members,
+        spares,
         resources,
         logLevel,
         flags,

@@ -23,6 +23,8 @@ export interface RuntimeOptions extends Pick<Plan, "runtime" | "proxy" | "member
   readonly flags?: MemberFlags;
   /** The same of their disks. */
   readonly disks?: DiskNeeds;
+  /** So many members they may add. */
+  readonly spares?: number;
   /** Absent: nobody has to log in. */
   readonly logins?: Logins | undefined;
   /** Keeps the members' data. */
@@ -64,7 +66,7 @@ export function isEnvironmental(error: unknown): error is Error {
 }
 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
-  const { members, logLevel, flags = {}, logins, keep, signal, environment } = options;
+  const { members, spares = 0, logLevel, flags = {}, logins, keep, signal, environment } = options;
   const target = await findProgram(options.target, options);
   // Whoever cannot do without is refused; a nemesis draws something else.
   const { megabytes, ...needs } = options.disks ?? {};
@@ -82,6 +84,7 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
       const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...own };
       const made = {
         members,
+        spares,
         runDir,
         logLevel,
         flags,

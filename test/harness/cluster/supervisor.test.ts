@@ -59,6 +59,17 @@ test("a member that ends by itself is a crash and stays down", { timeout }, asyn
   }
 });
 
+test("one that is being removed may end in order, and stays down; its crash is still one", { timeout }, async (t) => {
+  for (const code of [0, 4]) {
+    const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", `process.exit(${code})`]);
+    supervisor.mayLeave = true;
+    supervisor.start();
+    await eventually(() => exits.length === 1);
+    assert.deepEqual(exits, [{ member: "n1", code, signal: null, planned: code === 0, crashed: code !== 0 }]);
+    assert.equal(clock.started, 0, "no restart is waited for");
+  }
+});
+
 test("one that may end by itself, for what is done to it, has not crashed, and stays down", { timeout }, async (t) => {
   const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", "process.exit(4)"]);
   supervisor.mayEnd = true;

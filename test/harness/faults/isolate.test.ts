@@ -22,7 +22,11 @@ test("a minority goes as a group and leaves a quorum; of a majority everybody is
   for (const count of [3, 4, 5, 7]) {
     const all = names(count);
     const quorum = Math.floor(count / 2) + 1;
-    const cluster = { members: all.map((name) => ({ name })), leader: async () => ({ member: "n2", term: 1 }) };
+    const cluster = {
+      members: all.map((name) => ({ name })),
+      spares: [],
+      leader: async () => ({ member: "n2", term: 1 }),
+    };
     const of = (choice: GroupChoice, way: "in" | "out" | null = null): Promise<Isolation> =>
       isolate(choice, way, {
         cluster: cluster as never,
@@ -115,4 +119,13 @@ test("what comes and goes is there, is not, and is there again", { timeout }, as
   assert.equal(typeof (await lasted?.()), cut ? "object" : "string", "nothing was sent while it was there");
   assert.ok(figures.has("connections cut"));
   await heal();
+});
+
+test("who joins during a cut does not reach across it", async (t) => {
+  const { cluster } = await fakeCluster(t);
+  const spares = [{ name: "n4", clientEndpoint: "", directClientEndpoint: "", peerUrl: "" }];
+  const context = { cluster: { ...cluster, spares }, chance: new Prng(1), interrupted: t.signal };
+  assert.deepEqual((await isolate("leader", "out", context)).pairs.map(String), ["n2,n1", "n2,n3", "n2,n4"]);
+  const { pairs } = bridge(["n1", "n2", "n3"], "n2", new Prng(1), ["n4"]);
+  assert.equal(pairs.filter((pair) => pair.includes("n4")).length, 2);
 });

@@ -1,16 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { begin, type FakeCluster, fakeCluster } from "./support.ts";
-
-/** Members whose processes end and begin when they are told to. */
-function mortal({ cluster }: FakeCluster): FakeCluster["cluster"] {
-  const down = new Set<string>();
-  return Object.defineProperties(Object.create(cluster), {
-    members: { get: () => cluster.members.map((member) => ({ ...member, pid: down.has(member.name) ? null : 1 })) },
-    kill: { value: async (member: string) => void down.add(member) },
-    restart: { value: async (member: string) => void down.delete(member) },
-  }) as FakeCluster["cluster"];
-}
+import { begin, fakeCluster, mortal } from "./support.ts";
 
 test("the leader, a follower or everybody is killed, stays down, and is started again", async (t) => {
   const cluster = mortal(await fakeCluster(t));

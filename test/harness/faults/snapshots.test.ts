@@ -30,7 +30,12 @@ test("a member's log tells when it begins to send a snapshot, and that is a mome
     events.push(event);
     moments.happened(event);
   };
-  const watching = watchSnapshots({ cluster: { members, logFile }, nowNs: () => 5, record, signal: end.signal });
+  const watching = watchSnapshots({
+    cluster: { members, spares: [], logFile },
+    nowNs: () => 5,
+    record,
+    signal: end.signal,
+  });
   const came = moments.next("snapshot", end.signal);
   const [first = "", ...others] = LINES;
   appendFileSync(logFile("n2"), first.slice(0, 60));

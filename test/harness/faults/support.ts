@@ -54,6 +54,7 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
       return this;
     },
     members,
+    spares: [],
     proxyUrl: toxiproxy.url,
     proxyVersion: "",
     builds: { own: { kind: "ts" }, others: new Map() },
@@ -69,6 +70,8 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
     disks: {} as OwnCluster["disks"],
     logFile: unused,
     mayEnd: unused,
+    mayLeave: unused,
+    vacate: unused,
     kill: unused,
     terminate: unused,
     changeProgram: unused,
@@ -81,6 +84,17 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
     killAll: unused,
   };
   return { cluster, toxiproxy, claims, listen: new Map(states.map((state) => [state.name, state.listen])) };
+}
+
+/** Members whose processes end and begin when they are told to. */
+export function mortal({ cluster }: FakeCluster): FakeCluster["cluster"] {
+  const down = new Set<string>();
+  return Object.defineProperties(Object.create(cluster), {
+    members: { get: () => cluster.members.map((member) => ({ ...member, pid: down.has(member.name) ? null : 1 })) },
+    kill: { value: async (member: string) => void down.add(member) },
+    terminate: { value: async (member: string) => void down.add(member) },
+    restart: { value: async (member: string) => void down.delete(member) },
+  }) as FakeCluster["cluster"];
 }
 
 export interface Begun {

@@ -8,13 +8,14 @@ import { fileURLToPath } from "node:url";
 import type { Prng } from "../../../base/prng.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { makeDirectories } from "../../../env/node/directories.ts";
-import type { Builds, Cluster, ClusterMember, OwnCluster } from "../cluster.ts";
+import type { Builds, Cluster, ClusterMember, OwnCluster, Spare } from "../cluster.ts";
 import type { StorageEnvironment } from "../environment.ts";
 import type { Logins } from "../logins.ts";
 import { MemberProbes } from "../member-probes.ts";
 import type { ProxyControl } from "../network.ts";
 import type { Ports } from "../ports.ts";
 import { memberLogFile, PROXY_NAME } from "../process-cluster.ts";
+import { Seats } from "../seats.ts";
 import { type MemberExit, TERMINATE_LIMIT_MS } from "../supervisor.ts";
 import { memberDataDir } from "../targets.ts";
 import { type DeathWatch, watchDeaths } from "./deaths.ts";
@@ -25,7 +26,7 @@ import { removeCluster } from "./leftovers.ts";
 import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { inspectStorage } from "./storage.ts";
-import { DATA_DIR, type MemberPlace, type Topology } from "./topology.ts";
+import { DATA_DIR, type MemberPlace, peerUrl, type Topology } from "./topology.ts";
 
 /** As which the engine is told to have ended, when it does not answer any more. */
 const ENGINE_NAME = "docker engine";
@@ -46,6 +47,8 @@ export interface DockerClusterOptions {
   readonly engine: Engine;
   readonly images: ClusterImages;
   readonly topology: Topology;
+  /** So many of its members, the last ones, do not start with the others. Default: none. */
+  readonly spares?: number;
   readonly runDir: string;
   readonly ports: Ports;
   readonly published: PublishedPorts;
@@ -62,12 +65,10 @@ export interface DockerClusterOptions {
 /** What a member's container is made for. */
 export interface MemberLife {
   readonly image: MemberImage;
-  /** How many it had before. */
-  readonly containers: number;
   /** How often its data was thrown away. */
   readonly disks: number;
-  /** The peer URLs of whom it joins; null: it founds the cluster. */
-  readonly joins: readonly string[] | null;
+  /** Of all that belong to the cluster when it comes; with its first disk it founds the cluster with them. */
+  readonly peerUrls: readonly string[];
 }
 
 interface Member {
@@ -83,9 +84,11 @@ export class DockerCluster implements OwnCluster {
   readonly builds: Builds;
   readonly logins: Logins | undefined;
   readonly disks: DockerDisks;
+  readonly spares: readonly Spare[];
   /** Set by whoever launches it, once the proxy has said it. */
   proxyVersion = "";
   readonly #options: DockerClusterOptions;
+  readonly #seats: Seats<MemberPlace>;
   readonly #members: readonly Member[];
   readonly #proxyLog: LogFile;
   readonly #direct: MemberProbes;
@@ -114,8 +117,11 @@ export class DockerCluster implements OwnCluster {
     this.control = options.connect(this.proxyUrl);
     this.#members = topology.members.map((place) => ({ place, container: this.#memberContainer(place) }));
     this.#proxyLog = this.#logFile(PROXY_NAME, topology.proxyContainer);
+    this.#seats = new Seats(topology.members, options.spares);
+    this.spares = this.#seats.spares.map((place) => ({ ...this.#endpointsOf(place), peerUrl: peerUrl(place) }));
+    const belongs = (name: string): boolean => this.#seats.isTaken(name);
     const endpoints = [...published.direct].map(([name, port]) => [name, this.#url(port)] as const);
-    this.#direct = new MemberProbes(new Map(endpoints), options.prng, { login: options.logins?.operator });
+    this.#direct = new MemberProbes(new Map(endpoints), options.prng, { login: options.logins?.operator }, belongs);
   }
 
   /** Before the first container. */
@@ -135,11 +141,12 @@ export class DockerCluster implements OwnCluster {
     });
   }
 
+  /** A spare's container is made when it joins. */
   async startMember(name: string, make: (life: MemberLife) => Promise<void>): Promise<void> {
-    const life = { image: this.#options.images, containers: 0, disks: 0, joins: null };
+    const life = { image: this.#options.images, disks: 0, peerUrls: this.#seats.founders.map(peerUrl) };
     this.#makes.set(name, make);
     this.#lives.set(name, life);
-    await this.#member(name).container.startFirst(() => make(life));
+    if (this.#seats.isTaken(name)) await this.#member(name).container.startFirst(() => make(life));
   }
 
   async startProxy(start: () => Promise<void>): Promise<void> {
@@ -155,14 +162,12 @@ export class DockerCluster implements OwnCluster {
   }
 
   get members(): readonly ClusterMember[] {
-    const { published, runDir } = this.#options;
-    return this.#members.map(({ place: { name }, container }) => ({
-      name,
-      clientEndpoint: this.#url(published.client.get(name) as number),
-      directClientEndpoint: this.#url(published.direct.get(name) as number),
+    const seated = this.#members.filter(({ place }) => this.#seats.isTaken(place.name));
+    return seated.map(({ place, container }) => ({
+      ...this.#endpointsOf(place),
       pid: container.pid,
       hasCrashed: container.hasCrashed,
-      dataDir: memberDataDir(runDir, name),
+      dataDir: memberDataDir(this.#options.runDir, place.name),
     }));
   }
 
@@ -216,6 +221,16 @@ export class DockerCluster implements OwnCluster {
     this.#member(member).container.mayEnd = may;
   }
 
+  mayLeave(spare: string): void {
+    this.#member(spare).container.mayLeave = true;
+  }
+
+  async vacate(spare: string): Promise<void> {
+    this.#seats.vacate(spare);
+    await this.terminate(spare);
+    this.#member(spare).container.mayLeave = false;
+  }
+
   async kill(member: string): Promise<void> {
     await this.#member(member).container.kill();
   }
@@ -234,13 +249,14 @@ export class DockerCluster implements OwnCluster {
   }
 
   async emptyDisk(member: string, peerUrls: readonly string[]): Promise<void> {
-    await this.#change(member, { disks: (this.#lives.get(member)?.disks ?? 0) + 1, joins: peerUrls });
+    await this.#change(member, { disks: (this.#lives.get(member)?.disks ?? 0) + 1, peerUrls });
+    this.#seats.take(member);
   }
 
   /** From its next start on. */
   async #change(member: string, change: Partial<MemberLife>): Promise<void> {
     const before = this.#lives.get(member) as MemberLife;
-    const life = { ...before, ...change, containers: before.containers + 1 };
+    const life = { ...before, ...change };
     this.#lives.set(member, life);
     await this.#member(member).container.replace(async () => await this.#makes.get(member)?.(life));
   }
@@ -314,7 +330,9 @@ export class DockerCluster implements OwnCluster {
     const proxy = engine.dockerode.getContainer(topology.proxyContainer);
     await proxy.stop({ t: Math.ceil(PROXY_GRACE_MS / 1000), ...limited() }).catch(() => undefined);
     await Promise.all([...this.#members.map(({ place }) => place.name), PROXY_NAME].map((name) => this.logOf(name)));
-    if (keepData) await Promise.all(this.#members.map(({ place }) => this.#saveData(place)));
+    // A spare that never joined has no container.
+    const stored = topology.members.filter(({ name }) => this.#seats.isTaken(name) || this.#lives.get(name)?.disks);
+    if (keepData) await Promise.all(stored.map((place) => this.#saveData(place)));
     await this.#remove();
     await this.#close();
   }
@@ -373,6 +391,12 @@ export class DockerCluster implements OwnCluster {
   #logFile(name: string, container: string): LogFile {
     const { engine, runDir } = this.#options;
     return new LogFile(memberLogFile(runDir, name), this.#container(container), engine.dockerode.modem);
+  }
+
+  #endpointsOf({ name }: MemberPlace): Omit<Spare, "peerUrl"> {
+    const { client, direct } = this.#options.published;
+    const [proxied, past] = [client.get(name) as number, direct.get(name) as number];
+    return { name, clientEndpoint: this.#url(proxied), directClientEndpoint: this.#url(past) };
   }
 
   #url(port: number): string {

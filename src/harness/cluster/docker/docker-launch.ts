@@ -6,7 +6,7 @@ import { Prng } from "../../../base/prng.ts";
 import type { LogLevel, Resources } from "../../model/plan.ts";
 import { LaunchError, type MemberFlags } from "../cluster.ts";
 import { processStart } from "../identity.ts";
-import { joining } from "../joining.ts";
+import { founding, joining } from "../joining.ts";
 import type { Logins } from "../logins.ts";
 import type { ProxyControl } from "../network.ts";
 import { Ports } from "../ports.ts";
@@ -42,6 +42,8 @@ export interface DockerLaunchOptions {
   readonly engine: Engine;
   readonly images: ClusterImages;
   readonly members: number;
+  /** So many more get their networks, proxies and volumes, and join when a fault adds them. Default: none. */
+  readonly spares?: number;
   readonly resources: Resources;
   readonly logLevel: LogLevel;
   /** Of each member, beyond those that it needs. */
@@ -65,13 +67,13 @@ export interface DockerLaunchOptions {
  * serve through them under one leader. When it rejects (LaunchError, or the signal's reason), nothing is left in the engine.
  */
 export async function launchInContainers(options: DockerLaunchOptions): Promise<DockerCluster> {
-  const { engine, members, signal, say } = options;
+  const { engine, members, spares = 0, signal, say } = options;
   signal.throwIfAborted();
   if (!isLocal(engine))
     say(
       `the engine is not on this machine: ports are open at its address ${engine.address} to whoever reaches it, without passwords`,
     );
-  const topology = topologyOf(randomBytes(6).toString("hex"), members);
+  const topology = topologyOf(randomBytes(6).toString("hex"), members + spares);
   const ports = new Ports();
   const prng = new Prng(options.seed);
   const published = await publish(topology, ports);
@@ -230,7 +232,7 @@ class Launch {
     await dockerode.createVolume({ Name: object, Labels, Driver: "local", ...inMemory, ...limited() });
   }
 
-  #memberSpec(member: MemberPlace, { image, containers, disks, joins }: MemberLife): ContainerSpec {
+  #memberSpec(member: MemberPlace, { image, disks, peerUrls }: MemberLife): ContainerSpec {
     const { name, object, alias } = member;
     const { resources, engine, logLevel, flags: more, told } = this.#options;
     const client = this.#published.client.get(name) as number;
@@ -250,7 +252,7 @@ class Launch {
       image: image.member,
       command: [
         ...(image.first ?? []),
-        ...(joins === null ? flags : joining(flags, joins)),
+        ...(disks === 0 ? founding : joining)(flags, peerUrls),
         ...logFlags(image.kind, logLevel),
         ...flagWords(image, more),
       ],
@@ -260,7 +262,7 @@ class Launch {
       volumes: new Map([[object, DATA_DIR], ...this.#shared]),
       environment: told === true ? { [TOLD_VARIABLE]: `${TOLD_DIR}/${toldName(name)}` } : {},
       limits: resources,
-      created: async () => (containers === 0 ? await this.#release([direct]) : undefined),
+      created: () => this.#release([direct]),
     };
   }
 

@@ -51,6 +51,8 @@ export class MemberContainer {
   #crashed = false;
   /** Something is done to it by which it may well end. */
   mayEnd = false;
+  /** As Supervisor has it. */
+  mayLeave = false;
   #restart: Timer | null = null;
   /** Its next start: a container that is there already is only started. */
   #next: (() => Promise<unknown>) | null = null;
@@ -156,7 +158,7 @@ export class MemberContainer {
     log.follow();
     const exit = exitOf(exitCode);
     // As Supervisor has it.
-    const planned = this.#stopped || (isCrash(exit) ? this.mayEnd : this.#asked);
+    const planned = this.#stopped || (isCrash(exit) ? this.mayEnd : this.#asked || this.mayLeave);
     // A member that took more memory than its container may have was killed, too, but nobody else did it.
     if (!planned && exit.signal === "SIGKILL") void this.#ranOutOfMemory().then((oom) => this.#ended(exit, false, oom));
     else this.#ended(exit, planned, !planned && isCrash(exit));

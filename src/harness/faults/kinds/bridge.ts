@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { belongs, everyName } from "../../cluster/cluster.ts";
 import { keepApart, type Separation } from "../apart.ts";
 import { every, withEvery } from "../come-and-go.ts";
 import { cutWay } from "../cut.ts";
@@ -19,7 +20,8 @@ export const BRIDGE: FaultKind<Separation> = {
     const { cluster, chance, interrupted } = context;
     const leader = (await soonLeader(cluster, interrupted))?.member ?? "";
     const names = cluster.members.map(({ name }) => name);
-    const isolation = bridge(names, leader, chance);
+    const later = everyName(cluster).filter((name) => !belongs(cluster, name));
+    const isolation = bridge(names, leader, chance, later);
     return await keepApart(isolation, how, `the halves of the cluster meet only in ${isolation.members[0]}`, context);
   },
 };

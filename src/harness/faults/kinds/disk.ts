@@ -4,7 +4,9 @@ import { readMetrics } from "../../../client/metrics.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import { chooseMember } from "../choose.ts";
+import { isDown, keepDown } from "../down.ts";
 import type { Effect, FaultContext, FaultKind } from "../fault.ts";
+import { hold, isHeld } from "../holds.ts";
 
 const TROUBLES = ["full", "slow", "forgetful"] as const;
 const CHOICES = [...MEMBER_CHOICES, "all"] as const;
@@ -87,11 +89,12 @@ type Trouble = (
 /** A member that finds no room for its log has to end: that is part of it. */
 const full: Trouble = async (members, whose, { cluster, undo, figure }) => {
   const { disks } = cluster;
-  undo(async () => {
-    for (const member of members) await disks.clear(member);
-    await Promise.all(members.map((member) => revive(cluster, member)));
-    for (const member of members) cluster.mayEnd(member, false);
-  });
+  const makeRoom = async (member: string): Promise<void> => {
+    await disks.clear(member);
+    await revive(cluster, member);
+    cluster.mayEnd(member, false);
+  };
+  undo(await hold(cluster, members, "full", makeRoom));
   let taken = 0;
   const fill = async (): Promise<void> => {
     for (const member of members) taken += await disks.fill(member);
@@ -125,7 +128,12 @@ const full: Trouble = async (members, whose, { cluster, undo, figure }) => {
 async function revive(cluster: FaultContext["cluster"], member: string): Promise<void> {
   const untilMs = performance.now() + REVIVE_LIMIT_MS;
   do {
-    if (isDown(cluster, member)) await cluster.restart(member);
+    if (isDown(cluster, member)) {
+      // Another fault starts it, when its own time is over.
+      if (isHeld(cluster, member, "down")) return;
+      const start = await keepDown(cluster, [member]);
+      await start();
+    }
     if (await cluster.servesLinearizable(member, SERVES_LIMIT_MS)) return;
     await delay(POLL_MS);
   } while (performance.now() < untilMs);
@@ -135,7 +143,7 @@ const slow: Trouble = async (members, whose, { cluster, undo, figure }, syncMs) 
   const ask = (): Promise<readonly (Syncs | null)[]> =>
     Promise.all(members.map((member) => readSyncs(endpointOf(cluster, member))));
   const before = await ask();
-  undo(async () => void (await Promise.all(members.map((member) => cluster.disks.slow(member, 0)))));
+  undo(await hold(cluster, members, "slow", (member) => cluster.disks.slow(member, 0)));
   for (const member of members) await cluster.disks.slow(member, syncMs);
   return {
     description: `each sync on ${whose} takes about ${syncMs} ms longer`,
@@ -160,15 +168,15 @@ const slow: Trouble = async (members, whose, { cluster, undo, figure }, syncMs) 
 /** What was acknowledged has been synced, so that nobody misses what is lost: all members at once are what tells. */
 const forgetful: Trouble = async (members, whose, { cluster, undo, figure }) => {
   const { disks } = cluster;
-  undo(async () => {
-    for (const member of members) await disks.forget(member, false);
-    await Promise.all(members.map((member) => cluster.restart(member)));
-  });
+  let start = async (): Promise<void> => undefined;
+  undo(() => start());
+  undo(await hold(cluster, members, "forgetful", (member) => disks.forget(member, false)));
   for (const member of members) await disks.forget(member, true);
   return {
     description: `${whose} forgets what is not synced, and it is killed in the end`,
     async goOn(ended) {
       if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
+      start = await keepDown(cluster, members);
       await Promise.all(members.map((member) => cluster.kill(member)));
     },
     async lasted() {
@@ -180,10 +188,6 @@ const forgetful: Trouble = async (members, whose, { cluster, undo, figure }) => 
     },
   };
 };
-
-function isDown(cluster: FaultContext["cluster"], member: string): boolean {
-  return cluster.members.some(({ name, pid }) => name === member && pid === null);
-}
 
 async function readSyncs(endpoint: string): Promise<Syncs | null> {
   const found = await readMetrics(endpoint, [`${SYNCS}_count`, `${SYNCS}_sum`]);

@@ -2,10 +2,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
+import { everyName, founderNames } from "../../cluster/cluster.ts";
 import { canKeepFewEntries, KEPT_ENTRIES_IF_KNOWN } from "../../cluster/targets.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import { chooseMember } from "../choose.ts";
+import { keepDown } from "../down.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { peerLines } from "../lines.ts";
 import { Operator } from "../operator.ts";
@@ -55,16 +57,15 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
   async inject({ member: choice, transferMs }, context) {
     const { cluster, undo, figure } = context;
     const operator = new Operator(context);
-    const member = await chooseMember(choice, context);
-    undo(async () => {
-      if (cluster.members.some(({ name, pid }) => name === member && pid === null)) await cluster.restart(member);
-    });
+    const member = await chooseMember(choice, context, founderNames(cluster));
+    let start = await keepDown(cluster, [member]);
+    undo(() => start());
     await cluster.terminate(member);
     return {
       members: [member],
       description: `${choice} ${member} is away until it needs a snapshot`,
       async goOn() {
-        const others = cluster.members.map(({ name }) => name).filter((name) => name !== member);
+        const others = founderNames(cluster).filter((name) => name !== member);
         const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
         const hadSnapshot = async (): Promise<boolean> =>
           ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
@@ -78,10 +79,10 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
             unit: "count",
           });
           const storeBytes = await compact(others.map((other) => operator.at(other)));
-          const toxics = narrowing(context.name, member, others, storeBytes / transferMs);
+          const toxics = narrowing(context.name, member, everyName(cluster), storeBytes / transferMs);
           await addToxics(context, toxics);
           const startMs = performance.now();
-          await cluster.restart(member);
+          await start();
           const back = comeBack(member, context);
           // The load may write more than the narrow line carries: behind it the member would never catch up.
           await atMost(START_MS + transferMs, back);
@@ -90,6 +91,7 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
           figure({ name: "back after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
           if (context.interrupted.aborted || (await hadSnapshot())) return;
           if (performance.now() > untilMs) throw new Error(`${member} came back without a snapshot`);
+          start = await keepDown(cluster, [member]);
           await cluster.terminate(member);
         }
       },
@@ -136,11 +138,11 @@ async function compact(members: readonly EtcdClient[]): Promise<number> {
 function narrowing(
   fault: string,
   member: string,
-  others: readonly string[],
+  all: readonly string[],
   kilobytesPerSecond: number,
 ): readonly PlacedToxic[] {
   const rate = Math.max(1, Math.round(kilobytesPerSecond));
-  const lines = others.flatMap((other) => peerLines(other, member));
+  const lines = all.flatMap((other) => (other === member ? [] : peerLines(other, member)));
   return lines.map(({ proxy, stream }) => {
     const name = `${fault}-${stream}`;
     return { proxy, toxic: { name, stream, toxicity: 1, type: "bandwidth", attributes: { rate } } };

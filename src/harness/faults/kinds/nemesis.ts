@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { Prng } from "../../../base/prng.ts";
-import type { Builds } from "../../cluster/cluster.ts";
+import { type Builds, founderNames } from "../../cluster/cluster.ts";
 import type { Fault } from "../../model/plan.ts";
 import { duration, moment } from "../../plan/duration.ts";
 import { drawSettings } from "../draw-settings.ts";
@@ -10,7 +10,7 @@ import { allNeeds, leastOf } from "../member-needs.ts";
 
 const TRIES = 100;
 const BY_ITSELF =
-  "All alike by itself, but for those for which members have to be started in another way (`quota`, `disk`, `power-loss`, `fall-behind`): these come only where they are named.";
+  "All alike by itself, but for those for which members have to be started in another way (`quota`, `disk`, `power-loss`, `fall-behind`, `grow`): these come only where they are named.";
 
 interface Nemesis {
   /** Relative weights by the kind's name; absent: all alike. */
@@ -52,12 +52,14 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
       leastOf(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ memberFlags }) => memberFlags?.({}) ?? {})),
     diskNeeds: ({ kinds }) =>
       allNeeds(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ diskNeeds }) => diskNeeds?.({}) ?? {})),
+    spares: ({ kinds }) =>
+      Math.max(0, ...drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ spares }) => spares?.({}) ?? 0)),
     refuse({ kinds }, builds) {
       const fault = draw(drawn, kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
       return typeof fault === "string" ? fault : null;
     },
     async inject({ kinds, eachMs, restMs }, { cluster, chance, name, also }) {
-      const members = cluster.members.map((member) => member.name);
+      const members = founderNames(cluster);
       return {
         members,
         description: `faults drawn from the seed, ${eachMs} ms each`,
@@ -100,7 +102,7 @@ function pick(kinds: readonly FaultKind[], weights: Nemesis["kinds"], chance: Pr
   return found ?? (kinds.findLast((kind) => weightOf(kind, weights) > 0) as FaultKind);
 }
 
-function weightOf({ name, memberFlags, diskNeeds }: FaultKind, weights: Nemesis["kinds"]): number {
-  const isReady = memberFlags === undefined && diskNeeds === undefined;
+function weightOf({ name, memberFlags, diskNeeds, spares }: FaultKind, weights: Nemesis["kinds"]): number {
+  const isReady = memberFlags === undefined && diskNeeds === undefined && spares === undefined;
   return weights === undefined ? Number(isReady) : (weights[name] ?? 0);
 }

@@ -3,6 +3,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { chooseMember } from "../choose.ts";
 import type { FaultKind } from "../fault.ts";
+import { hold } from "../holds.ts";
 
 /** SIGSTOP, or the freezer of its container: the kernel goes on accepting for the member, and its clocks jump when it wakes up. */
 export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
@@ -17,7 +18,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
     const member = await chooseMember(choice, context);
     const pid = pidOf(cluster, member);
     if (pid === null) throw new Error(`${member} is down, and what does not run cannot be paused`);
-    context.undo(() => cluster.resume(member));
+    context.undo(await hold(cluster, [member], "paused", () => cluster.resume(member)));
     await cluster.pause(member);
     return {
       members: [member],

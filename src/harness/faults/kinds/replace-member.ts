@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { founderNames } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { chooseMember, inAnyOrder } from "../choose.ts";
 import type { FaultKind } from "../fault.ts";
@@ -24,8 +25,8 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   fewestMembers: () => 3,
   async inject({ member: choice, learner }, context) {
     const { cluster, chance, interrupted, figure } = context;
-    const names = cluster.members.map(({ name }) => name);
-    const members = choice === "all" ? inAnyOrder(names, chance) : [await chooseMember(choice, context)];
+    const names = founderNames(cluster);
+    const members = choice === "all" ? inAnyOrder(names, chance) : [await chooseMember(choice, context, names)];
     const membership = new Membership(context);
     const replaced =
       choice === "all"

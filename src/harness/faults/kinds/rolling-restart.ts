@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { inAnyOrder } from "../choose.ts";
 import type { FaultKind } from "../fault.ts";
-import { restartInTurn, startAll } from "../rolling.ts";
+import { restartInTurn } from "../rolling.ts";
 
 export const ROLLING_RESTART: FaultKind<object> = {
   name: "rolling-restart",
@@ -10,12 +10,11 @@ export const ROLLING_RESTART: FaultKind<object> = {
   needs: ["own-cluster"],
   fewestMembers: () => 1,
   async inject(_, context) {
-    const { cluster, chance, undo, figure } = context;
+    const { cluster, chance, figure } = context;
     const members = inAnyOrder(
       cluster.members.map(({ name }) => name),
       chance,
     );
-    undo(() => startAll(cluster));
     return {
       members,
       description: `members restarted one by one: ${members.join(", ")}`,

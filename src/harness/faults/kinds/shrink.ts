@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
+import { founderNames } from "../../cluster/cluster.ts";
 import { inAnyOrder } from "../choose.ts";
 import type { FaultKind } from "../fault.ts";
 import { Membership } from "../membership.ts";
@@ -21,7 +22,7 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
   fewestMembers: ({ to = 2 }) => to + 1,
   async inject({ to: wanted }, context) {
     const { cluster, chance, figure } = context;
-    const all = cluster.members.map(({ name }) => name);
+    const all = founderNames(cluster);
     const to = wanted ?? Math.floor(all.length / 2) + 1;
     const leaving = inAnyOrder(all, chance).slice(to);
     const membership = new Membership(context);

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { chooseMember } from "../choose.ts";
+import { keepDown } from "../down.ts";
 import type { FaultKind } from "../fault.ts";
 
 /** SIGTERM: a leader may hand over before it ends, and everything it has is written. */
@@ -15,7 +16,7 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
     const { cluster, undo, figure } = context;
     const member = await chooseMember(choice, context);
     const startMs = performance.now();
-    undo(() => cluster.restart(member));
+    undo(await keepDown(cluster, [member]));
     await cluster.terminate(member);
     figure({ name: "ended after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
     return {

@@ -1,11 +1,11 @@
 import { z } from "zod";
-import type { Build } from "../../cluster/cluster.ts";
+import { type Build, founderNames } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
 import { parseTarget } from "../../plan/target.ts";
 import { inAnyOrder } from "../choose.ts";
 import { announceDowngrade } from "../downgrade.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { restartInTurn, startAll, type Turn } from "../rolling.ts";
+import { restartInTurn, type Turn } from "../rolling.ts";
 import { announcedDowngrade, upgradeRefusal } from "../upgrades.ts";
 
 interface Upgrade {
@@ -39,14 +39,11 @@ export const UPGRADE: FaultKind<Upgrade> = {
   programs: ({ to }) => [to],
   refuse: ({ to, back }, { own, others }) => upgradeRefusal(own, others.get(to) as Build, back),
   async inject({ to, back }, context) {
-    const { cluster, chance, undo, figure } = context;
-    const members = inAnyOrder(
-      cluster.members.map(({ name }) => name),
-      chance,
-    );
+    const { cluster, chance, figure } = context;
+    // Spares come first, also those that are not there: none may join with a build that all others have left behind.
+    const members = [...cluster.spares.map(({ name }) => name), ...inAnyOrder(founderNames(cluster), chance)];
     const { own, others } = cluster.builds;
     const other = others.get(to) as Build;
-    undo(() => startAll(cluster));
     return {
       members,
       description: `members restarted one by one with ${to}${back ? ", and back" : ""}: ${members.join(", ")}`,

@@ -1,0 +1,16 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readEvents } from "../../../src/harness/history/run-files.ts";
+import { GROWING, Workplace } from "../../support/faultline.ts";
+
+test("a run in which the cluster grows passes, and ends with those that began it", async (t) => {
+  const place = new Workplace(GROWING);
+  t.after(() => place.remove());
+  const { code, stdout, stderr } = await place.run("--target", "ts").ended;
+  assert.equal(code, 0, stderr + stdout);
+  const events = readEvents(place.runs()[0] ?? "");
+  const started = events.flatMap((event) => (event.kind === "member-started" ? [event.member] : []));
+  assert.deepEqual(started, ["n1", "n2"]);
+  const converged = events.find((event) => event.kind === "converged");
+  assert.deepEqual(Object.keys(converged?.revisions ?? {}), ["n1"]);
+});
