@@ -85,7 +85,7 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
     if (hunted.kinds.some(({ first }) => first.broken.some((failure) => !isCrashFailure(failure)))) return EXIT.safety;
     if (interrupt.by !== null) return stoppedBy(interrupt.by);
     if (hunted.kinds.some(({ failure }) => failure !== TOO_QUIET)) return EXIT.gate;
-    return hunted.kinds.length > 0 || hunted.passed === 0 ? EXIT.inconclusive : EXIT.pass;
+    return hunted.kinds.length + hunted.idle.length > 0 || hunted.passed === 0 ? EXIT.inconclusive : EXIT.pass;
   } finally {
     interrupt.close();
   }
@@ -134,9 +134,10 @@ async function shrinkFound(
   return shrunk;
 }
 
-function huntText({ plans, passed, kinds }: Hunted, target: string, seed: number): string {
+function huntText({ plans, passed, kinds, idle }: Hunted, target: string, seed: number): string {
   const end = `${plans} plans on ${target} from seed ${seed}, ${passed} of them passed: ${kinds.length === 0 ? "nothing found" : `${kinds.length} kind${kinds.length === 1 ? "" : "s"} of failure`}`;
-  return [...kinds.flatMap((kind) => kindLines(kind, target)), end].join("\n");
+  const idleLines = idle.map((check) => `${check} had nothing to judge in most of its runs`);
+  return [...kinds.flatMap((kind) => kindLines(kind, target)), ...idleLines, end].join("\n");
 }
 
 function kindLines({ failure, count, first: { plan, folder }, shrunk }: Kind, target: string): readonly string[] {

@@ -7,7 +7,7 @@ import { planText } from "../harness/plan/plan.ts";
 import { RunError } from "../harness/run/error.ts";
 import { runPlan } from "../harness/run/run.ts";
 import type { Catch } from "../harness/series/hunt/hunt.ts";
-import { failuresOf, odditiesOf } from "../harness/series/trials/failure.ts";
+import { failuresOf, idleChecksOf, odditiesOf } from "../harness/series/trials/failure.ts";
 import type { Interrupt } from "./interrupt.ts";
 import { faultlineVersion } from "./package.ts";
 import { PLAN_KINDS } from "./plan-file.ts";
@@ -59,13 +59,21 @@ export class TrialRuns {
       );
       const odd = interrupt.by === null ? odditiesOf(verdict, unproven) : [];
       if (broken.length + odd.length === 0) rmSync(folder, { recursive: true, force: true });
-      return { plan, folder, broken, odd, unproven, passed: verdict.exitCode === EXIT.pass };
+      return {
+        plan,
+        folder,
+        broken,
+        odd,
+        unproven,
+        idle: idleChecksOf(verdict),
+        passed: verdict.exitCode === EXIT.pass,
+      };
     } catch (error) {
       if (!(error instanceof RunError) || this.#made === 1 || interrupt.insisted) throw error;
       // Whoever interrupted wants what the runs before have shown.
       const odd = interrupt.by === null ? ["no verdict"] : [];
       progress.say(`a run without a verdict: ${error.message}`);
-      return { plan, folder: "", broken: [], odd, unproven: [], passed: false };
+      return { plan, folder: "", broken: [], odd, unproven: [], idle: [], passed: false };
     }
   }
 }

@@ -11,6 +11,7 @@ import { comeBack } from "./rolling.ts";
 /** Go etcd refuses changes until its members have been connected for 5 s; a learner gets the whole store first. */
 const CHANGE_LIMIT_MS = 60_000;
 const POLL_MS = 250;
+const IN_VAIN = ` within ${CHANGE_LIMIT_MS / 1000} s`;
 /** By cluster: resolves when whoever changed its members last has changed them back. Two at a time might leave it no quorum. */
 const TURNS = new WeakMap<FaultContext["cluster"], Promise<void>>();
 
@@ -161,12 +162,18 @@ export class Membership {
         return await step(this.#operator.at(name));
       } catch (error) {
         const reason = error instanceof Error ? error.message : String(error);
-        const isOver = performance.now() > untilMs || !mayHaveQuorum(cluster.members);
-        if (isOver || interrupted.aborted) throw new Error(`${member} could not be ${done}: ${reason}`);
+        const isLate = performance.now() > untilMs;
+        if (isLate || !mayHaveQuorum(cluster.members) || interrupted.aborted)
+          throw new Error(`${member} could not be ${done}${isLate ? IN_VAIN : ""}: ${reason}`);
       }
       await delay(POLL_MS);
     }
   }
+}
+
+/** Whether a fault is unproven because a change was asked for in vain for all its time. */
+export function saysNotChanged(reason: string): boolean {
+  return new RegExp(` could not be \\w+${IN_VAIN}: `).test(reason);
 }
 
 async function membersOf({ cluster }: EtcdClient): Promise<readonly Member[]> {

@@ -38,6 +38,8 @@ const BY_NUMBER = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 const NO_DEADLINE = {};
 /** As the end of a range: there is none. */
 const TO_THE_END = new Uint8Array(1);
+/** Of the looks back. */
+const NEWEST_SHARE = 0.25;
 /** Keys that a range reads where the plan says nothing. */
 const PER_RANGE = 1000;
 
@@ -161,7 +163,9 @@ export class KvWorkload {
     id: number,
     done: (error: GrpcError | null, answer: TxnResponse | null) => void,
   ): CallHandle {
-    const revision = 1 + Math.floor(this.#chance.float() * this.#newestChange);
+    // Some read the newest revision: where all others are compacted at once, none would ever be answered.
+    const drawn = Math.floor((this.#chance.float() * this.#newestChange) / (1 - NEWEST_SHARE));
+    const revision = Math.max(1, Math.min(1 + drawn, this.#newestChange));
     this.#recorder.lookBack(id, revision);
     const success = [op.put({ key, value: this.#values.write(id) }), op.range({ key, revision })];
     return connection.unary(TXN, TxnRequest.encode(TxnRequest.create({ success })), NO_DEADLINE, done);

@@ -51,7 +51,7 @@ async function grown(learner: boolean) {
 async function isAlone(t: TestContext): Promise<void> {
   assert.deepEqual(Object.keys(await cluster.revisions()), ["n1"]);
   await eventually(() => cluster.servesLinearizable("n1", 1000));
-  const { members } = await at(t, "n1").cluster.memberList();
+  const { members } = await at(t, "n1").cluster.memberList({}, PATIENT);
   assert.deepEqual([members.map(({ name }) => name), cluster.members.length, unplanned], [["n1"], 1, []]);
 }
 
@@ -62,7 +62,15 @@ test("one member becomes three with its data, and one again though a newcomer le
   const n3 = at(t, "n3");
   assert.equal(String(Buffer.from((await n3.kv.range({ key }, PATIENT)).kvs[0]?.value ?? [])), "old");
   const { header } = await n3.kv.put({ key, value: Buffer.from("new") }, PATIENT);
-  await at(t, (await cluster.leader())?.member ?? "").maintenance.moveLeader(header?.memberId ?? 0n);
+  await eventually(async () => {
+    const { member } = (await cluster.leader()) ?? {};
+    // A busy machine may have an election at any moment.
+    if (member !== undefined)
+      await at(t, member)
+        .maintenance.moveLeader(header?.memberId ?? 0n)
+        .catch(() => undefined);
+    return member === "n3";
+  });
   await end();
   await isAlone(t);
   assert.deepEqual([differences, figures.has("shrunk again after")], [[], true]);
@@ -71,7 +79,7 @@ test("one member becomes three with its data, and one again though a newcomer le
 
 test("learners come to vote, and one that is down when it is removed is not started again", { timeout }, async (t) => {
   const { end } = await grown(true);
-  const { members } = await at(t, "n3").cluster.memberList();
+  const { members } = await at(t, "n3").cluster.memberList({}, PATIENT);
   assert.deepEqual(members.map(({ name, isLearner }) => `${name} ${isLearner}`).toSorted(), [
     "n1 false",
     "n2 false",

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { Recorder } from "../../../src/harness/history/recorder.ts";
 import { Keys } from "../../../src/harness/load/keys.ts";
-import { GET_LINEARIZABLE, KvWorkload } from "../../../src/harness/load/kv.ts";
+import { GET_LINEARIZABLE, KvWorkload, PUT_KIND } from "../../../src/harness/load/kv.ts";
+import type { Connection } from "../../../src/harness/load/link.ts";
 import { Values } from "../../../src/harness/load/values.ts";
 import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";
 import {
@@ -84,4 +85,25 @@ test("a look back is taken down as a put, with what the key was at the revision 
   assert.ok(list?.type === "list" && list.outcome.kind === "ok");
   assert.equal(list.request.revision, 7);
   assert.deepEqual(list.outcome.kvs, [{ key: "k3", value: "77", createRevision: 5, modRevision: 6, version: 0 }]);
+});
+
+test("looks back go to every revision so far, and often to the newest, which no compaction has taken", () => {
+  const names = {
+    members: ["n1"],
+    clients: [0],
+    watchers: [],
+    phases: ["p"],
+    keyText: (key: number) => keys.text(key),
+  };
+  const recorder = new Recorder(names);
+  const workload = new KvWorkload(keys, values, recorder, { chance: new Prng(1) });
+  const header = ResponseHeader.create({ revision: 40 });
+  workload.record(PUT_KIND, 3, recorder.begin(0, 0, PUT_KIND, 3, 0, 0), 1, PutResponse.create({ header }));
+  const revisions = Array.from({ length: 1000 }, () => {
+    const id = recorder.begin(0, 0, LOOK_BACK, 3, 0, 0);
+    workload.send({ unary: () => null } as unknown as Connection, LOOK_BACK, 3, id, () => undefined);
+    return recorder.operations.lookedAt(id);
+  });
+  assert.deepEqual([new Set(revisions).size, Math.min(...revisions), Math.max(...revisions)], [40, 1, 40]);
+  assert.ok(revisions.filter((revision) => revision === 40).length > 200);
 });

@@ -6,11 +6,12 @@ import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import {
   checkOf,
   failuresOf,
+  idleChecksOf,
   isCrashFailure,
   odditiesOf,
   TOO_QUIET,
 } from "../../../src/harness/series/trials/failure.ts";
-import { fakeCluster } from "../faults/support.ts";
+import { begin, fakeCluster } from "../faults/support.ts";
 
 const result = (check: string, verdict: CheckResult["verdict"], ...texts: readonly string[]): CheckResult => ({
   ...{ check, verdict, summary: "", findingsTotal: texts.length, tookMs: 0 },
@@ -46,13 +47,17 @@ test("members that crash for the same reason fail alike, whatever numbers, ids a
   assert.ok(isCrashFailure("crash (out of room)") && isCrashFailure("crash") && !isCrashFailure("watch (Ordered)"));
 });
 
-test("checks that had nothing to judge are odd in one way, whichever they are", () => {
+test("checks with nothing to judge are odd when all are so, or when a phase went unanswered", () => {
   const checks = [
     { ...result("linearizable", "unknown"), judged: 0 },
     { ...result("watch", "unknown"), judged: 12 },
     { ...result("lists", "unknown"), judged: 0 },
   ];
-  assert.deepEqual(odditiesOf({ checks }), ["watch undecided", TOO_QUIET]);
+  const silentPhases = [{ phase: "steady", requests: 100, answered: 2, reason: "no leader" }];
+  assert.deepEqual(idleChecksOf({ checks }), ["linearizable", "lists"]);
+  assert.deepEqual(odditiesOf({ checks, silentPhases }), ["watch undecided", TOO_QUIET]);
+  assert.deepEqual(odditiesOf({ checks }), ["watch undecided"]);
+  assert.deepEqual(odditiesOf({ checks: checks.filter(({ judged }) => judged === 0) }), [TOO_QUIET]);
 });
 
 test("a member that never serves again is odd; faults in each other's way are not", async (t) => {
@@ -62,4 +67,15 @@ test("a member that never serves again is odd; faults in each other's way are no
   const reason = await comeBack("n2", { cluster, interrupted: t.signal }).then(() => "", String);
   assert.deepEqual(odditiesOf({ checks: [] }, [reason]), ["a member did not come back"]);
   assert.deepEqual(odditiesOf({ checks: [] }, ["n2 runs"]), []);
+});
+
+test("a change of members that is asked for in vain for a minute is odd", async (t) => {
+  const { cluster } = await fakeCluster(t);
+  const { effect, heal } = begin({ kind: "replace-member", member: "leader", learner: false }, cluster);
+  const { goOn } = await effect;
+  let nowMs = performance.now();
+  t.mock.method(performance, "now", () => (nowMs += 40_000));
+  const reason = await goOn?.(t.signal).then(() => "", String);
+  await heal();
+  assert.deepEqual(odditiesOf({ checks: [] }, [reason ?? ""]), ["a change of members did not come about"]);
 });

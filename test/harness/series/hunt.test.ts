@@ -41,6 +41,7 @@ async function hunted(
         broken: [],
         odd: [],
         unproven: [],
+        idle: [],
         passed: !(number in ends),
         folder: `run ${number}`,
         ...ends[number],
@@ -73,14 +74,22 @@ test("what fails alike is one kind, and the first of each broken promise is shru
 
 test("a hunt that finds nothing to shrink takes all its time for plans", async () => {
   assert.equal((await hunted(20_000, { 4: { odd: ["too little was answered"] } })).plans, 20);
-  assert.deepEqual(await hunted(3000), { plans: 3, passed: 3, kinds: [] });
+  assert.deepEqual(await hunted(3000), { plans: 3, passed: 3, kinds: [], idle: [] });
 });
 
 test("a run whose fault had no effect is told of, and has not passed", async () => {
   const told: string[] = [];
   const ends = { 1: { unproven: ["fault kill is not proven: n1 runs"] } };
-  assert.deepEqual(await hunted(3000, ends, [], told), { plans: 3, passed: 2, kinds: [] });
+  assert.deepEqual(await hunted(3000, ends, [], told), { plans: 3, passed: 2, kinds: [], idle: [] });
   assert.deepEqual(told, ["p: fault kill is not proven: n1 runs"]);
+});
+
+test("a check with nothing to judge is told of, and spoils the hunt when that is so in most of its runs", async () => {
+  const told: string[] = [];
+  const idle = { idle: ["watch"] };
+  assert.deepEqual(await hunted(3000, { 1: idle }, [], told), { plans: 3, passed: 2, kinds: [], idle: [] });
+  assert.deepEqual(told, ["p: nothing to judge for watch"]);
+  assert.deepEqual((await hunted(3000, { 0: idle, 2: idle })).idle, ["watch"]);
 });
 
 test("ten runs of a kind keep their files, and all are counted", async () => {

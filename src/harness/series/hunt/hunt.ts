@@ -8,6 +8,8 @@ export interface Catch extends Trial {
   readonly plan: Plan;
   /** Each fault whose effect was not proven, with what was seen instead. */
   readonly unproven: readonly string[];
+  /** The checks that had nothing to judge. */
+  readonly idle: readonly string[];
   /** What else somebody has to look at (`odditiesOf`); a run without a verdict is odd, too. */
   readonly odd: readonly string[];
   /** Where its files are, when anything is. */
@@ -42,6 +44,8 @@ export interface Hunted {
   /** Of those, the runs that kept every promise with every fault proven. */
   readonly passed: number;
   readonly kinds: readonly Kind[];
+  /** The checks that had nothing to judge in most of their runs: the hunt says little about their promises. */
+  readonly idle: readonly string[];
 }
 
 /** Of the time, while there is something to shrink: the rest is for that. */
@@ -57,6 +61,8 @@ export async function hunt(options: HuntOptions): Promise<Hunted> {
   const { budgetMs, plansMax, nowMs, stopped, say } = options;
   const startMs = nowMs();
   const found = new Map<Failure, Pick<Kind, "first" | "count">>();
+  /** By check: in how many more runs it was idle than not. */
+  const idleness = new Map<string, number>();
   let [plans, passed] = [0, 0];
   // What is only odd cannot be looked for again.
   let toShrink = 0;
@@ -65,6 +71,9 @@ export async function hunt(options: HuntOptions): Promise<Hunted> {
     const one = await options.run(plans++);
     if (one.passed) passed++;
     for (const text of one.unproven) say(`${one.plan.name}: ${text}`);
+    if (one.idle.length > 0) say(`${one.plan.name}: nothing to judge for ${one.idle.join(", ")}`);
+    for (const check of one.plan.checks)
+      idleness.set(check, (idleness.get(check) ?? 0) + (one.idle.includes(check) ? 1 : -1));
     const failures = [...one.broken, ...one.odd];
     const [failure] = failures;
     if (failure === undefined) continue;
@@ -85,5 +94,6 @@ export async function hunt(options: HuntOptions): Promise<Hunted> {
     const shrunk = canShrink ? await options.shrink(first, failure, () => stopped() || nowMs() >= untilMs) : null;
     kinds.push({ failure, count, first, shrunk });
   }
-  return { plans, passed, kinds };
+  const idle = [...idleness].flatMap(([check, more]) => (more > 0 ? [check] : []));
+  return { plans, passed, kinds, idle };
 }

@@ -1,3 +1,4 @@
+import { saysNotChanged } from "../../faults/membership.ts";
 import { saysNotBack } from "../../faults/rolling.ts";
 import type { Verdict } from "../../model/verdict.ts";
 
@@ -42,14 +43,26 @@ export function checkOf(failure: Failure): string {
   return failure.split(" ")[0] as string;
 }
 
-/** That checks had nothing to judge: the store hung, or the machine has no time for a cluster. */
+/** That checks had nothing to judge for want of answers: the store hung, or the machine has no time for a cluster. */
 export const TOO_QUIET = "too little was answered";
 
-/** What else somebody has to look at: members that did not come back, by why faults are `unproven`, and checks that did not decide. */
-export function odditiesOf({ checks }: Pick<Verdict, "checks">, unproven: readonly string[] = []): readonly string[] {
-  const stuck = unproven.some(saysNotBack) ? ["a member did not come back"] : [];
+/** What else somebody has to look at: a cluster that is stuck, by why faults are `unproven`, and checks that did not decide. */
+export function odditiesOf(
+  { checks, silentPhases = [] }: Pick<Verdict, "checks" | "silentPhases">,
+  unproven: readonly string[] = [],
+): readonly string[] {
+  const stuck = [
+    ...(unproven.some(saysNotBack) ? ["a member did not come back"] : []),
+    ...(unproven.some(saysNotChanged) ? ["a change of members did not come about"] : []),
+  ];
   const unknown = checks.filter(({ verdict }) => verdict === "unknown");
   const undecided = unknown.filter(({ judged }) => judged !== 0).map(({ check }) => `${check} undecided`);
-  const quiet = unknown.length > undecided.length ? [TOO_QUIET] : [];
-  return [...stuck, ...undecided, ...quiet];
+  const idle = idleChecksOf({ checks }).length;
+  const isQuiet = idle > 0 && (idle === checks.length || silentPhases.length > 0);
+  return [...stuck, ...undecided, ...(isQuiet ? [TOO_QUIET] : [])];
+}
+
+/** Those that had nothing to judge. A store that answers may leave one so: a plan of a second need not ask for what each check reads. */
+export function idleChecksOf({ checks }: Pick<Verdict, "checks">): readonly string[] {
+  return checks.filter(({ verdict, judged }) => verdict === "unknown" && judged === 0).map(({ check }) => check);
 }
