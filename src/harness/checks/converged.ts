@@ -66,7 +66,7 @@ function checkMembers(
   const down = new Set<string>();
   let final: Extract<RunEvent, { kind: "converged" }> | null = null;
   for (const event of [...events].sort((a, b) => a.atNs - b.atNs)) {
-    if (event.kind === "member-exited") down.add(event.member);
+    if (event.kind === "member-exited" && members.includes(event.member)) down.add(event.member);
     else if (event.kind === "member-started") down.delete(event.member);
     else if (event.kind === "converged") {
       final = event;

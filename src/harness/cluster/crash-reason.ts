@@ -5,6 +5,9 @@ import { endOfLog } from "./process.ts";
 /** A dying server may name the cause and then its consequences, with other lines between. It has survived what stands further up. */
 const LINES_BETWEEN_MAX = 20;
 const REASON_MAX_CHARACTERS = 200;
+/** Nobody answered; one who has not heard of the addition did; or, of etcd-ts, nobody answered at its second start. */
+const NO_CLUSTER =
+  /cannot fetch cluster info from peer urls|error validating peerURLs|^the data in .* are of member \w+ of cluster \w+, which has not got/;
 
 /** A member writes to the same log after each restart, so this keeps where the lines of its latest process begin. */
 export class CrashReasons {
@@ -16,6 +19,14 @@ export class CrashReasons {
     this.#fromByte.set(logFile, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
     return reason;
   }
+}
+
+/**
+ * Whether a newcomer ended because it reached no member that knew of it. etcd does so by design, and leaves the next try to whoever
+ * supervises it: that is no crash.
+ */
+export function foundNoCluster(reason: string | null): boolean {
+  return reason !== null && NO_CLUSTER.test(reason);
 }
 
 /** The first of the last words by which Go's runtime, etcd's loggers, Node or etcd-ts name what ended them. */

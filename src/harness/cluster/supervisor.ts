@@ -1,4 +1,5 @@
 import type { Clock, Timer } from "../../env/clock.ts";
+import { CrashReasons, foundNoCluster } from "./crash-reason.ts";
 import type { ManagedProcess, ProcessExit } from "./process.ts";
 
 /** One end of one member's process. */
@@ -41,9 +42,13 @@ export function isCrash({ code, signal }: ProcessExit): boolean {
   return code === null || !TOLD_CODES.has(code);
 }
 
-/** Keeps one member running: brings it back after a second when someone else ended it, leaves it down when it crashed. */
+/**
+ * Keeps one member running: brings it back after a second when someone else ended it, or when it found no cluster to join, and leaves it
+ * down when it crashed.
+ */
 export class Supervisor {
   readonly #options: SupervisorOptions;
+  readonly #reasons = new CrashReasons();
   #process: ManagedProcess | null = null;
   #restart: Timer | null = null;
   /** The exit that comes next was asked for. */
@@ -78,7 +83,7 @@ export class Supervisor {
     this.#asked = false;
     this.#crashed = false;
     this.#options.started(process.pid);
-    void process.exited.then((exit) => this.#ended(exit));
+    void process.exited.then((exit) => this.#ended(exit, process.logFile));
   }
 
   /** SIGKILL; it stays down until `start`. */
@@ -107,15 +112,16 @@ export class Supervisor {
     void this.kill();
   }
 
-  #ended(exit: ProcessExit): void {
+  #ended(exit: ProcessExit, logFile: string): void {
     const { member, clock, exited } = this.#options;
     this.#process = null;
     // One that was told to end and ended otherwise did so by itself; after the run nobody asks.
     const planned = (this.#asked && this.#stopped) || (isCrash(exit) ? this.mayEnd : this.#asked || this.mayLeave);
-    const crashed = !planned && isCrash(exit);
+    const reason = this.#reasons.ended(logFile, isCrash(exit));
+    const crashed = !planned && isCrash(exit) && !foundNoCluster(reason);
     this.#crashed = crashed;
     exited({ member, ...exit, planned, crashed });
-    if (planned || crashed) return;
+    if (planned || crashed || this.#asked) return;
     this.#restart = clock.after(RESTART_DELAY_MS, () => {
       this.#restart = null;
       try {

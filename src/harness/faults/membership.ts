@@ -7,13 +7,12 @@ import type { FaultContext } from "./fault.ts";
 import type { Release } from "./holds.ts";
 import { Operator } from "./operator.ts";
 import { comeBack } from "./rolling.ts";
+import { takeTurn } from "./turns.ts";
 
 /** Go etcd refuses changes until its members have been connected for 5 s; a learner gets the whole store first. */
 const CHANGE_LIMIT_MS = 60_000;
 const POLL_MS = 250;
 const IN_VAIN = ` within ${CHANGE_LIMIT_MS / 1000} s`;
-/** By cluster: resolves when whoever changed its members last has changed them back. Two at a time might leave it no quorum. */
-const TURNS = new WeakMap<FaultContext["cluster"], Promise<void>>();
 
 /** The place of a member that is to join. */
 interface Seat {
@@ -113,11 +112,7 @@ export class Membership {
   }
 
   async #turn(): Promise<void> {
-    if (this.#endTurn !== null) return;
-    const { cluster } = this.#context;
-    const before = TURNS.get(cluster);
-    TURNS.set(cluster, new Promise((resolve) => (this.#endTurn = resolve)));
-    await before;
+    this.#endTurn ??= await takeTurn(this.#context.cluster);
   }
 
   /** Goes on where an earlier try has failed. */

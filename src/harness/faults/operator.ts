@@ -43,7 +43,7 @@ export class Operator {
   }
 
   /**
-   * A fault that is a piece of work: done every `everyMs` until its time is over, but once at least, at each member in turn, and counted.
+   * A fault that is a piece of work: done every `everyMs` until its time is over, but once at least, at each running member in turn, and counted.
    * Other faults may well keep some of it from being done; it goes wrong when none was.
    */
   keepDoing(what: string, everyMs: number, description: string, work: (member: string) => Promise<void>): Effect {
@@ -60,9 +60,11 @@ export class Operator {
     const { cluster, figure } = this.#context;
     let [done, failed, slowestMs, reason] = [0, 0, 0, ""];
     for (let turn = 0; turn === 0 || !ended.aborted; turn++) {
-      const { name = "" } = cluster.members[turn % cluster.members.length] ?? {};
+      const running = cluster.members.filter(({ pid }) => pid !== null);
+      const { name } = running[turn % running.length] ?? {};
       const startMs = performance.now();
       try {
+        if (name === undefined) throw new Error("nobody runs");
         await this.#inTime(name, work);
         done++;
         slowestMs = Math.max(slowestMs, performance.now() - startMs);

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { belongs } from "../cluster/cluster.ts";
-import { isDown, keepDown } from "./down.ts";
+import { keepDown } from "./down.ts";
 import type { FaultContext } from "./fault.ts";
 import { isHeld } from "./holds.ts";
 
@@ -49,7 +49,7 @@ export async function restartInTurn(
 }
 
 /**
- * Resolves when it serves, has left the cluster, or the run has been interrupted. Rejects when it ends by itself, or takes too long. Its
+ * Resolves when it serves, has left the cluster, or the run has been interrupted. Rejects when it crashes, or takes too long. Its
  * time begins anew when another fault has kept it down.
  */
 export async function comeBack(
@@ -61,7 +61,8 @@ export async function comeBack(
   while (!(await cluster.servesLinearizable(member, SERVES_LIMIT_MS))) {
     if (interrupted.aborted || !belongs(cluster, member)) return;
     if (isHeld(cluster, member, "down")) startedMs = performance.now();
-    else if (isDown(cluster, member)) throw new Error(`${member} ended when it was started again`);
+    else if (cluster.members.some(({ name, hasCrashed }) => name === member && hasCrashed))
+      throw new Error(`${member} ended when it was started again`);
     if (startedMs > beganMs + BACK_LIMIT_MS) throw new Error(`another fault keeps ${member} down`);
     if (performance.now() > startedMs + BACK_LIMIT_MS) throw new Error(`${member} ${NOT_BACK}`);
     await delay(POLL_MS);

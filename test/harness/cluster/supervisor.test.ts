@@ -59,6 +59,20 @@ test("a member that ends by itself is a crash and stays down", { timeout }, asyn
   }
 });
 
+test("a newcomer that found no cluster is started again; a crash after that is one", { timeout }, async (t) => {
+  const words = ["cannot fetch cluster info from peer urls", "out of range"];
+  const code = `console.error("panic: " + ${JSON.stringify(words)}[Math.sign(fs.fstatSync(2).size)]); process.exit(1)`;
+  const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", code]);
+  supervisor.start();
+  await eventually(() => exits.length === 1);
+  clock.advance(RESTART_DELAY_MS);
+  await eventually(() => exits.length === 2);
+  assert.deepEqual(
+    exits.map(({ crashed }) => crashed),
+    [false, true],
+  );
+});
+
 test("one that is being removed may end in order, and stays down; its crash is still one", { timeout }, async (t) => {
   for (const code of [0, 4]) {
     const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", `process.exit(${code})`]);

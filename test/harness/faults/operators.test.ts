@@ -87,6 +87,18 @@ test("who takes members out waits until all are back that another fault took out
   await Promise.all(faults.map(({ heal }) => heal()));
 });
 
+test("who falls behind waits until a cluster that has shrunk has grown again", { timeout }, async () => {
+  await eventually(async () => (await cluster.leader()) !== null);
+  const faults = [
+    begin({ kind: "shrink", to: 2 }, cluster),
+    begin({ kind: "fall-behind", member: "leader", transferMs: 50 }, cluster),
+  ];
+  const effects = await Promise.all(faults.map(({ effect }) => effect));
+  await Promise.all(effects.map(({ goOn }) => goOn?.(AbortSignal.abort())));
+  assert.deepEqual([faults[0]?.figures.has("grown again after"), faults[1]?.figures.has("back after")], [true, true]);
+  await Promise.all(faults.map(({ heal }) => heal()));
+});
+
 test("all members can be replaced, one after the other", { timeout }, async () => {
   await eventually(async () => (await cluster.leader()) !== null);
   const ids = async () => (await client.cluster.memberList()).members.map(({ id }) => id);

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from "../../../env/clock.ts";
+import { CrashReasons, foundNoCluster } from "../crash-reason.ts";
 import type { ProcessExit } from "../process.ts";
 import { isCrash, type MemberExit, RESTART_DELAY_MS } from "../supervisor.ts";
 import { type EngineContainer, isSettled, limited } from "./engine.ts";
@@ -42,6 +43,7 @@ export interface MemberContainerOptions {
  */
 export class MemberContainer {
   readonly #options: MemberContainerOptions;
+  readonly #reasons = new CrashReasons();
   #pid: number | null = null;
   #up = false;
   #paused = false;
@@ -159,9 +161,17 @@ export class MemberContainer {
     const exit = exitOf(exitCode);
     // As Supervisor has it.
     const planned = this.#stopped || (isCrash(exit) ? this.mayEnd : this.#asked || this.mayLeave);
+    if (planned) this.#ended(exit, true, false);
+    // What is asked of it meanwhile has to wait, or it would be taken back.
+    else void this.#enqueue(async () => this.#ended(exit, false, await this.#hasCrashedWith(exit)));
+  }
+
+  async #hasCrashedWith(exit: ProcessExit): Promise<boolean> {
+    // Whoever hears of a crash looks for its reason in the log, which comes from the engine a moment later.
+    await this.#lastWords();
+    const reason = this.#reasons.ended(this.log.path, isCrash(exit));
     // A member that took more memory than its container may have was killed, too, but nobody else did it.
-    if (!planned && exit.signal === "SIGKILL") void this.#ranOutOfMemory().then((oom) => this.#ended(exit, false, oom));
-    else this.#ended(exit, planned, !planned && isCrash(exit));
+    return exit.signal === "SIGKILL" ? await this.#ranOutOfMemory() : isCrash(exit) && !foundNoCluster(reason);
   }
 
   async #ranOutOfMemory(): Promise<boolean> {
@@ -176,10 +186,7 @@ export class MemberContainer {
   #ended(exit: ProcessExit, planned: boolean, crashed: boolean): void {
     const { member, clock, exited } = this.#options;
     this.#crashed = crashed;
-    const tell = (): void => exited({ member, ...exit, planned, crashed });
-    // Whoever hears of a crash looks for its reason in the log, which comes from the engine a moment later.
-    if (crashed) void this.#lastWords().then(tell);
-    else tell();
+    exited({ member, ...exit, planned, crashed });
     if (planned || crashed || this.#stopped) return;
     this.#restart = clock.after(RESTART_DELAY_MS, () => {
       this.#restart = null;
@@ -219,6 +226,7 @@ export class MemberContainer {
   }
 
   async #end(end: () => Promise<unknown>): Promise<void> {
+    this.#cancelRestart();
     if (!this.#up) return;
     this.#asked = true;
     await this.#thaw();

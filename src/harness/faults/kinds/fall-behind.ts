@@ -2,7 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
-import { everyName, founderNames } from "../../cluster/cluster.ts";
+import { belongs, everyName, founderNames } from "../../cluster/cluster.ts";
 import { canKeepFewEntries, KEPT_ENTRIES_IF_KNOWN } from "../../cluster/targets.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
@@ -14,6 +14,7 @@ import { Operator } from "../operator.ts";
 import { comeBack } from "../rolling.ts";
 import { neverWritten } from "../round-trips.ts";
 import { addToxics, type PlacedToxic, removeToxics } from "../toxics.ts";
+import { takeTurn } from "../turns.ts";
 
 /** After so many entries members cut their logs, and as many they keep for those that lag. */
 const SNAPSHOT_COUNT = 300;
@@ -55,49 +56,56 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
   fewestMembers: () => 3,
   memberFlags: () => ({ "--snapshot-count": SNAPSHOT_COUNT, [KEPT_ENTRIES_IF_KNOWN]: SNAPSHOT_COUNT }),
   async inject({ member: choice, transferMs }, context) {
-    const { cluster, undo, figure } = context;
+    const { cluster } = context;
     const operator = new Operator(context);
     const member = await chooseMember(choice, context, founderNames(cluster));
-    let start = await keepDown(cluster, [member]);
-    undo(() => start());
-    await cluster.terminate(member);
     return {
       members: [member],
       description: `${choice} ${member} is away until it needs a snapshot`,
-      async goOn() {
-        const others = founderNames(cluster).filter((name) => name !== member);
-        const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
-        const hadSnapshot = async (): Promise<boolean> =>
-          ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
-        const untilMs = performance.now() + AWAY_LIMIT_MS;
-        const kept = canKeepFewEntries(cluster.builds.own) ? SNAPSHOT_COUNT : KEPT_ENTRIES;
-        // Members cut their logs behind what their disks hold, and nobody tells how far that is: fast writes can be well ahead of it.
-        for (let behind = kept + 2 * SNAPSHOT_COUNT; ; behind *= 2) {
-          figure({
-            name: "entries behind",
-            value: await writeOn(operator, others, behind, untilMs, context),
-            unit: "count",
-          });
-          const storeBytes = await compact(others.map((other) => operator.at(other)));
-          const toxics = narrowing(context.name, member, everyName(cluster), storeBytes / transferMs);
-          await addToxics(context, toxics);
-          const startMs = performance.now();
-          await start();
-          const back = comeBack(member, context);
-          // The load may write more than the narrow line carries: behind it the member would never catch up.
-          await atMost(START_MS + transferMs, back);
-          await removeToxics(context.toxiproxy, toxics);
-          await back;
-          figure({ name: "back after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
-          if (context.interrupted.aborted || (await hadSnapshot())) return;
-          if (performance.now() > untilMs) throw new Error(`${member} came back without a snapshot`);
-          start = await keepDown(cluster, [member]);
-          await cluster.terminate(member);
-        }
-      },
+      goOn: () => keepAway(member, transferMs, operator, context),
     };
   },
 };
+
+/** Resolves when it is back and was sent a snapshot, or the run has been interrupted. */
+async function keepAway(member: string, transferMs: number, operator: Operator, context: FaultContext): Promise<void> {
+  const { cluster, undo, figure } = context;
+  const others = founderNames(cluster).filter((name) => name !== member);
+  const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
+  const hadSnapshot = async (): Promise<boolean> =>
+    ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
+  let untilMs: number | undefined;
+  const kept = canKeepFewEntries(cluster.builds.own) ? SNAPSHOT_COUNT : KEPT_ENTRIES;
+  // Members cut their logs behind what their disks hold, and nobody tells how far that is: fast writes can be well ahead of it.
+  for (let behind = kept + 2 * SNAPSHOT_COUNT; ; behind *= 2) {
+    const endTurn = await takeTurn(cluster);
+    undo(async () => endTurn());
+    untilMs ??= performance.now() + AWAY_LIMIT_MS;
+    if (!belongs(cluster, member)) throw new Error(`${member} has left the cluster`);
+    const start = await keepDown(cluster, [member]);
+    undo(start);
+    await cluster.terminate(member);
+    figure({
+      name: "entries behind",
+      value: await writeOn(operator, others, behind, untilMs, context),
+      unit: "count",
+    });
+    const storeBytes = await compact(others.map((other) => operator.at(other)));
+    const toxics = narrowing(context.name, member, everyName(cluster), storeBytes / transferMs);
+    await addToxics(context, toxics);
+    const startMs = performance.now();
+    await start();
+    endTurn();
+    const back = comeBack(member, context);
+    // The load may write more than the narrow line carries: behind it the member would never catch up.
+    await atMost(START_MS + transferMs, back);
+    await removeToxics(context.toxiproxy, toxics);
+    await back;
+    figure({ name: "back after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
+    if (context.interrupted.aborted || (await hadSnapshot())) return;
+    if (performance.now() > untilMs) throw new Error(`${member} came back without a snapshot`);
+  }
+}
 
 /** Fills the others' logs with transactions that change nothing, so that the checks go on to know every revision. Resolves with their number. */
 async function writeOn(

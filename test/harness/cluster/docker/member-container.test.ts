@@ -8,7 +8,7 @@ import type { Timer } from "../../../../src/env/clock.ts";
 import type { EngineContainer } from "../../../../src/harness/cluster/docker/engine.ts";
 import { LogFile } from "../../../../src/harness/cluster/docker/log-file.ts";
 import { MemberContainer } from "../../../../src/harness/cluster/docker/member-container.ts";
-import { temporaryDirectory } from "../support.ts";
+import { eventually, temporaryDirectory } from "../support.ts";
 
 /** The container as the engine keeps it. Its end is told to the member as an event, after the answer to the request. */
 class PlayedEngine {
@@ -124,6 +124,20 @@ test("a member that somebody else kills is brought back, one that crashes stays 
   await turn();
   assert.deepEqual(engine.timers, []);
   assert.deepEqual(engine.told, ["started 101", "ended SIGKILL", "started 102", "ended 3 by itself"]);
+});
+
+test("a newcomer that found no cluster is brought back, unless it is killed meanwhile", async (t) => {
+  const engine = await launched(t);
+  engine.says("2026-11-22T20:54:33.000000001Z", "etcd-ts: cannot fetch cluster info from peer urls\n");
+  engine.dies(69);
+  await eventually(() => engine.told.length === 2);
+  assert.deepEqual([engine.told[1], engine.timers.length], ["ended 69", 1]);
+  await engine.member.start();
+  engine.says("2026-11-22T20:54:34.000000001Z", "etcd-ts: error validating peerURLs: member count is unequal\n");
+  engine.running = false;
+  engine.member.died(69);
+  await engine.member.kill();
+  assert.deepEqual([engine.told.at(-1), engine.timers.length], ["ended 69", 0]);
 });
 
 test("a member that may end by itself, for what is done to it, has not crashed, and stays down", async (t) => {
