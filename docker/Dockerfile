@@ -28,6 +28,8 @@ COPY dist/src/toxiproxy dist/src/toxiproxy
 USER node
 
 FROM programs AS toxiproxy
+# Node looks names up on half of these threads, and each member that is down may keep one waiting.
+ENV UV_THREADPOOL_SIZE=32
 EXPOSE 8474
 HEALTHCHECK --interval=15s --timeout=5s --start-period=10s CMD ["node", "/app/health.js", "http://127.0.0.1:8474/version"]
 ENTRYPOINT ["node", "--enable-source-maps", "/app/dist/src/toxiproxy/main.js"]

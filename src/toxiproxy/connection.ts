@@ -1,9 +1,13 @@
+import { lookup } from "node:dns";
 import { connect, type Socket } from "node:net";
 import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
 import { type Address, parseAddress } from "./address.ts";
 import { Link } from "./link.ts";
+import { sharing } from "./lookup.ts";
 import type { Direction, Toxic } from "./toxic.ts";
+
+const LOOKUP = sharing(lookup);
 
 export interface ConnectionOptions {
   /** Paused. */
@@ -71,7 +75,7 @@ export class Connection {
       this.#client.destroy();
       return;
     }
-    const server = connect({ ...address, noDelay: true, allowHalfOpen: true });
+    const server = connect({ ...address, noDelay: true, allowHalfOpen: true, lookup: LOOKUP });
     this.#server = server;
     this.#watch(server);
     server.once("connect", () => this.#join(server));

@@ -47,12 +47,13 @@ test("a server that is broken on purpose runs in containers, and is found out", 
 test("a cluster in containers grows, shrinks again, and leaves nothing", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
-  const place = new Workplace(GROWING);
+  // Two names that the proxy cannot look up yet are as many as Node waits for at once by itself.
+  const place = new Workplace(GROWING.replace("by: 1", "by: 2"));
   t.after(() => place.remove());
   const run = place.run("--runtime", "docker", "--target", "ts");
   const { code, stdout, stderr } = await run.ended;
   assert.equal(code, 0, stderr + stdout);
-  assert.match(stderr, /n2 started/);
+  assert.match(stderr, /n3 started/);
   assert.deepEqual(await clustersOf(engine, run.process.pid as number), []);
 });
 

@@ -50,9 +50,11 @@ export async function startContainer(engine: Engine, spec: ContainerSpec): Promi
   hostConfig.LogConfig = LOG_OPTIONS;
   // An image's own check would start a program in every container from time to time, in the middle of what is measured.
   createOpts.Healthcheck = { Test: ["NONE"] };
-  // Names of members that are down must not be asked of the world: nobody answers there, so that it fails at once.
+  // Names of members that are down must not be asked of the world, so they are asked where nobody listens.
   hostConfig.Dns = ["127.0.0.1"];
   hostConfig.DnsSearch = ["."];
+  // Docker 20.10 then sends no answer at all, for which the C library would wait 10 s.
+  hostConfig.DnsOptions = ["timeout:1", "attempts:1"];
   if (limits.cpus !== null) hostConfig.NanoCpus = Math.round(limits.cpus * 1e9);
   if (limits.memoryMegabytes !== null) {
     hostConfig.Memory = limits.memoryMegabytes * MEGABYTE;
