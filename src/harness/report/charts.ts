@@ -18,6 +18,8 @@ import { distributions } from "./distributions.ts";
 
 const TIME_WIDTH = 860;
 const TIME_HEIGHT = 190;
+/** About so many pixels a letter of a leader's label takes. */
+const LETTER_WIDTH = 6;
 
 /** Every chart of a run, in reading order; empty where the run measured nothing in an open loop. */
 export function charts(samples: Samples, events: readonly RunEvent[]): readonly Chart[] {
@@ -39,12 +41,24 @@ export function charts(samples: Samples, events: readonly RunEvent[]): readonly 
   ];
 }
 
-function leaderChanges(events: readonly RunEvent[], startNs: number, endNs: number): { at: number; label: string }[] {
-  return events.flatMap((event) =>
-    event.kind === "leader" && event.atNs >= startNs && event.atNs <= endNs
-      ? [{ at: event.atNs / 1e9, label: `${event.member} leads term ${event.term}` }]
-      : [],
-  );
+interface LeaderChange {
+  /** In seconds since the run began. */
+  readonly at: number;
+  readonly label: string;
+  /** As much of the label as fits before the next change: all, the member's name, or nothing. */
+  readonly shown: string;
+}
+
+function leaderChanges(events: readonly RunEvent[], startNs: number, endNs: number): readonly LeaderChange[] {
+  const changes = events
+    .filter((event) => event.kind === "leader")
+    .filter(({ atNs }) => atNs >= startNs && atNs <= endNs);
+  return changes.map(({ atNs, member, term }, i) => {
+    const label = `${member} leads term ${term}`;
+    const room = (((changes[i + 1]?.atNs ?? Number.POSITIVE_INFINITY) - atNs) / (endNs - startNs)) * TIME_WIDTH;
+    const shown = [label, member].find((text) => (text.length + 1) * LETTER_WIDTH <= room) ?? "";
+    return { at: atNs / 1e9, label, shown };
+  });
 }
 
 interface Overlay {
@@ -52,7 +66,7 @@ interface Overlay {
   /** Of the run's classes. */
   readonly labels: readonly string[];
   readonly faults: readonly FaultSpan[];
-  readonly leaders: readonly { readonly at: number; readonly label: string }[];
+  readonly leaders: readonly LeaderChange[];
 }
 
 function timeChart(
@@ -103,7 +117,7 @@ function timeChart(
           fontSize: 10,
           clip: true,
         },
-        encoding: { x: time("at"), text: { field: "label" } },
+        encoding: { x: time("at"), text: { field: "shown" } },
       },
       { data: { values: data }, encoding: { x: time("at"), y, color: colour(symbol, overlay.labels) }, layer: layers },
     ],

@@ -149,3 +149,15 @@ test("Chromium opens the report from disk without a complaint, and a chart comes
     if (shots !== undefined) writeFileSync(join(shots, "report-live.png"), await page.screenshot());
   });
 });
+
+test("of leaders that follow each other quickly only as much is written as fits", async () => {
+  const run = exampleRun();
+  const [startNs, endNs] = [run.samples.windows[0]?.startNs ?? 0, run.samples.windows.at(-1)?.endNs ?? 0];
+  const leaders = [0.1, 0.3, 0.35, 0.351].map((share, i): RunEvent => {
+    return { atNs: Math.round(startNs + share * (endNs - startNs)), kind: "leader", member: `m${i}`, term: i };
+  });
+  const events = [...run.events.filter(({ kind }) => kind !== "leader"), ...leaders];
+  const page = readFileSync(await draw({ ...run, events }), "utf8");
+  const picture = /data-chart="throughput"><svg[\s\S]*?<\/svg>/.exec(page)?.[0] ?? "";
+  assert.deepEqual(picture.match(/(?<=>)m\d[^<]*(?=<\/text>)/g), ["m0 leads term 0", "m1", "m3 leads term 3"]);
+});
