@@ -26,7 +26,7 @@ import { removeCluster } from "./leftovers.ts";
 import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { inspectStorage } from "./storage.ts";
-import { DATA_DIR, type MemberPlace, peerUrl, type Topology } from "./topology.ts";
+import { DATA_DIR, type MemberPlace, memberAliases, peerUrl, type Topology } from "./topology.ts";
 
 /** As which the engine is told to have ended, when it does not answer any more. */
 const ENGINE_NAME = "docker engine";
@@ -288,9 +288,10 @@ export class DockerCluster implements OwnCluster {
   }
 
   async reconnect(member: string): Promise<void> {
-    const { object, alias } = this.#member(member).place;
+    const { place } = this.#member(member);
+    const { object } = place;
     // Neither its name nor its published ports outlive a disconnection; the ports come back by themselves.
-    const request = { Container: object, EndpointConfig: { Aliases: [alias] }, ...limited() };
+    const request = { Container: object, EndpointConfig: { Aliases: [...memberAliases(place)] }, ...limited() };
     await this.#options.engine.dockerode.getNetwork(object).connect(request);
   }
 

@@ -26,6 +26,7 @@ import {
   CLIENT_PORT,
   DATA_DIR,
   type MemberPlace,
+  memberAliases,
   PROXY_API_PORT,
   peerUrl,
   proxyAliases,
@@ -233,7 +234,7 @@ class Launch {
   }
 
   #memberSpec(member: MemberPlace, { image, disks, peerUrls }: MemberLife): ContainerSpec {
-    const { name, object, alias } = member;
+    const { name, object } = member;
     const { resources, engine, logLevel, flags: more, told } = this.#options;
     const client = this.#published.client.get(name) as number;
     const direct = this.#published.direct.get(name) as number;
@@ -257,7 +258,7 @@ class Launch {
         ...flagWords(image, more),
       ],
       labels: labelsOf(this.#owner, name),
-      networks: [{ name: object, aliases: [alias] }],
+      networks: [{ name: object, aliases: memberAliases(member) }],
       ports: new Map([[CLIENT_PORT, direct]]),
       volumes: new Map([[object, DATA_DIR], ...this.#shared]),
       environment: told === true ? { [TOLD_VARIABLE]: `${TOLD_DIR}/${toldName(name)}` } : {},

@@ -53,6 +53,11 @@ export function peerUrl({ peerName, peerPort }: MemberPlace): string {
   return `http://${peerName}:${peerPort}`;
 }
 
+/** What a member is called in its own network. etcd 3.4 looks its own peer name up when it joins, and would wait 30 s for it. */
+export function memberAliases({ alias, peerName }: MemberPlace): readonly string[] {
+  return [alias, peerName];
+}
+
 /** What the proxy is called in a member's network. */
 export function proxyAliases(member: MemberPlace, { members }: Topology): readonly string[] {
   return members.filter((other) => other !== member).map(({ peerName }) => peerName);
