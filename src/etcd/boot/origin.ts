@@ -48,8 +48,8 @@ export async function membersOf(config: Config, { cluster, member }: Identity): 
   const own = descriptions.find((told) => told.cluster === cluster && told.members.some(({ id }) => id === member));
   if (own !== undefined) return own.members;
   throw new EnvironmentError(
-    `the data in ${config.dataDir} are of member ${hex(member)} of cluster ${hex(cluster)}, which has not got the ` +
-      `cluster's state yet, and no member at a URL of --initial-cluster knows it`,
+    `cannot fetch cluster info from peer urls: the data in ${config.dataDir} are of member ${hex(member)} of cluster ` +
+      `${hex(cluster)}, which has not got the cluster's state yet, and no member at a URL of --initial-cluster knows it`,
   );
 }
 

@@ -5,9 +5,8 @@ import { endOfLog } from "./process.ts";
 /** A dying server may name the cause and then its consequences, with other lines between. It has survived what stands further up. */
 const LINES_BETWEEN_MAX = 20;
 const REASON_MAX_CHARACTERS = 200;
-/** Nobody answered; one who has not heard of the addition did; or, of etcd-ts, nobody answered at its second start. */
-const NO_CLUSTER =
-  /cannot fetch cluster info from peer urls|error validating peerURLs|^the data in .* are of member \w+ of cluster \w+, which has not got/;
+/** Nobody answered, or one who has not heard of the addition did. */
+const NO_CLUSTER = /cannot fetch cluster info from peer urls|error validating peerURLs/;
 
 /** A member writes to the same log after each restart, so this keeps where the lines of its latest process begin. */
 export class CrashReasons {

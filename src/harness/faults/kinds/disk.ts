@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { readMetrics } from "../../../client/metrics.ts";
+import { belongs } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import { chooseMember } from "../choose.ts";
@@ -134,7 +135,7 @@ async function revive(cluster: FaultContext["cluster"], member: string): Promise
       const start = await keepDown(cluster, [member]);
       await start();
     }
-    if (await cluster.servesLinearizable(member, SERVES_LIMIT_MS)) return;
+    if (!belongs(cluster, member) || (await cluster.servesLinearizable(member, SERVES_LIMIT_MS))) return;
     await delay(POLL_MS);
   } while (performance.now() < untilMs);
 }
