@@ -48,3 +48,9 @@ test("what a store is known to do wrong is not asked for", () => {
     for (const { mix } of phases) assert.equal(mix["look-back"], undefined);
   }
 });
+
+test("a fault that a store is known not to survive is not drawn", () => {
+  const avoided = { progress: false, starts: false, locks: false, operations: [], faults: ["grow"] };
+  const plans = Array.from({ length: 400 }, (_, seed) => draw(seed, avoided));
+  assert.ok(plans.every(({ faults }) => faults.every(({ fault }) => fault.kind !== "grow")));
+});

@@ -29,6 +29,8 @@ export interface Avoided {
    * one is lost when just that revision is compacted (22376).
    */
   readonly operations: readonly OperationClass[];
+  /** Kinds of faults: a member that `grow` removes panics when it is asked for its status (21966). Absent: none. */
+  readonly faults?: readonly string[];
   /** What is hunted on: faults that it cannot have are left out. Absent: it can have all. */
   readonly builds?: Builds;
 }
@@ -140,7 +142,7 @@ function drawLocks(prng: Prng): object {
 export const DRAWN_FAULTS: readonly FaultKind[] = FAULT_KINDS.filter(({ programs }) => programs === undefined);
 
 /** One or two, one after the other or at once. */
-function drawFaults(prng: Prng, members: number, { builds }: Avoided): object[] {
+function drawFaults(prng: Prng, members: number, { builds, faults = [] }: Avoided): object[] {
   return Array.from({ length: 1 + prng.below(2) }, () => {
     const kind = prng.pick(DRAWN_FAULTS);
     const written = drawSettings(prng, kind);
@@ -148,6 +150,7 @@ function drawFaults(prng: Prng, members: number, { builds }: Avoided): object[] 
     const [at, duration] = [prng.below(FAULT_MS.latestStart), prng.below(FAULT_MS.most - FAULT_MS.least)];
     const times = { at: `${at}ms`, duration: `${FAULT_MS.least + duration}ms` };
     // Only now: what else is drawn is the same on every machine.
+    if (faults.includes(kind.name)) return [];
     if (builds !== undefined && (kind.refuse?.(kind.settings.parse(written), builds) ?? null) !== null) return [];
     return [{ [kind.name]: written, phase: "steady", ...times }];
   }).flat();

@@ -1,0 +1,15 @@
+# etcd issue 21966: a member that has applied its own removal panics when it is asked for its status before it has stopped.
+#
+# The compactions are there for their questions: each begins by asking every member for its status, as a busy monitor would.
+# The flag only saves the 5 s that etcd wants between two changes.
+name: etcd-21966
+description: Members that are removed while they run must end in order, whatever they are asked meanwhile.
+target: etcd@3.7.3
+members: 2
+flags: { strict-reconfig-check: false }
+phases:
+  - { name: steady, open: { ratePerSecond: 50 }, duration: 5s, mix: { put: 1 } }
+faults:
+  - { grow: { by: 3 }, phase: steady, duration: 500ms }
+  - { compact: { every: 1ms }, phase: steady }
+checks: [converged]
