@@ -19,6 +19,7 @@ test("a member that crashes is told of with its reason, one that was killed with
   let exit: (exit: MemberExit) => void = () => assert.fail("nobody listens");
   const cluster = {
     members: [{ name: "n1", pid: 7 }],
+    spares: [],
     onStart: () => undefined,
     onExit: (listener: typeof exit) => (exit = listener),
   };
