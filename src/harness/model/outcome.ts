@@ -1,0 +1,116 @@
+/**
+ * The one decision behind every exit code: what should have run, and the evidence of what did, become PASS, FAIL or
+ * INCONCLUSIVE. A pass needs evidence for everything that was expected; the absence of a failure is not enough.
+ */
+import type { StopSignal } from "./events.ts";
+import { EXIT, SIGNAL_EXITS } from "./exit.ts";
+
+export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
+
+/** The store under test was shown to be wrong, dead, unavailable or too slow. */
+export type FailureKind = "violation" | "crash" | "liveness" | "threshold" | "regression";
+/** Nothing was proven either way: a signal, an error of faultline or its environment, or too little data. */
+export type UndecidedKind = StopSignal | "bug" | "usage" | "environment" | "inconclusive";
+/** `known`: a failure that the user has listed. A `warning` is shown, but is no evidence for its subject. */
+export type EvidenceKind = FailureKind | UndecidedKind | "known" | "warning" | "pass";
+
+/** What became of one subject: a check, a threshold, a run, a shard or a compared metric. */
+export interface Evidence {
+  /** "check linearizable", "reads on ts", "shard 2/3". Becomes the JUnit test name. */
+  readonly subject: string;
+  readonly kind: EvidenceKind;
+  /** One line that names the cause and can be read without `subject`. */
+  readonly summary: string;
+  /** Further lines: findings, or the command that reproduces it. */
+  readonly details?: readonly string[];
+  readonly durationMs?: number;
+}
+
+/** What terminal, report, JSON, JUnit, Markdown and annotations all render. */
+export interface Outcome {
+  readonly status: Status;
+  readonly exitCode: number;
+  /** Why it is not a pass, failures first; empty for a pass. */
+  readonly reasons: readonly Evidence[];
+  /** The remaining evidence: known failures, warnings and passes. */
+  readonly notes: readonly Evidence[];
+}
+
+/**
+ * Most severe first: the first kind that is present sets the exit code. A signal outranks everything but a violation,
+ * so that a calling script stops too, and a proven failure outranks whatever could not be decided.
+ */
+const KINDS: Readonly<Record<EvidenceKind, { readonly status: Status; readonly exitCode: number }>> = {
+  violation: { status: "FAIL", exitCode: EXIT.safety },
+  SIGHUP: { status: "INCONCLUSIVE", exitCode: SIGNAL_EXITS.SIGHUP },
+  SIGINT: { status: "INCONCLUSIVE", exitCode: SIGNAL_EXITS.SIGINT },
+  SIGTERM: { status: "INCONCLUSIVE", exitCode: SIGNAL_EXITS.SIGTERM },
+  crash: { status: "FAIL", exitCode: EXIT.gate },
+  liveness: { status: "FAIL", exitCode: EXIT.gate },
+  threshold: { status: "FAIL", exitCode: EXIT.gate },
+  regression: { status: "FAIL", exitCode: EXIT.gate },
+  bug: { status: "INCONCLUSIVE", exitCode: EXIT.bug },
+  usage: { status: "INCONCLUSIVE", exitCode: EXIT.usage },
+  environment: { status: "INCONCLUSIVE", exitCode: EXIT.environment },
+  inconclusive: { status: "INCONCLUSIVE", exitCode: EXIT.inconclusive },
+  known: { status: "PASS", exitCode: EXIT.pass },
+  warning: { status: "PASS", exitCode: EXIT.pass },
+  pass: { status: "PASS", exitCode: EXIT.pass },
+};
+
+/** Every kind of evidence, most severe first. */
+export const EVIDENCE_KINDS: readonly EvidenceKind[] = Object.keys(KINDS) as EvidenceKind[];
+
+/** The status of one piece of evidence on its own. */
+export function statusOf(kind: EvidenceKind): Status {
+  return KINDS[kind].status;
+}
+
+/**
+ * Decides the outcome. `expected` lists the subjects that need evidence; one that has none is inconclusive, and so is
+ * an empty list. All evidence counts, expected or not, so a later attempt cannot erase an earlier failure.
+ */
+export function decideOutcome(expected: readonly string[], evidence: readonly Evidence[]): Outcome {
+  const covered = new Set(evidence.filter(({ kind }) => kind !== "warning").map(({ subject }) => subject));
+  const missing = [...new Set(expected)]
+    .filter((subject) => !covered.has(subject))
+    .map((subject): Evidence => ({ subject, kind: "inconclusive", summary: `No result for ${subject}` }));
+  if (expected.length === 0 && evidence.every(({ kind }) => statusOf(kind) === "PASS"))
+    missing.push({ subject: "checks", kind: "inconclusive", summary: "Nothing was checked" });
+  const all = [...evidence, ...missing].sort((a, b) => EVIDENCE_KINDS.indexOf(a.kind) - EVIDENCE_KINDS.indexOf(b.kind));
+  const having = (status: Status): readonly Evidence[] => all.filter(({ kind }) => statusOf(kind) === status);
+  const reasons = [...having("FAIL"), ...having("INCONCLUSIVE")];
+  return {
+    status: statusOf(reasons[0]?.kind ?? "pass"),
+    exitCode: KINDS[all[0]?.kind ?? "pass"].exitCode,
+    reasons,
+    notes: having("PASS"),
+  };
+}
+
+/**
+ * A part's outcome (one run of a series) as evidence for the whole, under the part's name. Every reason, known failure
+ * and warning is kept; a pass becomes one entry with `summary`. The first entry carries the part's duration.
+ */
+export function evidenceOfPart(
+  part: Pick<Evidence, "subject" | "summary" | "details" | "durationMs">,
+  { reasons, notes }: Outcome,
+): readonly Evidence[] {
+  const { subject, details = [], durationMs } = part;
+  const kept = [...reasons, ...notes.filter(({ kind }) => kind !== "pass")].map(
+    (one): Evidence => ({
+      subject,
+      kind: one.kind,
+      summary: `${subject}: ${one.summary}`,
+      details: [...(one.details ?? []), ...details],
+    }),
+  );
+  const all: Evidence[] = reasons.length === 0 ? [{ subject, kind: "pass", summary: part.summary }, ...kept] : kept;
+  return all.map((one, i) => (i === 0 && durationMs !== undefined ? { ...one, durationMs } : one));
+}
+
+/** The kind of evidence that a bare exit code stands for: of a child process without a result, or a stored result. */
+export function kindOfExitCode(exitCode: number): EvidenceKind {
+  if (exitCode === EXIT.pass) return "pass";
+  return EVIDENCE_KINDS.find((kind) => KINDS[kind].exitCode === exitCode) ?? "bug";
+}
