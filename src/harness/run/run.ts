@@ -234,7 +234,8 @@ class Run {
 
   #explained(error: unknown): unknown {
     const { by } = this.#options.interruption;
-    if (by !== null && this.#cluster === null) {
+    // Until the load has begun, a signal ends every wait early, and the error would blame the cluster for a timeout.
+    if (by !== null && this.#history === null) {
       if (this.#folder !== "") this.#removeData();
       return new RunError("interrupted before there was anything to report", by);
     }
