@@ -21,6 +21,8 @@ export interface CheckKind extends CheckWords {
   readonly label: string;
   /** What a run lacks in which it has judged nothing: "No write was acknowledged". */
   readonly nothing: string;
+  /** The rules that `CheckResult.rules` can name. Absent: the check is a single rule. */
+  readonly rules?: readonly string[];
   /** It needs more than a history has: what the run waited for, or what members said in the end. */
   readonly needsEvents?: true;
   /** It learns from every key's being read through every member at the end, which takes a while where there are many. */

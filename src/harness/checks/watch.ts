@@ -52,6 +52,7 @@ export const WATCH: CheckKind = {
   label: "Watches",
   about: "Watchers are sent every change that they asked for: once, in order, whole and as it was.",
   nothing: "No watch event was delivered",
+  rules: WATCH_CHECKS.map(({ name }) => name),
   lacks: (plan) =>
     plan.clients.watchersPerMember === 0
       ? "without watchers (clients.watchersPerMember) there is nothing to judge"
@@ -113,8 +114,9 @@ export function checkWatch(
   const silent = new Set(sessions.map(({ watcher }) => watcher)).size - heard;
   const scope = `${count(heard + silent, "watcher")}, ${count(events.length, "event")}`;
   if (findings.total > 0) {
-    const names = WATCH_CHECKS.flatMap(({ name }) => (broken.has(name) ? [`${name} (${broken.get(name)})`] : []));
-    return findings.result(WATCH, judgedEvents, "valid", `${scope}: broken: ${names.join(", ")}.`);
+    const rules = WATCH_CHECKS.map(({ name }) => name).filter((name) => broken.has(name));
+    const names = rules.map((name) => `${name} (${broken.get(name)})`);
+    return { ...findings.result(WATCH, judgedEvents, "valid", `${scope}: broken: ${names.join(", ")}.`), rules };
   }
   if (doubt !== null) return undecided(`${scope}: ${doubt}.`);
   const none = `none missing${options.waited === null ? " up to each watcher's last" : ""}`;

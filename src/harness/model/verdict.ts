@@ -20,6 +20,11 @@ export interface CheckResult {
   readonly findings: readonly Finding[];
   readonly findingsTotal: number;
   /**
+   * Every violated rule of a check that has several ("Ordered", "Reliable"), including those whose findings are not
+   * listed. Absent where none was violated, where the check is a single rule, and in verdicts of earlier releases.
+   */
+  readonly rules?: readonly string[];
+  /**
    * How many of the load's operations it judged, of the kind that it is about; what the harness itself read at the end does not count.
    * None: unknown, whatever else is said. Absent where the check did not come to its end, and in verdicts of release 0.1.0.
    */

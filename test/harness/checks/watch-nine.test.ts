@@ -247,6 +247,7 @@ for (const { name } of WATCH_CHECKS) {
       match(result.findings[0]?.text ?? "", evidence);
       const names = new Set(result.findings.map(({ text }) => text.slice(0, text.indexOf(":"))));
       deepEqual([...names], [name], JSON.stringify(result.findings, null, 1));
+      deepEqual(result.rules, [name]);
       match(result.summary, new RegExp(`: broken: ${name} \\(${result.findingsTotal}\\)\\.$`));
     });
   }
