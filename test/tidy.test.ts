@@ -448,7 +448,8 @@ test("banned words have replacements", () => {
 });
 
 test("no file is dead: each is an entry point or imported by another", () => {
-  const entries = /^src\/(main|etcd\/main|mutants\/main|etcdctl\/main|client\/node|toxiproxy\/main)\.ts$/;
+  const entries =
+    /^src\/(main|etcd\/main|mutants\/main|etcdctl\/main|client\/node|toxiproxy\/main|.*\/stamp-main)\.ts$/;
   const used = new Set<string>();
   for (const file of [...files, ...sourceFiles("test")])
     for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));

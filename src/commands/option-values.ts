@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import { InvalidArgumentError } from "commander";
+import { InvalidArgumentError, Option } from "commander";
 import { durationMistake, parseDurationMs } from "../base/duration.ts";
 import { parseTarget, targetMistake } from "../harness/plan/target.ts";
 
@@ -21,6 +21,17 @@ export function parseSeed(text: string): number {
   if (text.trim() === "" || !Number.isSafeInteger(seed) || seed < 0)
     throw new InvalidArgumentError("a seed is a whole number, 0 or more.");
   return seed;
+}
+
+const LABEL_MAX_CHARACTERS = 100;
+
+/** `--label`, for every command that records a build. */
+export function labelOption(): Option {
+  const about = "a name for the build under test, such as a branch or a tag; recorded and shown with its commit";
+  return new Option("--label <text>", about).argParser((text) => {
+    if (text.trim() !== "" && text.length <= LABEL_MAX_CHARACTERS && !/\p{Cc}/u.test(text)) return text;
+    throw new InvalidArgumentError(`a label is one line of 1 to ${LABEL_MAX_CHARACTERS} characters.`);
+  });
 }
 
 /** For a command that was given none: six digits, which can be read out. */

@@ -7,7 +7,7 @@ import { planText } from "../harness/plan/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
 import { type RunResult, runPlan } from "../harness/run/run.ts";
 import { Interrupt, stoppedBy } from "./interrupt.ts";
-import { addTo, checkTarget, parseCount, parseSeed } from "./option-values.ts";
+import { addTo, checkTarget, labelOption, parseCount, parseSeed } from "./option-values.ts";
 import { faultlineVersion } from "./package.ts";
 import { loadPlan, PLAN_KINDS } from "./plan-file.ts";
 import { print } from "./print.ts";
@@ -29,6 +29,7 @@ interface RunOptions extends AccessOptions, OutputOptions, ScaleOptions {
   readonly repeat?: number;
   readonly threshold?: readonly string[];
   readonly thresholds?: string;
+  readonly label?: string;
   readonly out: string;
   readonly keep?: true;
   readonly json?: true;
@@ -51,6 +52,7 @@ export function addRun(program: Command, exit: (code: number) => void): void {
     )
     .option("--threshold <text>", "'put.steady.p99 < 50ms', beside the plan's own; may be repeated", addTo)
     .option("--thresholds <file>", "a list of what the run's figures must reach, beside the plan's own")
+    .addOption(labelOption())
     .option("--out <dir>", "where the run's folder goes", DEFAULT_OUT)
     .option("--keep", "keep the members' data after a pass")
     .option("--cacert <file>", "of https endpoints: whose certificates to believe")
@@ -89,6 +91,7 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
       // What came from standard input is only in the run's folder now.
       command: (folder) => commandLine(planArgument === STANDARD_INPUT ? folder : planArgument, options, seed),
       version: faultlineVersion(),
+      label: options.label,
       reportsDir: options.out,
       keep: options.keep === true,
       environment: process.env,
@@ -133,6 +136,7 @@ function commandLine(planArgument: string, options: RunOptions, seed: number): s
     String(seed),
     ...(options.threshold ?? []).flatMap((text) => ["--threshold", text]),
     ...(options.thresholds === undefined ? [] : ["--thresholds", options.thresholds]),
+    ...(options.label === undefined ? [] : ["--label", options.label]),
     ...(options.out === DEFAULT_OUT ? [] : ["--out", options.out]),
     ...(options.keep === true ? ["--keep"] : []),
     ...accessArguments(options),

@@ -102,9 +102,10 @@ function failureOf(run: string, wanted: string | undefined): Failure {
   return found;
 }
 
-/** `wanted`: all of its name, or only which check found it. */
+/** `wanted`: its whole name, the check that found it, or the beginning of a crash signature. */
 function isWanted(failure: Failure, wanted: string | undefined): boolean {
-  return wanted === undefined || wanted === failure || wanted === checkOf(failure);
+  if (wanted === undefined || wanted === failure || wanted === checkOf(failure)) return true;
+  return isCrashFailure(failure) && failure.startsWith(wanted.replace(/(?:\.{3})?\)$/, ""));
 }
 
 /** Before twenty runs look for a word that was mistyped. */

@@ -1,3 +1,4 @@
+import { labelledBuildText } from "../harness/model/build.ts";
 import { OPERATIONS, type OperationClass } from "../harness/model/operations.ts";
 import type { ClassSummary, Samples } from "../harness/model/samples.ts";
 import type { Verdict, VerdictKind } from "../harness/model/verdict.ts";
@@ -51,6 +52,7 @@ export function summaryText(
   const stretches = stretchRows(samples);
   const classes = classesOf(stretches);
   const isWatched = stretches.some(({ watchDelivery }) => watchDelivery.count > 0);
+  const build = labelledBuildText(samples.environment);
   const columns = ["", ...classes.map((one) => OPERATIONS[one].label), isWatched ? "watch delivery" : ""];
   return [
     "",
@@ -63,6 +65,7 @@ export function summaryText(
     ...(leases === null ? [] : leaseLines(leases)),
     ...samples.environment.warnings.map((text) => `warning  ${text}`),
     ...indicativeLines(samples),
+    ...(build === null ? [] : [`build    ${build}`]),
     `report   ${reportPath}`,
     `repeat   ${samples.command}`,
   ].join("\n");

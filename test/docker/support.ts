@@ -47,6 +47,7 @@ export async function launch(
       member: await memberImage({ kind: "ts" }, imageOptions),
       kind: "ts",
       label: "etcd-ts",
+      identity: { version: "0.1.0", commit: null, dirty: false },
       proxy: await embeddedProxyImage(imageOptions),
     },
     members: 3,

@@ -1,8 +1,11 @@
+/** Finds or builds the program behind a target, and identifies its build. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import type { BuildIdentity } from "../model/build.ts";
 import type { EtcdSource, LaunchedTarget } from "../model/plan.ts";
 import { CommandFailure, runCommand } from "./command.ts";
 import { buildEtcd, cacheFolder } from "./etcd-build.ts";
+import { OWN_ROOT, packageIdentity } from "./package-identity.ts";
 import { findServer, mutantProgram } from "./server-builds.ts";
 import { type Program, TargetError } from "./targets.ts";
 
@@ -40,6 +43,12 @@ export async function findProgram(target: LaunchedTarget, options: FindOptions):
   }
 }
 
+/** The version and commit of a program that `findProgram` returned. */
+export async function identifyProgram(program: Program, options: FindOptions): Promise<BuildIdentity> {
+  if (program.kind === "etcd") return { version: program.version, commit: program.commit ?? null, dirty: false };
+  return program.build?.identity ?? (await packageIdentity(OWN_ROOT, options));
+}
+
 /** A path is one of this folder's, as everywhere on a command line. */
 async function findBinary(name: string, options: FindOptions): Promise<EtcdProgram> {
   const binary = name.includes("/") ? resolve(name) : name;
@@ -68,5 +77,7 @@ async function askVersion(binary: string, { environment, signal }: FindOptions):
   if (output === null) return null;
   const version = /^etcd Version: (\S+)$/m.exec(output)?.[1];
   if (version === undefined) throw new TargetError(`${binary} does not say that it is etcd; ${ELSEWHERE}`);
-  return { kind: "etcd", binary, version, compiler: /^Go Version: (\S+)$/m.exec(output)?.[1] ?? "unknown compiler" };
+  const compiler = /^Go Version: (\S+)$/m.exec(output)?.[1] ?? "unknown compiler";
+  const commit = /^Git SHA: ([0-9a-f]{7,64})\b/m.exec(output)?.[1];
+  return { kind: "etcd", binary, version, compiler, ...(commit === undefined ? {} : { commit }) };
 }

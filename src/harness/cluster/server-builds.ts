@@ -1,7 +1,9 @@
 /** Other builds of etcd-ts: of another checkout or installed package of faultline, and of this one, broken on purpose. */
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { buildText } from "../model/build.ts";
 import { CommandFailure, type CommandOptions, runCommand } from "./command.ts";
+import { packageIdentity } from "./package-identity.ts";
 import { MUTANTS_MAIN, type Program, TargetError } from "./targets.ts";
 
 const ASK_LIMIT_MS = 20_000;
@@ -22,7 +24,7 @@ export function mutantProgram(name: string): Server {
  */
 export async function findServer(directory: string, options: AskOptions): Promise<Server> {
   const root = resolve(directory);
-  const version = packageVersion(root);
+  checkPackage(root);
   const main = join(root, "dist", "src", "etcd", "main.js");
   if (!existsSync(main)) throw new TargetError(`${root} is not built: run npm ci && npm run build there`);
   try {
@@ -33,16 +35,16 @@ export async function findServer(directory: string, options: AskOptions): Promis
       `the etcd-ts in ${root} does not start: ${reasonOf(error)}; run npm ci && npm run build there`,
     );
   }
-  const commit = await commitOf(root, options);
-  return { kind: "ts", build: { script: [main], label: `etcd-ts ${version}${commit === null ? "" : ` (${commit})`}` } };
+  const identity = await packageIdentity(root, options);
+  return { kind: "ts", build: { script: [main], label: `etcd-ts ${buildText(identity)}`, identity } };
 }
 
-function packageVersion(root: string): string {
+function checkPackage(root: string): void {
   const installed = join(root, "node_modules", "faultline");
   const hint = existsSync(installed)
     ? `write ts=${installed}`
     : "a folder is wanted that holds faultline, a checkout or an installed package";
-  let about: { readonly name?: unknown; readonly version?: unknown } | null;
+  let about: { readonly name?: unknown } | null;
   try {
     about = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   } catch (error) {
@@ -50,23 +52,11 @@ function packageVersion(root: string): string {
     const why = code === "ENOENT" ? (existsSync(root) ? "has no package.json" : "does not exist") : message;
     throw new TargetError(`${root} ${why}: ${hint}`);
   }
-  if (about?.name === "faultline") return String(about.version);
+  if (about?.name === "faultline") return;
   throw new TargetError(`${root} holds ${String(about?.name ?? "no package")}, not faultline: ${hint}`);
 }
 
 /** Node says where and what before the error itself, and its own version after it. */
 function reasonOf({ said, message }: CommandFailure): string {
   return /^\w*Error\b.*$/m.exec(said)?.[0] ?? message;
-}
-
-/** Of a checkout: "f09421d", "f09421d-dirty" when something in it was changed since. Null where git cannot say. */
-async function commitOf(root: string, options: AskOptions): Promise<string | null> {
-  if (!existsSync(join(root, ".git"))) return null;
-  const command = ["git", "-C", root, "describe", "--always", "--dirty", "--exclude", "*"];
-  try {
-    return (await runCommand(command, { ...options, limitMs: ASK_LIMIT_MS }))?.trim() ?? null;
-  } catch (error) {
-    if (error instanceof CommandFailure) return null;
-    throw error;
-  }
 }

@@ -1,6 +1,7 @@
 import { basename, join } from "node:path";
 import { unreachable } from "../../base/assert.ts";
 import { MEMBER_NODE_OPTIONS } from "../../base/node-options.ts";
+import type { BuildIdentity } from "../model/build.ts";
 import type { LogLevel } from "../model/plan.ts";
 import type { Build, MemberFlags } from "./cluster.ts";
 import { dialerEnvironment, peerAuthority } from "./dialer.ts";
@@ -24,6 +25,8 @@ export type Program =
       readonly version: string;
       /** "go1.26.8": decides about speed, too. */
       readonly compiler: string;
+      /** Its `Git SHA`. Absent if it was built without one, as by a plain `go build`. */
+      readonly commit?: string;
     };
 
 /** Another etcd-ts than this package's own. */
@@ -32,6 +35,8 @@ export interface ServerBuild {
   readonly script: readonly string[];
   /** For people: "etcd-ts 0.1.0 (f09421d)". */
   readonly label: string;
+  /** Absent for a mutant, which is part of this package. */
+  readonly identity?: BuildIdentity;
 }
 
 /** The target is not on this machine and cannot be brought here: what, and what to do, in one line. Exit code 69. */

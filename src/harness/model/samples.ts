@@ -1,3 +1,4 @@
+import type { BuildIdentity } from "./build.ts";
 import type { OperationClass } from "./operations.ts";
 
 /**
@@ -118,6 +119,10 @@ export interface MachineEnvironment {
 export interface Environment extends MachineEnvironment {
   readonly faultlineVersion: string;
   readonly target: string;
+  /** The build that the members started with. Absent in runs of earlier versions. */
+  readonly build?: BuildIdentity;
+  /** From `--label`. */
+  readonly label?: string;
   readonly proxy: string;
 }
 

@@ -1,5 +1,6 @@
 import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { isIndicativeOnly } from "../figures/indicative.ts";
+import { labelledBuildText } from "../model/build.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { Samples } from "../model/samples.ts";
 import type { ThresholdResult } from "../model/threshold.ts";
@@ -139,8 +140,10 @@ ${rows}</tbody></table></div>`;
 
 export function environment({ plan, samples }: RunFiles): Html {
   const { environment: where } = samples;
+  const build = labelledBuildText(where);
   const rows: readonly (readonly [string, string])[] = [
     ["target", where.target],
+    ...(build === null ? [] : [["build", build] as const]),
     ["proxy", where.proxy],
     ["faultline", where.faultlineVersion],
     ["Node", where.node],

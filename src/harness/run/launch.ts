@@ -11,6 +11,7 @@ import { connectEndpoints } from "../cluster/endpoints.ts";
 import { inspectEnvironment } from "../cluster/environment.ts";
 import { logTail } from "../cluster/process.ts";
 import { memberLogFile } from "../cluster/process-cluster.ts";
+import type { BuildIdentity } from "../model/build.ts";
 import type { Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Journal } from "./journal.ts";
@@ -34,6 +35,7 @@ export interface Subject {
   readonly plan: Plan;
   /** For the report. */
   readonly description: string;
+  readonly build: BuildIdentity;
   readonly machine: MachineEnvironment;
 }
 
@@ -72,7 +74,7 @@ export async function launchMembers(
       });
   });
   const description = `${runtime.label}, ${cluster.members.length} members, ${place}`;
-  return { cluster, network: nodeStreams, plan, description, machine };
+  return { cluster, network: nodeStreams, plan, description, build: runtime.identity, machine };
 }
 
 /**
@@ -96,5 +98,14 @@ export async function connectMembers(
   journal.note(`all keys of this run have the prefix ${prefix}`);
   const description = `version ${cluster.version} at ${endpoints.join(", ")}: members that ran already`;
   const machine = { ...inspectEnvironment(folder), ...DATA_ELSEWHERE };
-  return { cluster, network: cluster.network, plan: { ...plan, keys: { ...plan.keys, prefix } }, description, machine };
+  // The Status RPC reports a version and no commit.
+  const build = { version: cluster.version, commit: null, dirty: false };
+  return {
+    cluster,
+    network: cluster.network,
+    plan: { ...plan, keys: { ...plan.keys, prefix } },
+    description,
+    build,
+    machine,
+  };
 }

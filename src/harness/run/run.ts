@@ -35,6 +35,8 @@ export interface RunOptions {
   readonly command: (folder: string) => string;
   /** This program's, for the report. */
   readonly version: string;
+  /** The user's name for the build, recorded with it. */
+  readonly label?: string | undefined;
   readonly reportsDir: string;
   /** Keeps the members' data after a pass. */
   readonly keep: boolean;

@@ -25,6 +25,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
   const connect = (url: string): ToxiproxyClient => new ToxiproxyClient(url);
   return {
     label: images.label,
+    identity: images.identity,
     builds: {
       own: images,
       others: images.others ?? new Map(),

@@ -6,11 +6,12 @@ import { inspectEnvironment, storageEnvironment } from "../cluster/environment.t
 import { launchCluster } from "../cluster/launch.ts";
 import type { Logins } from "../cluster/logins.ts";
 import { whyNoTrouble } from "../cluster/process-disks.ts";
-import { findProgram } from "../cluster/programs.ts";
+import { findProgram, identifyProgram } from "../cluster/programs.ts";
 import { sweep } from "../cluster/sweep.ts";
 import { type Program, programLabel, TargetError } from "../cluster/targets.ts";
 import { proxyProgram } from "../faults/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
+import type { BuildIdentity } from "../model/build.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 
@@ -39,6 +40,7 @@ export interface RuntimeOptions extends Pick<Plan, "runtime" | "proxy" | "member
 export interface Runtime {
   /** What will run, for people. */
   readonly label: string;
+  readonly identity: BuildIdentity;
   readonly builds: Builds;
   /** `runDir` is the run's own folder. Rejects as `isEnvironmental` knows, or with the signal's reason; then nothing is left. */
   launch(runDir: string, seed: number): Promise<Launched>;
@@ -78,6 +80,7 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const proxy = proxyProgram(options.proxy, environment);
   return {
     label: programLabel(target),
+    identity: await identifyProgram(target, options),
     builds: { own: target, others, whyNoTrouble: (trouble) => whyNoTrouble(target, trouble) },
     launch: async (runDir, seed) => {
       const own = losesPower || isSmall ? storageEnvironment(losesPower ? "ext4 on a loop device" : "tmpfs", null) : {};

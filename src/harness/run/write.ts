@@ -13,6 +13,7 @@ export interface Recorded {
   readonly plan: Plan;
   readonly command: string;
   readonly version: string;
+  readonly label?: string | undefined;
   readonly subject: Subject;
   readonly load: LoadResult;
   readonly journal: Journal;
@@ -34,8 +35,8 @@ export function headerOf(run: string, plan: Plan, driver: LoadDriver, { cluster 
 
 /** The figures of a run that has just ended. */
 export function samplesOfRun(run: string, recorded: Recorded): Samples {
-  const { plan, command, version, subject, load, journal } = recorded;
-  const { cluster, machine, description } = subject;
+  const { plan, command, version, label, subject, load, journal } = recorded;
+  const { cluster, machine, description, build } = subject;
   const { operations, watchEvents } = load.driver.recorder;
   const { events } = journal;
   return samplesOf(
@@ -49,6 +50,8 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
         warnings: [...machine.warnings, ...load.warnings],
         faultlineVersion: version,
         target: description,
+        build,
+        ...(label === undefined ? {} : { label }),
         proxy: cluster.proxyVersion,
       },
       unsent: load.unsent,

@@ -1,4 +1,5 @@
 import type Dockerode from "dockerode";
+import type { BuildIdentity } from "../../model/build.ts";
 import type { Build } from "../cluster.ts";
 
 export interface ImageOptions {
@@ -34,6 +35,7 @@ export interface MemberImage extends Build {
   readonly first?: readonly string[];
   /** For people. */
   readonly label: string;
+  readonly identity: BuildIdentity;
 }
 
 /** What the cluster's containers are made of: images that are in the engine. */

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, delimiter, join, resolve } from "node:path";
 import type { LaunchedTarget, ProxyChoice } from "../../model/plan.ts";
 import { CommandFailure, runCommand } from "../command.ts";
-import { findProgram } from "../programs.ts";
+import { findProgram, identifyProgram } from "../programs.ts";
 import { HEALTHY, type Program, programLabel } from "../targets.ts";
 import { type ClusterImages, ImageError, type ImageOptions, type MemberImage, type ProxyImage } from "./image.ts";
 import { buildImage, builtImage, inspectImage, pullImage } from "./image-engine.ts";
@@ -44,19 +44,23 @@ async function findMember(target: LaunchedTarget, options: ImageOptions): Promis
   if (target.kind === "etcd" && target.source.kind === "version") {
     const { version } = target.source;
     const official = await releaseImage(version, options);
-    if (official !== null) return { kind: "etcd", version, label: `etcd ${version} (its own image)`, member: official };
+    const identity = { version, commit: null, dirty: false };
+    if (official !== null)
+      return { kind: "etcd", version, label: `etcd ${version} (its own image)`, identity, member: official };
   }
   const program = await findProgram(target, options);
+  const identity = await identifyProgram(program, options);
   if (target.kind === "mutant" || (target.kind === "ts" && options.told === true)) {
     const member = await serverImage("etcd-ts-mutant", options);
     return {
       ...program,
       label: programLabel(program),
+      identity,
       member,
       first: [target.kind === "mutant" ? target.name : HEALTHY],
     };
   }
-  return { ...program, label: programLabel(program), member: await memberImage(program, options) };
+  return { ...program, label: programLabel(program), identity, member: await memberImage(program, options) };
 }
 
 /** `auto`: no fault needs what only the embedded one has (`stall`, chances drawn from the seed). */

@@ -1,4 +1,5 @@
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
+import { labelledBuildText } from "../../model/build.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { formatDuration } from "../format.ts";
 import { type Html, html } from "../html.ts";
@@ -46,6 +47,7 @@ ${[...names].map(
 export function environmentTable(pair: Pair): Html {
   const rows: readonly (readonly [string, (run: PairedRun) => string])[] = [
     ["target", ({ samples }) => samples.environment.target],
+    ["build", ({ samples }) => labelledBuildText(samples.environment) ?? "not recorded"],
     ["faultline", ({ samples }) => samples.environment.faultlineVersion],
     ["started", ({ samples }) => samples.startedAt],
     ["seed", ({ plan }) => String(plan.seed)],

@@ -12,7 +12,7 @@ const PROMISE = /^([A-Z][A-Za-z]*): /;
 export type Failure = string;
 
 const CRASH = "crash";
-const CRASH_NAME_MAX_CHARACTERS = 100;
+const CRASH_NAME_MAX_CHARACTERS = 160;
 
 /** Which promises a run broke, each once, those found first before the others; then how members crashed. */
 export function failuresOf(verdict: Pick<Verdict, "checks" | "crashed" | "crashReasons">): readonly Failure[] {
