@@ -24,6 +24,7 @@ export interface HistogramBucket {
 export class Histogram {
   readonly #counts: Float64Array = new Float64Array(BUCKETS);
   #count = 0;
+  #sum = 0;
   #min = Number.POSITIVE_INFINITY;
   #max = 0;
 
@@ -33,6 +34,7 @@ export class Histogram {
     const index = bucketOf(value);
     this.#counts[index] = (this.#counts[index] as number) + 1;
     this.#count += 1;
+    this.#sum += value;
     if (value < this.#min) this.#min = value;
     if (value > this.#max) this.#max = value;
   }
@@ -40,12 +42,18 @@ export class Histogram {
   merge(other: Histogram): void {
     for (let i = 0; i < BUCKETS; i++) this.#counts[i] = (this.#counts[i] as number) + (other.#counts[i] as number);
     this.#count += other.#count;
+    this.#sum += other.#sum;
     this.#min = Math.min(this.#min, other.#min);
     this.#max = Math.max(this.#max, other.#max);
   }
 
   get count(): number {
     return this.#count;
+  }
+
+  /** Exact; NaN when empty. */
+  get mean(): number {
+    return this.#sum / this.#count;
   }
 
   /** Exact; 0 when empty. */

@@ -68,7 +68,7 @@ test("a cluster in containers: labelled, published on this machine only, isolate
     const { filesystem, fsyncP99Ns } = await cluster.storage();
     assert.notEqual(filesystem, "unknown");
     assert.ok(fsyncP99Ns === null || fsyncP99Ns > 0);
-    for (const seconds of Object.values(await cluster.cpuSeconds())) assert.ok((seconds ?? 0) > 0);
+    for (const { cpuSeconds: seconds } of Object.values(await cluster.usage())) assert.ok((seconds ?? 0) > 0);
   });
 
   const exits: MemberExit[] = [];

@@ -20,6 +20,13 @@ export interface ClusterMember {
   readonly dataDir: string;
 }
 
+/** What a member's process reports of itself; null where it does not. */
+export interface MemberUsage {
+  /** User and system time since the process started. */
+  readonly cpuSeconds: number | null;
+  readonly residentBytes: number | null;
+}
+
 /** One that a fault may add to the cluster. It is among `members` from `emptyDisk` until `vacate`. */
 export interface Spare extends Pick<ClusterMember, "name" | "clientEndpoint" | "directClientEndpoint"> {
   /** What the cluster has to be told of it. */
@@ -68,8 +75,8 @@ export interface Cluster {
   servesStrangers(): Promise<Readonly<Record<string, boolean | null>>>;
   /** etcd's HashKV of each member at a revision, with where it is compacted, as one text; null where a member does not say. */
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
-  /** CPU seconds of each member's process since it started; null where they cannot be read. A restart begins at 0 again. */
-  cpuSeconds(): Promise<Readonly<Record<string, number | null>>>;
+  /** The CPU time and memory of each member's process. */
+  usage(): Promise<Readonly<Record<string, MemberUsage>>>;
   /** A member's process ended; also the proxy's as "toxiproxy" and the peer dialer's as "peer-dialer", which always count as crashes. */
   onExit(listener: (exit: MemberExit) => void): void;
   /** A member's process was started again. */

@@ -170,8 +170,8 @@ export class EndpointsCluster implements Cluster {
     return this.#probes.hashes(revision);
   }
 
-  cpuSeconds(): Promise<Readonly<Record<string, number | null>>> {
-    return this.#probes.cpuSeconds();
+  usage(): ReturnType<Cluster["usage"]> {
+    return this.#probes.usage();
   }
 
   /** Processes nobody here started end unseen. */

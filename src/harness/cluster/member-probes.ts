@@ -5,7 +5,7 @@ import { MemberProbe, type MemberStatus, type ProbeOptions } from "./probe.ts";
 /** Those of a cluster's questions that any runtime puts to its members in the same way: to each at one address, past the proxies. */
 type Questions = Pick<
   Cluster,
-  "leader" | "revisions" | "appliedEntries" | "servesLinearizable" | "servesStrangers" | "hashes" | "cpuSeconds"
+  "leader" | "revisions" | "appliedEntries" | "servesLinearizable" | "servesStrangers" | "hashes" | "usage"
 >;
 
 export class MemberProbes implements Questions {
@@ -58,8 +58,8 @@ export class MemberProbes implements Questions {
     return Object.fromEntries(await this.#ask((probe) => probe.hash(revision)));
   }
 
-  async cpuSeconds(): Promise<Readonly<Record<string, number | null>>> {
-    return Object.fromEntries(await this.#ask((probe) => probe.cpuSeconds()));
+  async usage(): ReturnType<Cluster["usage"]> {
+    return Object.fromEntries(await this.#ask((probe) => probe.usage()));
   }
 
   close(): void {

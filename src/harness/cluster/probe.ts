@@ -6,6 +6,7 @@ import type { Login } from "../../client/login.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
+import type { MemberUsage } from "./cluster.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
 /** It reads the whole store. */
@@ -110,12 +111,14 @@ export class MemberProbe {
     }
   }
 
-  /** CPU time of the process since its start, user and system, in seconds. */
-  async cpuSeconds(): Promise<number | null> {
-    const text = await httpGet(`${this.#endpoint}/metrics`, this.#tls);
-    const match = /^process_cpu_seconds_total(?:\{[^}]*\})?\s+(\S+)/m.exec(text ?? "");
-    const seconds = match === null ? Number.NaN : Number(match[1]);
-    return Number.isFinite(seconds) ? seconds : null;
+  /** From the process metrics that Prometheus clients export. */
+  async usage(): Promise<MemberUsage> {
+    const text = (await httpGet(`${this.#endpoint}/metrics`, this.#tls)) ?? "";
+    const read = (metric: string): number | null => {
+      const value = Number(new RegExp(`^${metric}(?:\\{[^}]*\\})?\\s+(\\S+)`, "m").exec(text)?.[1]);
+      return Number.isFinite(value) ? value : null;
+    };
+    return { cpuSeconds: read("process_cpu_seconds_total"), residentBytes: read("process_resident_memory_bytes") };
   }
 
   close(): void {

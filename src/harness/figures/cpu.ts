@@ -1,11 +1,15 @@
+/** The CPU time and memory that members used in an interval. */
+import type { IntervalSummary } from "../model/samples.ts";
 import type { Span } from "./stretches.ts";
 
-/** CPU that had been used, user and system, where time is cut. */
+/** CPU used so far, user and system, and memory in use: read at each stretch boundary and periodically in between. */
 export interface CpuReading {
-  /** Of the event that cuts it. */
+  /** At a boundary, exactly the time of its event. */
   readonly atNs: number;
   /** Seconds of each member's process; null where it did not say. */
   readonly members: Readonly<Record<string, number | null>>;
+  /** The resident set of each member that reported one. */
+  readonly residentBytes?: readonly number[];
   /** How often a member had been started since the launch. */
   readonly starts?: number;
   /** Of the load generator's process. */
@@ -31,6 +35,17 @@ export function cpuIn(spans: readonly Span[], readings: readonly CpuReading[]): 
     clientMicros += end.clientMicros - start.clientMicros;
   }
   return spans.length === 0 ? null : { serverMicros, clientMicros };
+}
+
+/** The largest resident set in the spans, their ends included; null when no member reported one. */
+export function memoryIn(
+  spans: readonly Span[],
+  readings: readonly CpuReading[],
+): NonNullable<IntervalSummary["memory"]> | null {
+  const sizes = readings
+    .filter(({ atNs }) => spans.some(({ startNs, endNs }) => atNs >= startNs && atNs <= endNs))
+    .flatMap(({ residentBytes = [] }) => residentBytes);
+  return sizes.length === 0 ? null : { peakBytes: sizes.reduce((a, b) => Math.max(a, b)), readings: sizes.length };
 }
 
 function membersBetween(before: CpuReading["members"], after: CpuReading["members"]): number | null {

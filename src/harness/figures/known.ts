@@ -1,31 +1,61 @@
+/** The metrics that a plan's run can have, known before anything starts. */
 import type { RunEvent } from "../model/events.ts";
-import type { FigureUnit } from "../model/figure.ts";
+import {
+  aliasName,
+  type FigureUnit,
+  percentileOf,
+  STANDARD_PERCENTILES,
+  splitMetricName,
+  standardName,
+  WHOLE_RUN,
+} from "../model/figure.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Plan } from "../model/plan.ts";
 import { measuredStretches, type Stretch } from "./stretches.ts";
 
-const LATENCIES = { p50: "ns", p99: "ns", p999: "ns", longest: "ns" } as const;
-const OF_CLASS = { rate: "per-second", ...LATENCIES, unanswered: "share" } as const;
+type Measures = Readonly<Record<string, FigureUnit>>;
 
-/** The names of all figures that a run of this plan can have, with their units: what thresholds may be set on. */
-export function knownFigures(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, FigureUnit> {
+const LATENCIES: Measures = {
+  ...Object.fromEntries(STANDARD_PERCENTILES.map((percentile) => [`p${percentile}`, "ns"])),
+  mean: "ns",
+  max: "ns",
+};
+const OF_REQUESTS: Measures = { throughput: "per-second", errors: "share", ...LATENCIES };
+
+/** The standard names of the plan's metrics, with their units: the list to show to users. */
+export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, FigureUnit> {
   const known = new Map<string, FigureUnit>();
-  const add = (what: string, where: string, measures: Readonly<Record<string, FigureUnit>>): void => {
-    for (const [measure, unit] of Object.entries(measures)) known.set(`${what}.${where}.${measure}`, unit);
-  };
-  for (const { name, phase } of plannedStretches(plan)) {
-    add("request", name, { cpu: "ns" });
+  const stretches = plannedStretches(plan);
+  for (const { name: where, phase } of [...stretches, ...stretches.map((one) => ({ ...one, name: WHOLE_RUN }))]) {
+    const add = (what: string, measures: Measures): void => {
+      for (const [measure, unit] of Object.entries(measures)) known.set(`${what}.${where}.${measure}`, unit);
+    };
     const isOpen = phase.loop.kind === "open";
+    const ofRequests: Measures = isOpen ? { ...OF_REQUESTS, outage: "ns" } : OF_REQUESTS;
+    add("request", { ...ofRequests, cpu: "ns" });
     for (const one of OPERATION_CLASSES.filter((each) => (phase.mix[each] ?? 0) > 0)) {
-      add(one, name, OF_CLASS);
-      if (isOpen) add(one, name, { outage: "ns" });
-      if (isOpen) add(one, "run", { outage: "ns" });
-      if (OPERATIONS[one].serializable) for (const where of [name, "run"]) add(one, where, { staleness: "ns" });
-      if (isOpen && OPERATIONS[one].request === "put")
-        for (const what of ["watch", "watch-lag"]) add(what, name, LATENCIES);
+      add(one, ofRequests);
+      if (OPERATIONS[one].serializable) add(one, { staleness: "ns" });
+      if (isOpen && OPERATIONS[one].request === "put") for (const what of ["watch", "watch-lag"]) add(what, LATENCIES);
     }
+    add("member", { memory: "bytes" });
   }
   return known;
+}
+
+/** `planMetrics` and their older spellings: every name that `figuresOf` can return for any run of this plan. */
+export function knownFigures(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, FigureUnit> {
+  const known = new Map(planMetrics(plan));
+  for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);
+  return known;
+}
+
+/** The unit of a metric in any spelling and with any percentile; undefined when `known` has no such metric. */
+export function unitOf(name: string, known: ReadonlyMap<string, FigureUnit>): FigureUnit | undefined {
+  const standard = standardName(name);
+  const parts = splitMetricName(standard);
+  const isPercentile = parts !== null && percentileOf(parts.measure) !== null;
+  return known.get(isPercentile ? `${parts.what}.${parts.where}.p50` : standard);
 }
 
 /** The stretches of a run in which everything happens when it is planned. */

@@ -3,22 +3,26 @@ import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
+import { STANDARD_PERCENTILES } from "../model/figure.ts";
+import { isTimeout } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import type {
   CapacitySummary,
   Distribution,
+  IntervalSummary,
   Outage,
   Samples,
   SeriesPoint,
   StretchSummary,
   WindowSummary,
 } from "../model/samples.ts";
-import { type CpuReading, cpuIn } from "./cpu.ts";
+import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
 import { isIndicativeOnly } from "./indicative.ts";
 import { Acknowledgements } from "./outages.ts";
+import { summaryOf } from "./percentiles.ts";
 import { cutIntoStretches, idleNs, type Span, type Stretch, type TimedPhase, timedPhases } from "./stretches.ts";
-import { classesOf, quantile, summaryOf, TimeTally } from "./tally.ts";
+import { classesOf, quantile, TimeTally } from "./tally.ts";
 
 /** A chart's column may be rougher: a line of hints, not a figure. */
 const SERIES_P99_SAMPLES_MIN = 100;
@@ -36,13 +40,14 @@ export interface SamplesInput
   readonly phases: readonly Phase[];
   readonly events: readonly RunEvent[];
   readonly cpu: readonly CpuReading[];
+  /** To record in addition to the standard ones: see `percentilesIn`. */
+  readonly percentiles?: readonly number[];
 }
 
 /**
- * Turns a run's records into its figures. Measured phases only. Operations, and the deliveries of a put's event, belong to the
- * stretch, the column and the phase in which the operation was meant to start; latency counts from there and covers ok and unknown
- * outcomes. `before`, `during` and `after` lie around the first injection and the last heal of a fault within the open-loop
- * phases.
+ * Turns a run's records into its metrics, for measured phases only. An operation, or the delivery of a put's event,
+ * belongs to the stretch in which the operation was meant to start, unless a fault started while it was in flight.
+ * `before`, `during` and `after` lie around the first injection and the last heal within the open-loop phases.
  */
 export function samplesOf(input: SamplesInput, operations: Operations, watchEvents: WatchEvents): Samples {
   const builder = new SamplesBuilder(input, operations);
@@ -62,6 +67,9 @@ class SamplesBuilder {
   /** In the order of time. Every other time that is summed up consists of whole stretches. */
   readonly #stretches: readonly Stretch[];
   readonly #tallies: readonly TimeTally[];
+  /** For each stretch: whether it ends because a further fault starts. */
+  readonly #endsInFault: readonly boolean[];
+  readonly #percentiles: readonly number[];
   #hint = 0;
   /** Columns of the charts: the open-loop phases, or every phase when there is none. */
   readonly #charted: readonly TimedPhase[];
@@ -84,6 +92,8 @@ class SamplesBuilder {
     this.#fault = faultSpan(events, Math.max(0, ...this.#open.map(({ endNs }) => endNs)));
     this.#stretches = cutIntoStretches(measured, events);
     this.#tallies = this.#stretches.map(() => new TimeTally());
+    this.#endsInFault = this.#stretches.map((stretch, i) => addsFault(stretch, this.#stretches[i + 1]));
+    this.#percentiles = [...new Set([...STANDARD_PERCENTILES, ...(input.percentiles ?? [])])].sort((a, b) => a - b);
     this.#charted = this.#open.length > 0 ? this.#open : this.#closed;
     this.#bucketNs = bucketFor(this.#charted);
   }
@@ -92,15 +102,16 @@ class SamplesBuilder {
     const operations = this.#operations;
     const name = this.#classOf(row);
     const outcome = operations.outcome(row);
+    const timedOut = outcome !== "ok" && isTimeout(operations.reason(row));
     const phaseName = operations.texts.phases.text(operations.phase.get(row));
     const [intendedNs, endNs] = [operations.intendedNs.get(row), operations.endNs.get(row)];
     if (this.#charted.some(({ phase }) => phase.name === phaseName))
       this.#column(intendedNs)
         .of(name)
-        .add(outcome, endNs - intendedNs);
-    const tally = this.#tallyAt(intendedNs, phaseName);
+        .add(outcome, timedOut, endNs - intendedNs);
+    const tally = this.#tallyOf(intendedNs, endNs, phaseName);
     if (tally === null) return;
-    tally.of(name).add(outcome, endNs - intendedNs);
+    tally.of(name).add(outcome, timedOut, endNs - intendedNs);
     if (!this.#isOpen(row)) return;
     this.#startLag.record(Math.max(0, operations.startNs.get(row) - intendedNs));
     if (this.#isPut(row) && operations.value.get(row) !== row) this.#otherPuts.set(operations.value.get(row), row);
@@ -112,8 +123,8 @@ class SamplesBuilder {
     const put = this.#putOf(events.value.get(row));
     if (put < 0 || !this.#isOpen(put)) return;
     const { intendedNs, endNs } = this.#operations;
-    const tally = this.#tallyAt(intendedNs.get(put), null);
     const atNs = events.atNs.get(row);
+    const tally = this.#tallyOf(intendedNs.get(put), atNs, null);
     // Clamped for a server that makes events up: the checks say so, this only counts.
     tally?.deliveries.record(Math.max(0, atNs - intendedNs.get(put)));
     if (this.#operations.isOk(put)) tally?.lags.record(Math.max(0, atNs - endNs.get(put)));
@@ -151,12 +162,13 @@ class SamplesBuilder {
       durationNs,
       environment,
       stretches: this.#summaries(),
+      total: this.#interval(this.#stretches),
       capacity: this.#closed.map((timed) => this.#capacity(timed)),
       windows: windows.map(({ name, startNs, endNs, tally }) => ({
         name,
         startNs,
         endNs,
-        classes: tally.summaries(overlapNs(this.#open, { startNs, endNs })),
+        classes: tally.summaries(() => overlapNs(this.#open, { startNs, endNs }), STANDARD_PERCENTILES),
         watchDelivery: summaryOf(tally.deliveries),
       })),
       bucketNs: this.#bucketNs,
@@ -169,21 +181,24 @@ class SamplesBuilder {
     };
   }
 
-  /**
-   * Of the stretch that an instant of a measured phase belongs to: of the last one for what was meant to start when the phase had just
-   * ended. Null when `phase`, where one is named, is not measured.
-   */
-  #tallyAt(atNs: number, phase: string | null): TimeTally | null {
+  /** The tally for a request in flight from `startNs` to `endNs`. Null when `phase`, if given, is not measured. */
+  #tallyOf(startNs: number, endNs: number, phase: string | null): TimeTally | null {
+    let index = this.#stretchAt(startNs, phase);
+    while (this.#endsInFault[index] === true && endNs > (this.#stretches[index] as Stretch).endNs) index++;
+    return this.#tallies[index] ?? null;
+  }
+
+  /** The index of the stretch at an instant; the phase's last one just after its end; -1 for an unmeasured phase. */
+  #stretchAt(atNs: number, phase: string | null): number {
     const fits = (stretch: Stretch | undefined): boolean =>
       stretch !== undefined && isWithin(atNs, stretch) && (phase === null || stretch.phase.name === phase);
-    // Records come in the order of their starts: mostly it is the one that it was before.
+    // Records come in the order of their starts, so the previous stretch usually fits.
     if (!fits(this.#stretches[this.#hint])) {
       const found = this.#stretches.findIndex(fits);
-      const last = this.#stretches.findLastIndex((stretch) => phase === null || stretch.phase.name === phase);
-      if (found < 0) return this.#tallies[last] ?? null;
+      if (found < 0) return this.#stretches.findLastIndex((stretch) => phase === null || stretch.phase.name === phase);
       this.#hint = found;
     }
-    return this.#tallies[this.#hint] as TimeTally;
+    return this.#hint;
   }
 
   #sum(chosen: (stretch: Stretch) => boolean): TimeTally {
@@ -195,24 +210,33 @@ class SamplesBuilder {
     return [...new Set(this.#stretches.map(({ name }) => name))].map((name) => {
       const spans = this.#stretches.filter((stretch) => stretch.name === name);
       const [{ phase, faults, startNs }] = spans as [Stretch];
-      const durationNs = spans.reduce((sum, span) => sum + span.endNs - span.startNs, 0);
-      const tally = this.#sum((stretch) => stretch.name === name);
-      const cpu = cpuIn(spans, this.#input.cpu);
-      return {
-        name,
-        phase: phase.name,
-        loop: phase.loop.kind,
-        faults,
-        startNs,
-        durationNs,
-        classes: tally.summaries(durationNs),
-        watchDelivery: summaryOf(tally.deliveries),
-        watchLag: summaryOf(tally.lags),
-        serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
-        clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),
-        outagesNs: phase.loop.kind === "open" ? this.#acknowledged.outagesIn(spans, this.#open) : {},
-      };
+      return { name, phase: phase.name, loop: phase.loop.kind, faults, startNs, ...this.#interval(spans) };
     });
+  }
+
+  #interval(spans: readonly Stretch[]): IntervalSummary {
+    const percentiles = this.#percentiles;
+    const durationNs = lengthOf(spans);
+    const tally = this.#sum((stretch) => spans.includes(stretch));
+    // The throughput of a class is not diluted by phases that do not send it.
+    const sentNs = (name: OperationClass): number =>
+      lengthOf(spans.filter(({ phase }) => (phase.mix[name] ?? 0) > 0)) || durationNs;
+    const cpu = cpuIn(spans, this.#input.cpu);
+    const memory = memoryIn(spans, this.#input.cpu);
+    const open = spans.filter(({ phase }) => phase.loop.kind === "open");
+    const outage = this.#acknowledged.outage(OPERATION_CLASSES, open, this.#open);
+    return {
+      durationNs,
+      classes: tally.summaries(sentNs, percentiles),
+      requests: tally.requests.summary(durationNs, percentiles),
+      watchDelivery: summaryOf(tally.deliveries, percentiles),
+      watchLag: summaryOf(tally.lags, percentiles),
+      serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
+      clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),
+      outagesNs: this.#acknowledged.outagesIn(open, this.#open),
+      ...(outage === null ? {} : { outageNs: outage.endNs - outage.startNs }),
+      ...(memory === null ? {} : { memory }),
+    };
   }
 
   #column(atNs: number): TimeTally {
@@ -233,7 +257,7 @@ class SamplesBuilder {
     return {
       phase: phase.name,
       concurrency: phase.loop.concurrency,
-      classes: tally.summaries(endNs - startNs),
+      classes: tally.summaries(() => endNs - startNs, STANDARD_PERCENTILES),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
       clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),
     };
@@ -272,6 +296,16 @@ class SamplesBuilder {
     if (this.#fault === null || endNs === undefined) return null;
     return this.#acknowledged.outage(WRITES, [{ startNs: this.#fault.startNs, endNs }], this.#open);
   }
+}
+
+/** Whether `next` continues the phase with all faults of `stretch` and at least one more. */
+function addsFault(stretch: Stretch, next: Stretch | undefined): boolean {
+  if (next?.phase !== stretch.phase || next.faults.length <= stretch.faults.length) return false;
+  return stretch.faults.every((fault) => next.faults.includes(fault));
+}
+
+function lengthOf(spans: readonly Span[]): number {
+  return spans.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
 }
 
 /** Null where it is not known, or nothing was done. */
@@ -343,7 +377,7 @@ function overlapNs(phases: readonly Span[], span: Span): number {
 
 /** The narrowest column that keeps a chart readable. */
 function bucketFor(phases: readonly Span[]): number {
-  const totalNs = phases.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
+  const totalNs = lengthOf(phases);
   const fits = SERIES_BUCKETS_NS.find((bucketNs) => totalNs / bucketNs <= SERIES_COLUMNS_MAX);
   return fits ?? (SERIES_BUCKETS_NS.at(-1) as number);
 }

@@ -1,34 +1,48 @@
+/** Counts requests by class and outcome, with the latencies of the successful ones. */
 import { assert } from "../../base/assert.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
 import type { Outcome } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
-import type { ClassSummary, LatencySummary } from "../model/samples.ts";
+import type { ClassSummary, RequestSummary } from "../model/samples.ts";
+import { percentilesOf, summaryOf } from "./percentiles.ts";
 
-/** Fewer samples than these say nothing about a percentile. */
-const P50_SAMPLES_MIN = 10;
-const P99_SAMPLES_MIN = 1000;
-const P999_SAMPLES_MIN = 10_000;
-
-/** One class of operations over one time. */
+/** One class of operations over one interval. */
 export class Tally {
   ok = 0;
   failed = 0;
   unknown = 0;
+  timeouts = 0;
+  /** Successful requests only: a quick error is not a fast response, and a timeout has no latency. */
   readonly latency: Histogram = new Histogram();
 
-  /** `latencyNs`: from when it was meant to start. */
-  add(outcome: Outcome["kind"], latencyNs: number): void {
+  /** `latencyNs` counts from the intended start. */
+  add(outcome: Outcome["kind"], timedOut: boolean, latencyNs: number): void {
     this[outcome] += 1;
-    // A refusal is quick and says nothing about the system's speed; a time-out took at least until its deadline.
-    if (outcome !== "failed") this.latency.record(latencyNs);
+    if (outcome === "ok") this.latency.record(latencyNs);
+    else if (timedOut) this.timeouts += 1;
   }
 
   merge(other: Tally): void {
     this.ok += other.ok;
     this.failed += other.failed;
     this.unknown += other.unknown;
+    this.timeouts += other.timeouts;
     this.latency.merge(other.latency);
+  }
+
+  /** `spanNs`: the length of the interval, for the throughput. */
+  summary(spanNs: number, percentiles: readonly number[]): RequestSummary {
+    const { ok, failed, unknown, timeouts, latency } = this;
+    return {
+      ok,
+      failed,
+      unknown,
+      timeouts,
+      perSecond: spanNs > 0 ? ok / (spanNs / 1e9) : 0,
+      latency: summaryOf(latency, percentiles),
+      ...(timeouts === 0 ? {} : { withTimeoutsNs: percentilesOf(latency, percentiles, timeouts) }),
+    };
   }
 }
 
@@ -59,15 +73,19 @@ export class TimeTally {
     return all;
   }
 
-  /** `spanNs`: how long the time lasted, for the rates. */
-  summaries(spanNs: number): readonly ClassSummary[] {
+  /** `spanNs`: for how long the class was sent, for its throughput. */
+  summaries(spanNs: (name: OperationClass) => number, percentiles: readonly number[]): readonly ClassSummary[] {
     return OPERATION_CLASSES.flatMap((name) => {
       const tally = this.classes.get(name);
-      if (tally === undefined) return [];
-      const { ok, failed, unknown, latency } = tally;
-      const perSecond = spanNs > 0 ? ok / (spanNs / 1e9) : 0;
-      return [{ class: name, ok, failed, unknown, perSecond, latency: summaryOf(latency) }];
+      return tally === undefined ? [] : [{ class: name, ...tally.summary(spanNs(name), percentiles) }];
     });
+  }
+
+  /** All classes together. */
+  get requests(): Tally {
+    const all = new Tally();
+    for (const tally of this.classes.values()) all.merge(tally);
+    return all;
   }
 
   get ok(): number {
@@ -99,16 +117,6 @@ function classOf(operations: Operations, row: number): OperationClass {
   });
   assert(name !== undefined, "every request is of a class", { kind });
   return name;
-}
-
-export function summaryOf(histogram: Histogram): LatencySummary {
-  return {
-    count: histogram.count,
-    p50Ns: quantile(histogram, 0.5, P50_SAMPLES_MIN),
-    p99Ns: quantile(histogram, 0.99, P99_SAMPLES_MIN),
-    p999Ns: quantile(histogram, 0.999, P999_SAMPLES_MIN),
-    maxNs: histogram.count === 0 ? null : histogram.max,
-  };
 }
 
 /** Null below `samplesMin` values. */

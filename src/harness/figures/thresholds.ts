@@ -1,13 +1,25 @@
+/** Parses thresholds, and evaluates them on the metrics of a run. */
 import { durationMistake, parseDurationMs } from "../../base/duration.ts";
 import { nearest } from "../../base/nearest.ts";
-import type { Figure, FigureUnit } from "../model/figure.ts";
+import {
+  type Figure,
+  type FigureUnit,
+  percentileOf,
+  splitMetricName,
+  standardName,
+  WHOLE_RUN,
+} from "../model/figure.ts";
 import type { Plan } from "../model/plan.ts";
+import type { LatencySummary, RequestSummary, Samples } from "../model/samples.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
-import { knownFigures } from "./known.ts";
+import { figuresOf, type Staleness } from "./figures.ts";
+import { knownFigures, unitOf } from "./known.ts";
+import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
 
 const FORM = /^\s*(\S+?)\s*(<=|>=|<|>)\s*(.+?)\s*$/u;
 const SHARE = /^(\d+(?:\.\d+)?)\s*%$/;
 const RATE = /^(\d+(?:[_,]\d{3})*(?:\.\d+)?)\s*(?:\/\s*s)?$/;
+const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
 
 /** What a plan's run can measure: the names of its figures, and their units. */
 export type KnownFigures = ReadonlyMap<string, FigureUnit>;
@@ -30,7 +42,7 @@ export function parseThreshold(text: string, known: KnownFigures): Threshold | s
   const match = FORM.exec(text);
   if (match === null) return `"${text}" is not a threshold; write, for example, put.steady.p99 < 50ms`;
   const [, figure, comparison, limitText] = match as unknown as readonly [string, string, string, string];
-  const unit = known.get(figure);
+  const unit = unitOf(figure, known);
   if (unit === undefined) {
     const close = nearest(figure, [...known.keys()]);
     return `no figure of this plan is named "${figure}"${close === null ? "" : `; did you mean ${close}?`}`;
@@ -56,20 +68,81 @@ function limitOf(text: string, unit: FigureUnit): number | string {
         ? `"${text}" is not a rate: write 1000/s`
         : Number((rate[1] as string).replaceAll(/[_,]/g, ""));
     }
+    case "bytes": {
+      const [, amount, prefix = "", binary] = SIZE.exec(text) ?? [];
+      if (amount === undefined) return `"${text}" is not a size: write 512MiB or 2GB`;
+      return Number(amount) * (binary === "i" ? 1024 : 1000) ** ["", "K", "M", "G"].indexOf(prefix.toUpperCase());
+    }
   }
 }
 
-/** What became of each. A figure that is absent, because it has too few samples or was not measured, decides nothing. */
+/** The percentiles that thresholds name, which a run must record (`SamplesInput.percentiles`). */
+export function percentilesIn(thresholds: readonly Pick<Threshold, "figure">[]): readonly number[] {
+  return thresholds.flatMap(({ figure }) => percentileOf(splitMetricName(figure)?.measure ?? "") ?? []);
+}
+
+/** Evaluates thresholds on plain values. A metric that is absent is inconclusive, never met. */
 export function judgeThresholds(
   thresholds: readonly Threshold[],
   figures: readonly Figure[],
 ): readonly ThresholdResult[] {
+  const byName = new Map(figures.map((figure) => [standardName(figure.name), figure]));
   return thresholds.map((threshold) => {
-    const figure = figures.find(({ name }) => name === threshold.figure);
+    const figure = byName.get(standardName(threshold.figure));
     if (figure === undefined) return { ...threshold, verdict: "inconclusive", value: null, unit: null, samples: 0 };
     const { value, unit, samples } = figure;
     return { ...threshold, verdict: holds(threshold, value) ? "met" : "missed", value, unit, samples };
   });
+}
+
+/** Evaluates thresholds on a run. Unlike the reported latencies, latency thresholds account for timeouts and errors. */
+export function judgeRunThresholds(
+  thresholds: readonly Threshold[],
+  samples: Samples,
+  staleness: Staleness,
+): readonly ThresholdResult[] {
+  if (thresholds.length === 0) return [];
+  return judgeThresholds(thresholds, figuresOf(samples, staleness)).map((plain, i) => {
+    const { what, where, measure } = splitMetricName(standardName(plain.figure)) ?? {};
+    if (measure === undefined || !(measure === "mean" || measure === "max" || percentileOf(measure) !== null))
+      return plain;
+    const population = populationOf(samples, what, where);
+    return population === undefined ? plain : judgeLatency(thresholds[i] as Threshold, measure, population);
+  });
+}
+
+/** The requests, or watch events, that a latency is measured on. */
+type Population = Omit<RequestSummary, "perSecond">;
+
+function populationOf({ total, stretches }: Samples, what?: string, where?: string): Population | undefined {
+  const interval = where === WHOLE_RUN ? total : stretches?.find(({ name }) => name === where);
+  const events = (latency: LatencySummary | undefined): Population | undefined =>
+    latency && { ok: latency.count, failed: 0, unknown: 0, latency };
+  if (what === "watch") return events(interval?.watchDelivery);
+  if (what === "watch-lag") return events(interval?.watchLag);
+  return what === "request" ? interval?.requests : interval?.classes.find((one) => one.class === what);
+}
+
+/**
+ * A timeout ranks above every success and is slower than any limit. Other errors have no latency and are left out; if
+ * most requests failed, the few that succeeded cannot meet the threshold for them.
+ */
+function judgeLatency(threshold: Threshold, measure: string, population: Population): ThresholdResult {
+  const { ok, failed, unknown, timeouts = 0, latency, withTimeoutsNs } = population;
+  const [samples, sent, needed] = [ok + timeouts, ok + failed + unknown, samplesNeeded(measure)];
+  const result = { ...threshold, verdict: "inconclusive", value: null, unit: "ns", samples } as const;
+  const share = (part: number, whole: number): string =>
+    `${part.toLocaleString("en")} of ${whole.toLocaleString("en")}`;
+  const mostFailed = samples < sent / 2 ? `${share(sent - samples, sent)} requests failed` : null;
+  if (samples < needed) return { ...result, reason: mostFailed ?? `too few samples (${share(samples, needed)})` };
+  if (rankOf(percentileOf(measure) ?? 100, samples) > ok) {
+    const verdict = holds(threshold, Number.POSITIVE_INFINITY) ? "met" : "missed";
+    return { ...result, verdict, reason: `${share(timeouts, sent)} requests timed out` };
+  }
+  const value = timeouts > 0 ? withTimeoutsNs?.[measure] : latenciesOf(latency).get(measure);
+  if (value === undefined) return result;
+  if (!holds(threshold, value)) return { ...result, verdict: "missed", value };
+  return mostFailed === null ? { ...result, verdict: "met", value } : { ...result, value, reason: mostFailed };
 }
 
 function holds({ comparison, limit }: Threshold, value: number): boolean {

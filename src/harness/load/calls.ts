@@ -1,5 +1,6 @@
 import type { GrpcError } from "../../grpc/status.ts";
 import type { Recorder } from "../history/recorder.ts";
+import { DEADLINE_REASON } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Answer, CallHandle, KvWorkload } from "./kv.ts";
 import type { Connection, Link } from "./link.ts";
@@ -127,7 +128,7 @@ export class Calls {
     const endNs = nowNs();
     for (let call = this.#oldest; call !== null && endNs - call.startNs >= deadlineNs; call = this.#oldest) {
       this.#remove(call);
-      recorder.unanswered(call.id, endNs, "unknown", "no answer by the deadline");
+      recorder.unanswered(call.id, endNs, "unknown", DEADLINE_REASON);
       this.tally.unknown++;
       call.handle?.cancel();
       this.#tellEnded(call.lane, endNs, true);

@@ -24,6 +24,11 @@ export type RunEvent = { readonly atNs: number } & (
       /** Of a crash, by the member's own last words; absent where it had none, and in runs of earlier versions. */
       readonly reason?: string;
     }
+  /**
+   * The member declined to serve after a fault that entitles it to (its data was corrupted), and stays down. From then
+   * on no check expects anything of it, nor availability of a cluster that has lost its quorum this way.
+   */
+  | { readonly kind: "member-refused"; readonly member: string; readonly fault?: string; readonly reason?: string }
   | { readonly kind: "leader"; readonly member: string; readonly term: number }
   /** By its own log it begins to send another member the whole store. */
   | { readonly kind: "snapshot-sent"; readonly member: string }

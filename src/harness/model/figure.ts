@@ -1,16 +1,69 @@
-/** One number of a run, under a name that stays: thresholds, comparisons and trends refer to it. */
+/** Metrics: the numbers of a run, and the grammar of their names. */
+
+/** One number of a run, under a stable name: thresholds, comparisons and trends refer to it. */
 export interface Figure {
   /**
-   * WHAT.WHERE.MEASURE, such as `put.steady.p99`. WHAT: an operation class, `watch` (from a put's start to its event), `watch-lag` (from its acknowledgement), `request` (all of
-   * them). WHERE: a phase until its first fault, a fault, `after-` a fault (`StretchSummary.name`), or `run`.
+   * WHAT.WHERE.MEASURE, such as `put.steady.p99`. WHAT: an operation class, `request` (all classes), `watch` (from a
+   * put's start to its event), `watch-lag` (from its acknowledgement) or `member`. WHERE: a phase until its first
+   * fault, a fault, `after-` a fault (`StretchSummary.name`), or `run`.
    */
   readonly name: string;
   readonly value: number;
   readonly unit: FigureUnit;
-  /** How many operations stand behind it. */
+  /** How many operations, events or memory readings the value is based on. */
   readonly samples: number;
   readonly better: "lower" | "higher";
+  /** Set on the copy of a metric under its older spelling (`put.steady.rate`): the standard name. Tables skip these. */
+  readonly aliasOf?: string;
 }
 
 /** `share`: 0 to 1. */
-export type FigureUnit = "ns" | "share" | "per-second";
+export type FigureUnit = "ns" | "share" | "per-second" | "bytes";
+
+/** The WHERE that covers all measured phases. */
+export const WHOLE_RUN = "run";
+
+/** Every run records these percentiles; any other is recorded when a threshold names it. */
+export const STANDARD_PERCENTILES: readonly number[] = [50, 90, 95, 99, 99.9];
+
+/** Standard measure, then the spelling that release 2d1094b used for it. */
+const ALIASES: readonly (readonly [string, string])[] = [
+  ["max", "longest"],
+  ["errors", "unanswered"],
+  ["throughput", "rate"],
+  ["p99.9", "p999"],
+];
+
+export interface MetricName {
+  readonly what: string;
+  readonly where: string;
+  readonly measure: string;
+}
+
+/** Splits a name, keeping the dot of `p99.9` in the measure; null when it has fewer than three parts. */
+export function splitMetricName(name: string): MetricName | null {
+  const [, what, where, measure] = /^([^.]+)\.(.+?)\.(p\d+\.\d+|[^.]+)$/.exec(name) ?? [];
+  return what === undefined || where === undefined || measure === undefined ? null : { what, where, measure };
+}
+
+/** 99.9 for `p99.9`. Null unless the measure is a percentile above 0 and below 100, with at most three decimals. */
+export function percentileOf(measure: string): number | null {
+  const percentile = /^p\d{1,2}(\.\d{1,3})?$/.test(measure) ? Number(measure.slice(1)) : 0;
+  return percentile > 0 ? percentile : null;
+}
+
+/** The standard spelling of a name: `put.steady.max` for `put.steady.longest`, `p99.9` for `p99.90`. */
+export function standardName(name: string): string {
+  const parts = splitMetricName(name);
+  if (parts === null) return name;
+  const { what, where, measure } = parts;
+  const percentile = percentileOf(measure);
+  const standard = percentile === null ? ALIASES.find(([, old]) => old === measure)?.[0] : `p${percentile}`;
+  return `${what}.${where}.${standard ?? measure}`;
+}
+
+/** The older spelling of a standard name; null when it has none. */
+export function aliasName(name: string): string | null {
+  const alias = ALIASES.find(([standard]) => name.endsWith(`.${standard}`));
+  return alias === undefined ? null : name.slice(0, -alias[0].length) + alias[1];
+}

@@ -68,6 +68,14 @@ type NotDone =
 
 export type Outcome = { readonly kind: "ok"; readonly response: OperationResponse } | NotDone;
 
+/** The reason recorded for a request that the client gave up at its deadline. */
+export const DEADLINE_REASON = "no answer by the deadline";
+
+/** Whether a recorded reason is a timeout: the client's deadline, gRPC's, or etcd's own "request timed out". */
+export function isTimeout(reason: string): boolean {
+  return reason === DEADLINE_REASON || /deadline exceeded|request timed out/.test(reason);
+}
+
 /** The phase, not of the plan, in which every key is read through each member when the load is over. */
 export const FINAL_PHASE = "final";
 

@@ -2,8 +2,8 @@ import type { BuildIdentity } from "./build.ts";
 import type { OperationClass } from "./operations.ts";
 
 /**
- * Latencies in nanoseconds from the intended start, of ok and unknown outcomes (a time-out counts at its deadline, a refusal not at
- * all); null where there are too few samples to say (p50 10, p99 1,000, p99.9 10,000).
+ * Latencies of successful requests, in nanoseconds from the intended start; null where there are too few samples
+ * (`samplesNeeded`). Up to release 2d1094b requests of unknown outcome were included.
  */
 export interface LatencySummary {
   readonly count: number;
@@ -11,21 +11,35 @@ export interface LatencySummary {
   readonly p99Ns: number | null;
   readonly p999Ns: number | null;
   readonly maxNs: number | null;
+  /** Absent in runs of earlier versions. */
+  readonly meanNs?: number | null;
+  /** By measure ("p95"): the recorded percentiles that have enough samples. Absent in runs of earlier versions. */
+  readonly percentilesNs?: Readonly<Record<string, number>>;
 }
 
-export interface ClassSummary {
-  readonly class: OperationClass;
+export interface RequestSummary {
   readonly ok: number;
   readonly failed: number;
   readonly unknown: number;
-  /** ok operations a second. */
+  /** How many of `failed` and `unknown` were timeouts. Absent in runs of earlier versions. */
+  readonly timeouts?: number;
+  /** Successful operations per second. */
   readonly perSecond: number;
   readonly latency: LatencySummary;
+  /**
+   * What thresholds use when there were timeouts: the percentiles with every timeout ranked above every success. A
+   * percentile that falls on a timeout is left out.
+   */
+  readonly withTimeoutsNs?: Readonly<Record<string, number>>;
+}
+
+export interface ClassSummary extends RequestSummary {
+  readonly class: OperationClass;
 }
 
 /**
  * The measured open-loop phases on one side of the faults: before the first injection, until the last heal, or after it. An
- * operation belongs where it was meant to start. Without a fault everything is `before`.
+ * operation belongs where its stretch does. Without a fault everything is `before`.
  */
 export interface WindowSummary {
   readonly name: "before" | "during" | "after";
@@ -36,11 +50,32 @@ export interface WindowSummary {
   readonly watchDelivery: LatencySummary;
 }
 
+/** What was measured in one stretch, or in all of them together. */
+export interface IntervalSummary {
+  readonly durationNs: number;
+  readonly classes: readonly ClassSummary[];
+  /** All classes together. Absent in runs of earlier versions. */
+  readonly requests?: RequestSummary;
+  /** Put called to event delivered, over all watchers. */
+  readonly watchDelivery: LatencySummary;
+  /** Put acknowledged to event delivered: 0 where the event was there first. Absent in runs of earlier versions. */
+  readonly watchLag?: LatencySummary;
+  /** CPU of all members, user and system, for each ok operation; null where it could not be read. */
+  readonly serverCpuMicrosPerOperation: number | null;
+  readonly clientCpuMicrosPerOperation: number | null;
+  /** Of open loops: the longest time without a successful operation of a class that overlaps the interval. */
+  readonly outagesNs: Readonly<Partial<Record<OperationClass, number>>>;
+  /** The same for operations of any class. Absent for closed loops, and in runs of earlier versions. */
+  readonly outageNs?: number;
+  /** The largest resident set that any member reported. Absent when none did, and in runs of earlier versions. */
+  readonly memory?: { readonly peakBytes: number; readonly readings: number };
+}
+
 /**
- * A time of a measured phase in which the load and the faults were the same all along; one that came back, with the same faults, is one
- * row. Each operation is in exactly one, by its intended start.
+ * An interval of a measured phase with constant load and faults; intervals with the same faults share one row. Each
+ * operation is in exactly one: that of its intended start, or that of a fault that started while it was in flight.
  */
-export interface StretchSummary {
+export interface StretchSummary extends IntervalSummary {
   /**
    * What figures of this time are named by, `put.NAME.p99`: the phase until its first fault, then the faults that lasted, joined by "+", or
    * "after-" and the fault that was healed last.
@@ -52,18 +87,6 @@ export interface StretchSummary {
   readonly faults: readonly string[];
   /** Of the first time. */
   readonly startNs: number;
-  /** All of it. */
-  readonly durationNs: number;
-  readonly classes: readonly ClassSummary[];
-  /** Put called to event delivered, over all watchers. */
-  readonly watchDelivery: LatencySummary;
-  /** Put acknowledged to event delivered: 0 where the event was there first. Absent in runs of earlier versions. */
-  readonly watchLag?: LatencySummary;
-  /** CPU of all members, user and system, for each ok operation; null where it could not be read. */
-  readonly serverCpuMicrosPerOperation: number | null;
-  readonly clientCpuMicrosPerOperation: number | null;
-  /** Of an open loop: the longest time without an acknowledged operation of a class that lies in this stretch or reaches into it. */
-  readonly outagesNs: Readonly<Partial<Record<OperationClass, number>>>;
 }
 
 /** One closed-loop phase: the most the system did. */
@@ -134,6 +157,8 @@ export interface Samples {
   readonly environment: Environment;
   /** Absent in runs of earlier versions. */
   readonly stretches?: readonly StretchSummary[];
+  /** All measured phases together. Absent in runs of earlier versions. */
+  readonly total?: IntervalSummary;
   readonly capacity: readonly CapacitySummary[];
   readonly windows: readonly WindowSummary[];
   readonly bucketNs: number;

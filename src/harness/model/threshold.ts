@@ -4,7 +4,7 @@ import type { FigureUnit } from "./figure.ts";
 export interface Threshold {
   /** As it was written. */
   readonly text: string;
-  /** `Figure.name`. */
+  /** `Figure.name`, spelled as in `text`. */
   readonly figure: string;
   readonly comparison: "<" | "<=" | ">" | ">=";
   /** In the figure's unit. */
@@ -12,9 +12,12 @@ export interface Threshold {
 }
 
 export interface ThresholdResult extends Threshold {
-  /** `inconclusive`: the run has no such figure, or too few samples for it. */
+  /** `inconclusive`: the run has no such metric, or too few samples for it. */
   readonly verdict: "met" | "missed" | "inconclusive";
+  /** Null when the metric was not measured, or is a timeout, which has no latency. */
   readonly value: number | null;
   readonly unit: FigureUnit | null;
   readonly samples: number;
+  /** Why `value` is null or decides nothing: "57 of 60 requests timed out", "too few samples (114 of 1,000)". */
+  readonly reason?: string;
 }

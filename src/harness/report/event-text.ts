@@ -15,6 +15,8 @@ export function eventText(event: RunEvent): string {
       const crash = `: it crashed${event.reason === undefined ? "" : ` (${event.reason})`}`;
       return `${event.member} ${ended}${event.crashed ? crash : event.planned ? "" : ", which the plan did not ask for"}`;
     }
+    case "member-refused":
+      return `${event.member} refused to start${event.reason === undefined ? "" : `: ${event.reason}`}`;
     case "leader":
       return `${event.member} leads term ${event.term}`;
     case "snapshot-sent":

@@ -70,6 +70,8 @@ export function formatFigure({ value, unit }: Pick<Figure, "value" | "unit">): s
       return `${Number((value * 100).toPrecision(3))} %`;
     case "per-second":
       return formatRate(value);
+    case "bytes":
+      return formatBytes(value);
   }
 }
 

@@ -1,8 +1,9 @@
 import type { ThresholdResult } from "../model/threshold.ts";
-import { formatCount, formatFigure, WITHHELD } from "./format.ts";
+import { formatCount, formatFigure } from "./format.ts";
 
-/** What was measured, and on how much: "41.2 ms of 12,034", or why nothing can be said. */
-export function measuredText({ value, unit, samples }: ThresholdResult): string {
-  if (value === null || unit === null) return `${WITHHELD} not measured, or on too few`;
-  return `${formatFigure({ value, unit })} of ${formatCount(samples)}`;
+/** What was measured, and on how many samples: "41.2 ms (n = 12,034)"; or why there is no value. */
+export function measuredText({ value, unit, samples, reason }: ThresholdResult): string {
+  if (value === null || unit === null) return reason ?? "not measured";
+  const measured = `${formatFigure({ value, unit })} (n = ${formatCount(samples)})`;
+  return reason === undefined ? measured : `${measured}, but ${reason}`;
 }

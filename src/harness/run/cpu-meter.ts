@@ -1,29 +1,51 @@
+/** Reads the CPU time and memory of the members while a run's load goes on. */
 import type { Cluster } from "../cluster/cluster.ts";
 import type { CpuReading } from "../figures/cpu.ts";
 import type { RunEvent } from "../model/events.ts";
 
 const CUTS: readonly RunEvent["kind"][] = ["phase-started", "phase-ended", "fault-injected", "fault-healed"];
+/** Rare, because a scrape costs a member milliseconds of CPU, which would show in its CPU per request. */
+const MEMORY_EVERY_NS = 10e9;
 
-/** Reads the CPU that members and load have used whenever the run's time is cut. */
+/** Takes a reading at each stretch boundary, and in between for the peak of memory. */
 export class CpuMeter {
-  readonly #cluster: Pick<Cluster, "cpuSeconds">;
+  readonly #cluster: Pick<Cluster, "usage">;
   readonly #readings: Promise<CpuReading>[] = [];
   #starts = 0;
+  #lastNs = Number.POSITIVE_INFINITY;
 
-  constructor(cluster: Pick<Cluster, "cpuSeconds" | "onStart">) {
+  constructor(cluster: Pick<Cluster, "usage" | "onStart">) {
     this.#cluster = cluster;
     cluster.onStart(() => this.#starts++);
   }
 
   happened({ kind, atNs }: RunEvent): void {
     if (!CUTS.includes(kind)) return;
-    const { user, system } = process.cpuUsage();
-    const members = this.#cluster.cpuSeconds().catch(() => ({}));
-    const known = { atNs, starts: this.#starts, clientMicros: user + system };
-    this.#readings.push(members.then((seconds) => ({ ...known, members: seconds })));
+    this.#read(atNs);
+    if (kind === "phase-ended") this.#lastNs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Call at least once a second. */
+  tick(nowNs: number): void {
+    if (nowNs - this.#lastNs >= MEMORY_EVERY_NS) this.#read(nowNs);
   }
 
   readings(): Promise<readonly CpuReading[]> {
     return Promise.all(this.#readings);
+  }
+
+  #read(atNs: number): void {
+    this.#lastNs = atNs;
+    const { user, system } = process.cpuUsage();
+    const known = { atNs, starts: this.#starts, clientMicros: user + system };
+    const reading = this.#cluster.usage().then(
+      (usage): CpuReading => ({
+        ...known,
+        members: Object.fromEntries(Object.entries(usage).map(([name, { cpuSeconds }]) => [name, cpuSeconds])),
+        residentBytes: Object.values(usage).flatMap(({ residentBytes }) => residentBytes ?? []),
+      }),
+      (): CpuReading => ({ ...known, members: {} }),
+    );
+    this.#readings.push(reading);
   }
 }

@@ -3,10 +3,9 @@ import { join } from "node:path";
 import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { judge } from "../checks/judge.ts";
 import { FAULT_KINDS } from "../faults/catalogue.ts";
-import { figuresOf } from "../figures/figures.ts";
 import { gate } from "../figures/gate.ts";
 import { measuredStretches } from "../figures/stretches.ts";
-import { judgeThresholds, readThresholds } from "../figures/thresholds.ts";
+import { judgeRunThresholds, readThresholds } from "../figures/thresholds.ts";
 import type { Recorder } from "../history/recorder.ts";
 import { historyOf, RUN_FILES, readEvents, readPlan, readSamples, writeVerdict } from "../history/run-files.ts";
 import { LEASES } from "../load/kinds/leases.ts";
@@ -73,7 +72,7 @@ function judgeTables({ plan, events, samples }: RunFacts, tables: ReadTables): V
     nowMs: () => performance.now(),
   });
   const { thresholds } = readThresholds(plan);
-  return gate(checked, judgeThresholds(thresholds, figuresOf(samples, checked)));
+  return gate(checked, judgeRunThresholds(thresholds, samples, checked));
 }
 
 /** Judges a history file alone: what needs the run's events is left out, and so is a check that finds nothing to judge. */

@@ -87,7 +87,10 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     });
     const opened = driver;
     context.opened?.(opened);
-    display = setInterval(() => showProgress(opened, context.progress), SHOW_MS);
+    display = setInterval(() => {
+      cpu.tick(nowNs());
+      showProgress(opened, context.progress);
+    }, SHOW_MS);
     for (const phase of plan.phases) {
       if (signal.aborted) break;
       const load = async (): Promise<void> => void runs.push(await opened.runPhase(phase));

@@ -1,4 +1,5 @@
 import { samplesOf } from "../figures/samples.ts";
+import { percentilesIn, readThresholds } from "../figures/thresholds.ts";
 import { LOAD_KINDS } from "../load/catalogue.ts";
 import type { LoadDriver } from "../load/driver.ts";
 import type { HistoryHeader } from "../model/history.ts";
@@ -58,6 +59,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
       phases: plan.phases,
       events,
       cpu: load.cpu,
+      percentiles: percentilesIn(readThresholds(plan).thresholds),
     },
     operations,
     watchEvents,

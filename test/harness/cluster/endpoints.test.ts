@@ -69,7 +69,8 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     );
     assert.match(cluster.version, /^3\.\d+\.\d+$/);
     assert.ok(["a", "b", "c"].includes((await cluster.leader())?.member ?? ""));
-    for (const seconds of Object.values(await cluster.cpuSeconds())) assert.ok(seconds !== null && seconds > 0);
+    for (const { cpuSeconds: seconds } of Object.values(await cluster.usage()))
+      assert.ok(seconds !== null && seconds > 0);
     assert.equal(await cluster.servesLinearizable("b", 5000), true);
 
     const client = clientOf(t, ...servers.map((server) => server.clientUrl));

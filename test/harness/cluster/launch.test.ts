@@ -53,8 +53,11 @@ test("a cluster comes up behind its proxies, serves, and stops without a trace",
   assert.ok(leader !== null && leader.term > 0);
   for (const { clientEndpoint } of cluster.members) assert.ok(await put(clientOf(t, clientEndpoint), "v"));
   await eventually(async () => new Set(Object.values(await cluster.revisions())).size === 1);
-  const cpu = await cluster.cpuSeconds();
-  for (const { name } of cluster.members) assert.ok((cpu[name] ?? 0) > 0, `${name} tells its CPU time`);
+  const usage = await cluster.usage();
+  for (const { name } of cluster.members) {
+    assert.ok((usage[name]?.cpuSeconds ?? 0) > 0, `${name} reports its CPU time`);
+    assert.ok((usage[name]?.residentBytes ?? 0) > 1e6, `${name} reports its memory`);
+  }
   const processes = readRegistry(runDir)?.processes ?? [];
   assert.deepEqual(processes.map(({ name }) => name).sort(), ["n1", "n2", "n3", "toxiproxy"]);
   const exits: MemberExit[] = [];

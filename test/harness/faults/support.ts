@@ -64,7 +64,7 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
     appliedEntries: unused,
     servesStrangers: unused,
     hashes: unused,
-    cpuSeconds: unused,
+    usage: unused,
     onExit: unused,
     onStart: unused,
     disks: {} as OwnCluster["disks"],

@@ -1,11 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { figuresOf } from "../../../src/harness/figures/figures.ts";
+import { knownFigures } from "../../../src/harness/figures/known.ts";
 import { type SamplesInput, samplesOf as samplesOfTables } from "../../../src/harness/figures/samples.ts";
+import { judgeRunThresholds, percentilesIn, readThresholds } from "../../../src/harness/figures/thresholds.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import type { HistoryRecord, OperationRequest, Outcome } from "../../../src/harness/model/history.ts";
+import {
+  DEADLINE_REASON,
+  type HistoryRecord,
+  type OperationRequest,
+  type Outcome,
+} from "../../../src/harness/model/history.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
@@ -84,7 +91,7 @@ function operation(
   intendedNs: number,
   latencyNs: number,
   request: OperationRequest,
-  outcome: Outcome["kind"] = "ok",
+  outcome: Outcome["kind"] | "timeout" = "ok",
   lagNs = 0,
 ): HistoryRecord {
   const response =
@@ -103,7 +110,12 @@ function operation(
     intendedNs,
     startNs: intendedNs + lagNs,
     endNs: intendedNs + latencyNs,
-    outcome: outcome === "ok" ? { kind: "ok", response } : { kind: outcome, reason: "why" },
+    outcome:
+      outcome === "ok"
+        ? { kind: "ok", response }
+        : outcome === "timeout"
+          ? { kind: "unknown", reason: DEADLINE_REASON }
+          : { kind: outcome, reason: "why" },
   };
 }
 const get = (serializable: boolean): OperationRequest => ({ kind: "get", key: "a", serializable });
@@ -118,8 +130,8 @@ function puts(silent: (atNs: number) => boolean): HistoryRecord[] {
 }
 
 test("operations fall before, during and after the fault by their intended start", () => {
-  // Meant to start at 6.9 s and answered during the fault: still one of `before`.
-  const straggler = operation("steady", 6.9 * SECOND, 300 * MS, get(false));
+  // Meant to start at 6.9 s and answered before the fault.
+  const straggler = operation("steady", 6.9 * SECOND, 100 * MS, get(false));
   const samples = samplesOf(input(FAULT), [...puts(() => false), straggler]);
   assert.deepEqual(
     samples.windows.map(({ name, startNs, endNs }) => [name, startNs / SECOND, endNs / SECOND]),
@@ -299,15 +311,118 @@ test("percentiles are withheld where there are too few samples", () => {
   assert.equal(latency(10)?.p50Ns, MS);
 });
 
-test("a time-out counts at its deadline, a refusal does not count as a latency", () => {
+test("latencies are of successful requests only", () => {
   const records = [
-    operation("steady", 5 * SECOND, 2 * SECOND, put("a"), "unknown"),
+    operation("steady", 5 * SECOND, 2 * SECOND, put("a"), "timeout"),
     operation("steady", 5 * SECOND, 1, put("b"), "failed"),
+    operation("steady", 5 * SECOND, 1, put("c"), "unknown"),
+    operation("steady", 5 * SECOND, MS, put("d")),
   ];
   const [summary] = samplesOf(input([]), records).windows[0]?.classes ?? [];
-  assert.deepEqual([summary?.ok, summary?.failed, summary?.unknown], [0, 1, 1]);
-  assert.equal(summary?.latency.count, 1);
-  assert.equal(summary?.latency.maxNs, 2 * SECOND);
+  assert.deepEqual([summary?.ok, summary?.failed, summary?.unknown, summary?.timeouts], [1, 1, 2, 1]);
+  assert.deepEqual([summary?.latency.count, summary?.latency.maxNs], [1, MS]);
+});
+
+/** Evaluates thresholds on puts with these outcomes, through JSON as `faultline check` does. The i-th takes i+1 ms. */
+function evaluate(counts: Partial<Record<Outcome["kind"] | "timeout", number>>, ...texts: string[]): string[] {
+  const { thresholds, mistakes } = readThresholds({ phases: [steady], faults: [], thresholds: texts });
+  assert.deepEqual(mistakes, []);
+  const records = Object.entries(counts).flatMap(([outcome, count]) =>
+    Array.from({ length: count }, (_, i) =>
+      operation("steady", 5 * SECOND, (i + 1) * MS, put(`${outcome}${i}`), outcome as Outcome["kind"]),
+    ),
+  );
+  const samples = samplesOf(input([], { percentiles: percentilesIn(thresholds) }), records);
+  return judgeRunThresholds(thresholds, JSON.parse(JSON.stringify(samples)), { staleness: [] }).map(
+    ({ verdict, value, reason }) => `${verdict}: ${reason ?? Math.round((value as number) / MS)}`,
+  );
+}
+
+test("in a threshold a timeout is slower than any limit", () => {
+  const timedOut = "missed: 95 of 100 requests timed out";
+  assert.deepEqual(
+    evaluate({ ok: 5, timeout: 95 }, "put.steady.p50 < 1h", "request.run.mean < 1h", "put.steady.longest < 1h"),
+    [timedOut, timedOut, timedOut],
+  );
+  assert.deepEqual(evaluate({ timeout: 20 }, "put.steady.p50 < 1h"), ["missed: 20 of 20 requests timed out"]);
+  // The median of the 60 successes is 30 ms; with 40 timeouts above them it is 50 ms.
+  assert.deepEqual(
+    evaluate({ ok: 60, timeout: 40 }, "put.steady.p50 < 40ms", "put.steady.p60 < 1s", "put.steady.p61 < 1s"),
+    ["missed: 50", "met: 60", "missed: 40 of 100 requests timed out"],
+  );
+});
+
+test("in a threshold errors are never fast, and a successful minority does not speak for them", () => {
+  assert.deepEqual(evaluate({ ok: 60, unknown: 20, failed: 20 }, "put.steady.p50 < 25ms", "put.steady.p50 < 35ms"), [
+    "missed: 30",
+    "met: 30",
+  ]);
+  assert.deepEqual(evaluate({ ok: 20, unknown: 380 }, "put.steady.p50 < 1s", "put.steady.p50 < 5ms"), [
+    "inconclusive: 380 of 400 requests failed",
+    "missed: 10",
+  ]);
+});
+
+test("any percentile can be asked for, and says how many samples it needs", () => {
+  assert.deepEqual(
+    evaluate({ ok: 114 }, "put.steady.p75 < 1s", "put.run.p12.5 < 1s", "put.steady.p99 < 1s", "put.steady.p999 < 1s"),
+    [
+      "met: 86",
+      "met: 15",
+      "inconclusive: too few samples (114 of 1,000)",
+      "inconclusive: too few samples (114 of 10,000)",
+    ],
+  );
+});
+
+test("requests in flight when a fault starts belong to the fault; when it heals they stay with it", () => {
+  const { stretches = [] } = samplesOf(input(FAULT), [
+    operation("steady", 6.5 * SECOND, MS, put("before")),
+    operation("steady", 6.9 * SECOND, 2 * SECOND, put("caught"), "timeout"),
+    operation("steady", 6.9 * SECOND, 3 * SECOND, put("outlasts")),
+    operation("steady", 8.9 * SECOND, SECOND, put("healed")),
+  ]);
+  assert.deepEqual(
+    stretches.slice(1).map(({ name, requests }) => [name, requests?.ok, requests?.timeouts]),
+    [
+      ["steady", 1, 0],
+      ["f1", 2, 1],
+      ["after-f1", 0, 0],
+    ],
+  );
+});
+
+test("all classes together, the whole run and the members' memory have metrics, all known from the plan", () => {
+  const reads = Array.from({ length: 20 }, (_, i) => operation("most", i * MS, 3 * MS, get(true)));
+  const cpu = [0, 2, 4, 7, 8, 9, 14].map((seconds) => ({
+    atNs: seconds * SECOND,
+    members: { n1: seconds },
+    residentBytes: [1000, seconds === 8 ? 9000 : 2000],
+    clientMicros: 0,
+  }));
+  const records = [...reads, ...puts((atNs) => atNs >= 7 * SECOND && atNs < 9 * SECOND)];
+  const figures = figuresOf(samplesOf(input(FAULT, { cpu }), records), { staleness: [] });
+  const expected = {
+    "put.run.errors": 0.2,
+    "put.run.unanswered": 0.2,
+    "put.run.throughput": 8,
+    "get-serializable.run.throughput": 10,
+    "request.run.throughput": 100 / 12,
+    "request.run.errors": 20 / 120,
+    "request.run.mean": 1.4 * MS,
+    "request.run.max": 3 * MS,
+    "request.run.cpu": 0.12 * SECOND,
+    "request.f1.outage": 2100 * MS,
+    "request.steady.p50": MS,
+    "member.steady.memory": 2000,
+    "member.f1.memory": 9000,
+    "member.run.memory": 9000,
+  };
+  for (const [name, value] of Object.entries(expected))
+    assert.equal(figures.find((figure) => figure.name === name)?.value, value, name);
+  const faults = [{ name: "f1", fault: { kind: "partition" }, phase: "steady", atMs: 3000, durationMs: 2000 }];
+  const known = knownFigures({ phases: [most, warmUp, steady], faults });
+  for (const { name, unit } of figures) assert.equal(known.get(name), unit, name);
 });
 
 test("warm-up and final reads are in no figure", () => {
@@ -345,19 +460,18 @@ test("capacity is what a closed loop did, with CPU for each ok operation", () =>
   assert.equal(capacity?.clientCpuMicrosPerOperation, 4);
 });
 
-test("a delivery counts from its put's intended start, in its put's window, once for each watcher", () => {
+test("a delivery counts from its put's intended start, for a fault that it overlaps, once for each watcher", () => {
   const event = (watcher: number, atNs: number, value: string) =>
     ({ type: "event", watcher, member: "n1", atNs, kind: "put", key: "a", value, revision: 2, version: 1 }) as const;
   const samples = samplesOf(input(FAULT), [
     operation("steady", 6.9 * SECOND, SECOND, put("a"), "unknown", 50 * MS),
-    event(0, 7.4 * SECOND, "a"),
+    event(0, 6.97 * SECOND, "a"),
     event(1, 8.9 * SECOND, "a"),
     event(1, 8.9 * SECOND, "nobody wrote this"),
   ]);
   const [before, during] = samples.windows;
-  assert.equal(before?.watchDelivery.count, 2);
-  assert.equal(before?.watchDelivery.maxNs, 2 * SECOND);
-  assert.equal(during?.watchDelivery.count, 0);
+  assert.deepEqual([before?.watchDelivery.count, before?.watchDelivery.maxNs], [1, 70 * MS]);
+  assert.deepEqual([during?.watchDelivery.count, during?.watchDelivery.maxNs], [1, 2 * SECOND]);
   assert.equal(samples.startLag.maxNs, 50 * MS);
   assert.equal(samples.unsent, 3);
 });

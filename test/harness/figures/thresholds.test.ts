@@ -62,6 +62,9 @@ test("thresholds are read in the units of their figures", () => {
   assert.equal(parsed("put.partition-leader.unanswered < 0.5 %").limit, 0.005);
   assert.equal(parsed("put.steady.rate >= 1,000/s").limit, 1000);
   assert.equal(parsed("request.steady.cpu < 80us").limit, 80_000);
+  assert.equal(parsed("member.run.memory < 1.5 GiB").limit, 1.5 * 2 ** 30);
+  assert.equal(parsed("member.steady.memory < 200MB").limit, 200e6);
+  assert.equal(parsed("request.run.p99.99 < 1s").limit, 1e9);
 });
 
 test("a mistake names the nearest figure, or the unit that is missing", () => {
@@ -73,6 +76,9 @@ test("a mistake names the nearest figure, or the unit that is missing", () => {
   assert.match(mistake("put.steady.p99 < 50"), /put\.steady\.p99: "50" is not a duration: add the unit, 50s or 50ms/);
   assert.match(mistake("put.steady.unanswered < 0.3"), /"0.3" is not a share: write 30%/);
   assert.match(mistake("put.steady.p99"), /is not a threshold; write, for example/);
+  assert.match(mistake("member.run.memory < 512"), /"512" is not a size: write 512MiB/);
+  for (const name of ["put.steady.p0", "put.steady.p100", "member.steady.p50"])
+    assert.match(mistake(`${name} < 1s`), /of this plan is named/);
 });
 
 test("a figure that is not there is inconclusive, never met", () => {

@@ -85,7 +85,7 @@ test("what no check or threshold tells reaches every CI, too: a crash, or a faul
 
 test("Markdown: a store's text is text, on one line", () => {
   const markdown = markdownOf(readSamples(FOLDER), broken);
-  assert.match(markdown, /\| ❌ \| put\.steady\.p99 \\< 50ms \| 61\.2 ms of 1,200 \|/);
+  assert.match(markdown, /\| ❌ \| put\.steady\.p99 \\< 50ms \| 61\.2 ms \\?\(n = 1,200\\?\) \|/);
   assert.ok(markdown.includes("- linearizable: \\</failure\\> & \\<b\\>\\]\\]\\>"), markdown);
   assert.ok(!markdown.split("\n").some((line) => line.startsWith("::")));
 });

@@ -201,8 +201,8 @@ export class DockerCluster implements OwnCluster {
     return this.#direct.hashes(revision);
   }
 
-  cpuSeconds(): ReturnType<Cluster["cpuSeconds"]> {
-    return this.#direct.cpuSeconds();
+  usage(): ReturnType<Cluster["usage"]> {
+    return this.#direct.usage();
   }
 
   onExit(listener: (exit: MemberExit) => void): void {

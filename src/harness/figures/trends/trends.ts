@@ -39,7 +39,7 @@ export interface VersionChange {
 }
 
 /** Figures at or below these count as this much: nothing has no logarithm, and the double of next to nothing is no news. */
-const FLOORS: Readonly<Record<FigureUnit, number>> = { ns: 1_000, share: 0.001, "per-second": 0.1 };
+const FLOORS: Readonly<Record<FigureUnit, number>> = { ns: 1_000, share: 0.001, "per-second": 0.1, bytes: 1024 };
 
 /** A change is placed this many nights too early or too late at times. */
 const NEAR_NIGHTS = 3;

@@ -1,5 +1,5 @@
 import { figuresOf } from "../../figures/figures.ts";
-import type { Figure } from "../../model/figure.ts";
+import { type Figure, type MetricName, splitMetricName } from "../../model/figure.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { changeKind, formatChange, formatFigure, WITHHELD } from "../format.ts";
 import { type Html, html } from "../html.ts";
@@ -7,15 +7,16 @@ import type { Pair } from "./runs.ts";
 
 /** Columns, in the order in which people ask: how much, how fast, how badly. */
 const MEASURES: Readonly<Record<string, string>> = {
-  rate: "ok/s",
+  throughput: "ok/s",
   p50: "p50",
   p99: "p99",
-  p999: "p99.9",
-  longest: "longest",
-  unanswered: "unanswered",
+  "p99.9": "p99.9",
+  max: "max",
+  errors: "error rate",
   outage: "outage",
   staleness: "staleness",
   cpu: "CPU each",
+  memory: "memory",
 };
 
 /** What was asked, when, and each measure of it in both runs: null where one has none. */
@@ -44,12 +45,7 @@ function rowsOf(pair: Pair): readonly Row[] {
   const rows = new Map<string, Row>();
   pair.forEach(({ samples, verdict }, side) => {
     for (const figure of figuresOf(samples, verdict)) {
-      const [, what, where, measure] = /^([^.]*)\.(.*)\.([^.]*)$/.exec(figure.name) as unknown as [
-        string,
-        string,
-        string,
-        string,
-      ];
+      const { what, where, measure } = splitMetricName(figure.name) as MetricName;
       const key = `${what}.${where}`;
       const row = rows.get(key) ?? { what, where, cells: new Map() };
       rows.set(key, row);
@@ -65,6 +61,7 @@ function rowsOf(pair: Pair): readonly Row[] {
 
 function labelOf(what: string): string {
   if (what === "watch") return "put to its watchers";
+  if (what === "member") return "largest member";
   if (what === "request") return "all";
   return what in OPERATIONS ? OPERATIONS[what as keyof typeof OPERATIONS].label : what;
 }

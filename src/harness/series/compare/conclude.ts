@@ -48,7 +48,7 @@ function figuresOfB(pairs: readonly Pair[], units: Pairs["units"]): readonly Fig
   return [...units].flatMap(([name, unit]) => {
     const values = pairs.flatMap(({ b }) => (b[name] === undefined ? [] : [b[name]]));
     if (values.length === 0) return [];
-    const value = /\.(outage|longest)$/.test(name) ? Math.max(...values) : medianOf(values);
+    const value = /\.(outage|longest|max)$/.test(name) ? Math.max(...values) : medianOf(values);
     return [{ name, value, unit, samples: values.length, better: "lower" as const }];
   });
 }
