@@ -16,7 +16,10 @@ const crash = (error: unknown): never => {
   process.exit(BUG);
 };
 process.on("uncaughtException", crash);
-process.on("unhandledRejection", crash);
+process.on("unhandledRejection", (error) => {
+  // Rethrown, so that it reaches uncaughtExceptionMonitor under any --unhandled-rejections mode.
+  throw error;
+});
 // Whoever read the progress has gone (`| head`, a terminal that was closed): a run is not ended by that.
 process.stderr.on("error", () => undefined);
 

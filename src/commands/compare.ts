@@ -19,12 +19,12 @@ import { calibrationText, comparisonText } from "./compare-text.ts";
 import { CommandError } from "./exit.ts";
 import { Interrupt, stoppedBy } from "./interrupt.ts";
 import { addTo, drawSeed, parseSeed, parseTime } from "./option-values.ts";
+import { addOutputOptions, checkOutputs, type OutputOptions, writeTexts } from "./outputs.ts";
 import { faultlineVersion } from "./package.ts";
 import { loadPlan, PLAN_KINDS, readThresholdFile } from "./plan-file.ts";
 import { print } from "./print.ts";
 import { commandText } from "./program-text.ts";
 import { Progress } from "./progress.ts";
-import { addOutputOptions, checkOutputs, type OutputOptions, writeTexts } from "./run-outputs.ts";
 
 interface Options extends OutputOptions {
   readonly plan: string;

@@ -8,8 +8,8 @@ import { checkReportsDir, makeRunFolder } from "../harness/run/folder.ts";
 import { mergeNights } from "../harness/series/suite/merge.ts";
 import { annotationsOfNight, junitOfNight, markdownOfNight } from "../harness/series/suite/outputs.ts";
 import { CommandError } from "./exit.ts";
+import { addOutputOptions, checkOutputs, type OutputOptions, writeTexts } from "./outputs.ts";
 import { print } from "./print.ts";
-import { addOutputOptions, checkOutputs, type OutputOptions, writeTexts } from "./run-outputs.ts";
 import { nightText } from "./suite-text.ts";
 
 interface MergeOptions extends OutputOptions {

@@ -1,5 +1,6 @@
 import { Command, CommanderError } from "commander";
 import { EXIT } from "../harness/model/exit.ts";
+import { kindOfExitCode } from "../harness/model/outcome.ts";
 import { exitCodeOf } from "./exit.ts";
 import { faultlineVersion } from "./package.ts";
 import { printable } from "./printable.ts";
@@ -100,25 +101,47 @@ const COMMANDS: readonly CommandEntry[] = [
   },
 ];
 
-/** Runs one command and returns its exit code. Throws only what is a bug. */
+/** Runs one command and returns its exit code. However the command ends, the outputs that it was asked for say so. */
 export async function runProgram(argv: readonly string[]): Promise<number> {
   let exitCode: number = EXIT.pass;
   const program = await programFor(argv, (code) => {
     exitCode = code;
   });
+  const publish = await errorPublisher(program, argv);
+  const onUncaught = (error: unknown): void => publish(EXIT.bug, bugText(error));
+  process.once("uncaughtExceptionMonitor", onUncaught);
   try {
     await program.parseAsync(argv, { from: "user" });
     return exitCode;
   } catch (error) {
-    const known = exitCodeOf(error);
-    if (known !== null) {
-      console.error(printable((error as Error).message));
-      return known;
-    }
-    // Commander has already said what is wrong; help and version are no mistakes.
-    if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.pass : EXIT.usage;
-    throw error;
+    // Commander has printed its own message; help and version are not errors.
+    const isCommanders = error instanceof CommanderError;
+    if (isCommanders && error.exitCode === 0) return EXIT.pass;
+    const known = isCommanders ? EXIT.usage : exitCodeOf(error);
+    const message = known === null ? bugText(error) : (error as Error).message;
+    if (!isCommanders) console.error(printable(message));
+    publish(known ?? EXIT.bug, message);
+    return known ?? EXIT.bug;
+  } finally {
+    process.off("uncaughtExceptionMonitor", onUncaught);
   }
+}
+
+function bugText(error: unknown): string {
+  return `faultline has a bug: ${error instanceof Error ? error.stack : String(error)}`;
+}
+
+/** Publishes an error through the output options of the called command; does nothing if it has none. */
+async function errorPublisher(
+  program: Command,
+  argv: readonly string[],
+): Promise<(exitCode: number, message: string) => void> {
+  const hasOutputs = ({ options, commands }: Command): boolean =>
+    options.some(({ long }) => long === "--junit") || commands.some(hasOutputs);
+  const called = program.commands.find(hasOutputs);
+  if (called === undefined) return () => undefined;
+  const { outputOptionsIn, publishError } = await import("./outputs.ts");
+  return (exitCode, message) => publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv));
 }
 
 /** The parser that one command line needs: of the commands that it does not call only their names. */
@@ -129,10 +152,12 @@ export async function programFor(argv: readonly string[], exit: (code: number) =
     .configureOutput({
       outputError: (text, write) =>
         write(
-          `faultline: ${text
-            .replace(/^error: /, "")
-            .trim()
-            .replaceAll("\n", " ")}\n`,
+          `faultline: ${printable(
+            text
+              .replace(/^error: /, "")
+              .trim()
+              .replaceAll("\n", " "),
+          )}\n`,
         ),
     })
     .exitOverride();

@@ -1,24 +1,24 @@
+/** `faultline run --repeat N`: the same plan with consecutive seeds, and one outcome for all of the runs. */
 import { EXIT } from "../harness/model/exit.ts";
+import {
+  decideOutcome,
+  type Evidence,
+  evidenceOfPart,
+  headlineOf,
+  interruptEvidence,
+  kindOfExitCode,
+} from "../harness/model/outcome.ts";
 import type { CheckName } from "../harness/model/plan.ts";
 import type { Verdict } from "../harness/model/verdict.ts";
 import { formatCount, formatDuration } from "../harness/report/format.ts";
 import type { LeaseEvidence } from "../harness/report/lease-evidence.ts";
 import type { RunResult } from "../harness/run/run.ts";
 import { exitCodeOf } from "./exit.ts";
-import { type Interrupt, stoppedBy } from "./interrupt.ts";
+import type { Interrupt } from "./interrupt.ts";
 import { leaseLines } from "./lease-text.ts";
-import { verdictWords } from "./summary.ts";
+import { statusLine } from "./outcome-text.ts";
+import type { CommandResult } from "./outputs.ts";
 import { paint } from "./table.ts";
-
-/** The exit code of several runs is the first of these that any of them had. */
-const WORST_FIRST: readonly number[] = [
-  EXIT.safety,
-  EXIT.bug,
-  EXIT.environment,
-  EXIT.inconclusive,
-  EXIT.gate,
-  EXIT.pass,
-];
 
 /** A run that can be started once. `run` rejects as a single run does. */
 export interface RepeatableRun {
@@ -29,13 +29,14 @@ export interface RepeatableRun {
 }
 
 export interface RepeatOptions {
+  /** The plan's. */
+  readonly name: string;
   readonly times: number;
   /** The `index`th run, from 0. */
   readonly make: (index: number) => RepeatableRun;
-  readonly interrupt: Interrupt;
-  readonly json: boolean;
-  /** Takes the results: lines as they come, or one document. */
-  readonly out: (text: string) => Promise<void>;
+  readonly interrupt: Pick<Interrupt, "by">;
+  /** Takes the lines about each run as it ends. */
+  readonly say: (text: string) => Promise<void>;
 }
 
 /** What became of one run; its samples are in its folder. */
@@ -52,22 +53,43 @@ interface Repeated {
 }
 
 /**
- * Runs one after the other, says what became of each, and how often a promise was broken. Returns the exit code. A first run that
- * cannot begin ends it, because no other would; so does a signal, when the run it came in has been written down.
+ * Runs one after the other and returns the outcome of all, with the failure rate. A first run that cannot start ends
+ * the series, because no other would start either; so does a signal, once the current run has been written.
  */
-export async function repeatRuns({ times, make, interrupt, json, out }: RepeatOptions): Promise<number> {
+export async function repeatRuns({ name, times, make, interrupt, say }: RepeatOptions): Promise<CommandResult> {
   const runs: Repeated[] = [];
   while (runs.length < times && interrupt.by === null) {
     const one = await runOne(make(runs.length));
     runs.push(one);
-    if (!json) await out(runLines(one, runs.length, times).join("\n"));
+    await say(runLines(one, runs.length, times).join("\n"));
     if (runs.length === 1 && one.error !== null) break;
   }
-  const exitCode = worst(runs, interrupt);
+  const expected = Array.from({ length: times }, (_, index) => subjectOf(index));
+  const outcome = decideOutcome(expected, [
+    ...interruptEvidence("repeat", interrupt.by),
+    ...runs.flatMap(evidenceOfRun),
+  ]);
+  const headline = headlineOf(outcome, `All ${formatCount(times)} runs passed`);
   const broken = countBroken(runs);
-  if (json) await out(JSON.stringify({ planned: times, exitCode, broken, runs }, null, 2));
-  else await out(rateLines(runs, broken).join("\n"));
-  return exitCode;
+  const rate = rateText(runs, broken);
+  return {
+    name,
+    outcome,
+    headline,
+    markdown: rate,
+    text: ["", statusLine(outcome, headline), rate].join("\n"),
+    json: { planned: times, exitCode: outcome.exitCode, broken, runs },
+  };
+}
+
+function subjectOf(index: number): string {
+  return `run ${index + 1}`;
+}
+
+function evidenceOfRun({ verdict, error, exitCode, command, tookMs }: Repeated, index: number): readonly Evidence[] {
+  const part = { subject: subjectOf(index), details: [`repeat: ${command}`], durationMs: tookMs };
+  if (verdict !== null) return evidenceOfPart({ ...part, summary: verdict.headline }, verdict.outcome);
+  return [{ ...part, kind: kindOfExitCode(exitCode), summary: `${part.subject}: ${error?.split("\n")[0]}` }];
 }
 
 async function runOne(one: RepeatableRun): Promise<Repeated> {
@@ -78,23 +100,15 @@ async function runOne(one: RepeatableRun): Promise<Repeated> {
     const { verdict, leases, reportPath: report } = await one.run();
     return { seed, command, exitCode: verdict.exitCode, tookMs: took(), error: null, report, verdict, leases };
   } catch (error) {
-    // Of a bug the whole stack: the runs that follow would otherwise push it out of sight.
+    // A bug keeps its whole stack, which nothing else would print.
     const known = exitCodeOf(error);
     const { message, stack } = error as Error;
     const [exitCode, text] = known === null ? [EXIT.bug, String(stack)] : [known, message];
-    const none = { report: null, verdict: null, leases: null };
-    return { seed, command, exitCode, tookMs: took(), error: text, ...none };
+    return { seed, command, exitCode, tookMs: took(), error: text, report: null, verdict: null, leases: null };
   }
 }
 
-function worst(runs: readonly Repeated[], { by }: Interrupt): number {
-  const codes = runs.map(({ exitCode }) => exitCode);
-  if (by !== null && !codes.includes(EXIT.safety)) return stoppedBy(by);
-  // Another code, of usage say, is that of the only run there was.
-  return WORST_FIRST.find((code) => codes.includes(code)) ?? codes[0] ?? EXIT.inconclusive;
-}
-
-/** In how many runs each check was broken. */
+/** In how many runs each check found a violation. */
 function countBroken(runs: readonly Repeated[]): Partial<Record<CheckName, number>> {
   const broken: Partial<Record<CheckName, number>> = {};
   for (const { verdict } of runs)
@@ -104,11 +118,11 @@ function countBroken(runs: readonly Repeated[]): Partial<Record<CheckName, numbe
 }
 
 function runLines(one: Repeated, number: number, times: number): string[] {
-  const { seed, verdict, error, tookMs, report, leases, command, exitCode } = one;
+  const { seed, verdict, error, tookMs, report, leases, command } = one;
   const title = `run ${number} of ${times}  seed ${seed}  ${formatDuration(tookMs * 1e6)}`;
-  if (verdict === null) return [`${title}  ${paint(`NO VERDICT (${exitCode})`, "yellow")}  ${error ?? ""}`];
-  const line = `${title}  ${verdictWords(verdict)}  ${verdict.headline}`;
-  if (exitCode !== EXIT.safety) return [line];
+  if (verdict === null) return [`${title}  ${paint(`NO VERDICT (${one.exitCode})`, "yellow")}  ${error ?? ""}`];
+  const line = `${title}  ${statusLine(verdict.outcome, verdict.headline)}`;
+  if (verdict.outcome.status !== "FAIL") return [line];
   const broken = verdict.checks.filter((check) => check.verdict === "invalid");
   const shown = [
     ...broken.map((check) => `${check.check.padEnd(8)} ${check.summary}`),
@@ -119,17 +133,16 @@ function runLines(one: Repeated, number: number, times: number): string[] {
   return [line, ...shown.flatMap((text) => text.split("\n")).map((text) => `  ${text}`)];
 }
 
-function rateLines(runs: readonly Repeated[], broken: Partial<Record<CheckName, number>>): string[] {
-  const codes = runs.map(({ exitCode }) => exitCode);
-  const times = (wanted: number): number => codes.filter((code) => code === wanted).length;
+function rateText(runs: readonly Repeated[], broken: Partial<Record<CheckName, number>>): string {
+  const times = (wanted: number): number => runs.filter(({ exitCode }) => exitCode === wanted).length;
   const which = Object.entries(broken).map(([check, count]) => `${check} in ${count}`);
   const rest = [
     [times(EXIT.pass), "passed"],
     [times(EXIT.inconclusive), "inconclusive"],
-    [times(EXIT.gate), "with a member that crashed"],
+    [times(EXIT.gate), "failed on a crash, liveness or a threshold"],
     [runs.filter(({ verdict }) => verdict === null).length, "without a verdict"],
   ] as const;
   const others = rest.flatMap(([count, what]) => (count > 0 ? [`${formatCount(count)} ${what}`] : []));
   const rate = `${times(EXIT.safety)} of ${runs.length} runs broke a promise${which.length > 0 ? `: ${which.join(", ")}` : ""}`;
-  return ["", [rate, ...others].join("; ")];
+  return [rate, ...others].join("; ");
 }

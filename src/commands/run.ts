@@ -1,13 +1,18 @@
 import type { Command } from "commander";
 import { STANDARD_INPUT } from "../env/node/text-files.ts";
+import { amendVerdict } from "../harness/checks/verdict.ts";
 import { figuresOf } from "../harness/figures/figures.ts";
-import { EXIT } from "../harness/model/exit.ts";
+import type { StopSignal } from "../harness/model/events.ts";
+import { interruptEvidence } from "../harness/model/outcome.ts";
 import type { ProxyChoice, Runtime } from "../harness/model/plan.ts";
+import { RUN_SUBJECT } from "../harness/model/verdict.ts";
 import { planText } from "../harness/plan/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { detailedOutcome, metricsMarkdown } from "../harness/report/run-result.ts";
 import { type RunResult, runPlan } from "../harness/run/run.ts";
-import { Interrupt, stoppedBy } from "./interrupt.ts";
+import { Interrupt } from "./interrupt.ts";
 import { addTo, checkTarget, labelOption, parseCount, parseSeed } from "./option-values.ts";
+import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "./outputs.ts";
 import { faultlineVersion } from "./package.ts";
 import { loadPlan, PLAN_KINDS } from "./plan-file.ts";
 import { print } from "./print.ts";
@@ -15,7 +20,6 @@ import { commandText } from "./program-text.ts";
 import { Progress } from "./progress.ts";
 import { type RepeatableRun, repeatRuns } from "./repeat.ts";
 import { type AccessOptions, accessArguments, accessOf } from "./run-endpoints.ts";
-import { addOutputOptions, checkOutputs, type OutputOptions, writeOutputs } from "./run-outputs.ts";
 import { proxyOption, runtimeOption } from "./runtime-options.ts";
 import { addScaleOptions, type ScaleOptions, scaleArguments, scaleOf } from "./scale-options.ts";
 import { summaryText } from "./summary.ts";
@@ -32,7 +36,6 @@ interface RunOptions extends AccessOptions, OutputOptions, ScaleOptions {
   readonly label?: string;
   readonly out: string;
   readonly keep?: true;
-  readonly json?: true;
 }
 
 const DEFAULT_OUT = "reports";
@@ -79,12 +82,10 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
     thresholdFile: options.thresholds,
   });
   const access = accessOf(plan, options);
-  checkOutputs(options);
-  const results: RunResult[] = [];
   const progress = new Progress();
   const interrupt = new Interrupt((signal) => progress.say(`${signal}: healing, stopping, writing down what there is`));
-  const runOf = async (seed: number): Promise<RunResult> => {
-    const result = await runPlan({
+  const runOf = (seed: number): Promise<RunResult> =>
+    runPlan({
       plan: { ...plan, seed },
       planText: planText({ ...plan, seed }, PLAN_KINDS),
       access,
@@ -98,28 +99,40 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
       progress,
       interruption: interrupt,
     });
-    results.push(result);
-    return result;
-  };
   try {
     if (options.repeat !== undefined) {
       const make = (index: number): RepeatableRun => {
         const seed = (plan.seed + index) % Number.MAX_SAFE_INTEGER;
         return { seed, command: commandLine(planArgument, options, seed), run: () => runOf(seed) };
       };
-      return await repeatRuns({ times: options.repeat, make, interrupt, json: options.json === true, out: print });
+      const say = options.json ? async () => undefined : print;
+      return await publishResult(
+        await repeatRuns({ name: plan.name, times: options.repeat, make, interrupt, say }),
+        options,
+      );
     }
-    const { samples, verdict, leases, reportPath } = await runOf(plan.seed);
-    const figures = figuresOf(samples, verdict);
-    const result = { samples, verdict, figures, ...(leases === null ? {} : { leases }) };
-    await print(options.json ? JSON.stringify(result, null, 2) : summaryText(samples, verdict, leases, reportPath));
-    // A Ctrl-C that came while the report was written: whoever pressed it does not want what follows a pass.
-    if (interrupt.by !== null && verdict.exitCode !== EXIT.safety) return stoppedBy(interrupt.by);
-    return verdict.exitCode;
+    const result = await runOf(plan.seed);
+    return await publishResult(resultOf(result, interrupt.by), options);
   } finally {
     interrupt.close();
-    writeOutputs(results, options, process.env);
   }
+}
+
+function resultOf(
+  { samples, verdict: written, leases, reportPath }: RunResult,
+  signal: StopSignal | null,
+): CommandResult {
+  // A signal that arrived while the report was written still stops the calling script.
+  const verdict = written.interrupted ? written : amendVerdict(written, interruptEvidence(RUN_SUBJECT, signal));
+  return {
+    name: verdict.run,
+    outcome: detailedOutcome(verdict, samples),
+    headline: verdict.headline,
+    command: samples.command,
+    markdown: metricsMarkdown(samples),
+    text: summaryText(samples, verdict, leases, reportPath),
+    json: { samples, verdict, figures: figuresOf(samples, verdict), ...(leases === null ? {} : { leases }) },
+  };
 }
 
 /** The command that repeats one run. */

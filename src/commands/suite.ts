@@ -9,11 +9,11 @@ import { ALONE, parseShard, type Shard, shareOf } from "../harness/series/suite/
 import { CommandError } from "./exit.ts";
 import { Interrupt, stoppedBy } from "./interrupt.ts";
 import { addTo, checkTarget, drawSeed, parseSeed, parseTime } from "./option-values.ts";
+import { addOutputOptions, checkOutputs, type OutputOptions, writeTexts } from "./outputs.ts";
 import { faultlineVersion } from "./package.ts";
 import { print } from "./print.ts";
 import { programText } from "./program-text.ts";
 import { Progress } from "./progress.ts";
-import { addOutputOptions, checkOutputs, type OutputOptions, writeTexts } from "./run-outputs.ts";
 import { loadSuite } from "./suite-file.ts";
 import { nightText } from "./suite-text.ts";
 

@@ -1,7 +1,8 @@
 import { labelledBuildText } from "../harness/model/build.ts";
 import { OPERATIONS, type OperationClass } from "../harness/model/operations.ts";
+import { evidenceOf } from "../harness/model/outcome.ts";
 import type { ClassSummary, Samples } from "../harness/model/samples.ts";
-import type { Verdict, VerdictKind } from "../harness/model/verdict.ts";
+import type { Verdict } from "../harness/model/verdict.ts";
 import {
   formatCount,
   formatDuration,
@@ -12,34 +13,16 @@ import {
 } from "../harness/report/format.ts";
 import { indicativeText } from "../harness/report/indicative-text.ts";
 import type { LeaseEvidence } from "../harness/report/lease-evidence.ts";
-import { hasCrashed } from "../harness/report/other-trouble.ts";
 import { silenceText } from "../harness/report/silence-text.ts";
 import { classIn, type StretchRow, stretchDetails, stretchRows } from "../harness/report/stretches.ts";
-import { measuredText } from "../harness/report/threshold-text.ts";
 import { leaseLines } from "./lease-text.ts";
+import { evidenceLines, statusLine } from "./outcome-text.ts";
 import { formatTable, paint } from "./table.ts";
 
-const VERDICT_COLOUR = { valid: "green", invalid: "red", unknown: "yellow" } as const satisfies Record<
-  VerdictKind,
-  string
->;
-
-const THRESHOLD_COLOUR = { met: "green", missed: "red", inconclusive: "yellow" } as const;
-
-/** "VALID CRASHED", in colours. */
-export function verdictWords(verdict: Verdict): string {
-  const word = paint(verdict.verdict.toUpperCase(), VERDICT_COLOUR[verdict.verdict]);
-  return hasCrashed(verdict) ? `${word} ${paint("CRASHED", "red")}` : word;
-}
-
-/** The verdict, what became of the thresholds, what to beware of, and a line for each check. */
-export function verdictLines(verdict: Verdict): string[] {
-  const checks = verdict.checks.map((one) => `  ${one.verdict.padEnd(8)} ${one.check.padEnd(13)} ${one.summary}`);
-  const silences = (verdict.silentPhases ?? []).map((phase) => paint(`  ${silenceText(phase)}`, "yellow"));
-  const thresholds = (verdict.thresholds ?? []).map((one) =>
-    paint(`  ${one.verdict.padEnd(12)} ${one.text}   measured ${measuredText(one)}`, THRESHOLD_COLOUR[one.verdict]),
-  );
-  return [`VERDICT ${verdictWords(verdict)}  ${verdict.headline}`, ...thresholds, ...silences, ...checks];
+/** The outcome, phases that got few responses, and a line for each piece of evidence. */
+export function verdictLines({ outcome, headline, silentPhases = [] }: Verdict): string[] {
+  const silences = silentPhases.map((phase) => paint(`  ${silenceText(phase)}`, "yellow"));
+  return [`VERDICT ${statusLine(outcome, headline)}`, ...silences, ...evidenceLines(evidenceOf(outcome))];
 }
 
 /** What a run prints at its end. */
@@ -55,7 +38,6 @@ export function summaryText(
   const build = labelledBuildText(samples.environment);
   const columns = ["", ...classes.map((one) => OPERATIONS[one].label), isWatched ? "watch delivery" : ""];
   return [
-    "",
     ...verdictLines(verdict),
     "",
     formatTable([columns, ...stretches.flatMap((row) => rowsOf(row, classes))]),

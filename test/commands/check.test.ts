@@ -42,7 +42,7 @@ test("a history is taken from standard input", () => {
     encoding: "utf8",
   });
   assert.equal(status, 0, stderr);
-  assert.match(stdout, /VALID .*linearizable$/m);
+  assert.match(stdout, /PASS .*linearizable$/m);
 });
 
 test("a history that there is no memory for is refused before it is gone", async () => {

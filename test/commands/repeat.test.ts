@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CommandError } from "../../src/commands/exit.ts";
-import type { Interrupt } from "../../src/commands/interrupt.ts";
 import { type RepeatableRun, repeatRuns } from "../../src/commands/repeat.ts";
+import { combine } from "../../src/harness/checks/verdict.ts";
 import type { Verdict } from "../../src/harness/model/verdict.ts";
 import type { RunResult } from "../../src/harness/run/run.ts";
 
@@ -19,16 +19,17 @@ interface Scene {
 
 function result(code: keyof typeof KINDS): RunResult {
   const kind = KINDS[code];
-  const verdict: Verdict = {
+  const verdict = combine({
     run: "r",
-    verdict: kind,
-    headline: `a headline for ${code}`,
-    exitCode: code,
-    interrupted: code === 130,
+    planned: [],
     checks: [{ check: "lease", verdict: kind, summary: "s", findings: [], findingsTotal: 0, tookMs: 0 }],
+    interruptedBy: code === 130 ? "SIGINT" : null,
+    crashed: code === 1 ? ["n1"] : [],
+    doubts: [],
+    silentPhases: [],
     staleness: [],
     serializableAsLinearizable: "unknown",
-  };
+  });
   return { samples: {} as RunResult["samples"], verdict, leases: null, reportPath: "reports/r/report.html" };
 }
 
@@ -36,7 +37,7 @@ function result(code: keyof typeof KINDS): RunResult {
 async function repeat(ends: readonly End[], json = false, interruptIn = -1): Promise<Scene> {
   const seeds: number[] = [];
   const printed: string[] = [];
-  const interrupt = { by: null as "SIGINT" | null, again: new Promise(() => {}) };
+  const interrupt = { by: null as "SIGINT" | null };
   const make = (index: number): RepeatableRun => ({
     seed: 100 + index,
     command: `faultline run p --seed ${100 + index}`,
@@ -48,22 +49,19 @@ async function repeat(ends: readonly End[], json = false, interruptIn = -1): Pro
       return result(end);
     },
   });
-  const exitCode = await repeatRuns({
-    times: ends.length,
-    make,
-    interrupt: interrupt as unknown as Interrupt,
-    json,
-    out: async (text) => void printed.push(text),
-  });
-  return { exitCode, printed, seeds };
+  const say = async (text: string) => void printed.push(text);
+  const { outcome, text, json: document } = await repeatRuns({ name: "p", times: ends.length, make, interrupt, say });
+  return { exitCode: outcome.exitCode, printed: json ? [JSON.stringify(document)] : [...printed, text], seeds };
 }
 
-test("the exit code is the first that occurred of 2, 70, 69, 3, 1, 0", async () => {
+test("the exit code is the first that occurred of 2, 1, 70, 69, 3, 0", async () => {
   const environment = new CommandError("no such thing", 69);
   assert.equal((await repeat([0, 0])).exitCode, 0);
   assert.equal((await repeat([0, 1, 0])).exitCode, 1);
-  assert.equal((await repeat([1, 3, 0])).exitCode, 3);
-  assert.equal((await repeat([3, environment, 1])).exitCode, 69);
+  assert.equal((await repeat([1, 3, 0])).exitCode, 1);
+  assert.equal((await repeat([3, environment, 1])).exitCode, 1);
+  assert.equal((await repeat([3, environment, 0])).exitCode, 69);
+  assert.equal((await repeat([0, 3, 0])).exitCode, 3);
   assert.equal((await repeat([0, environment, new Error("a bug")])).exitCode, 70);
   assert.equal((await repeat([0, new Error("a bug"), environment, 2, 3])).exitCode, 2);
 });
@@ -72,10 +70,13 @@ test("one line a run, the failing one with the command that repeats it, then the
   const { printed, seeds } = await repeat([0, 2, 3, 2]);
   assert.deepEqual(seeds, [100, 101, 102, 103]);
   assert.equal(printed.length, 5);
-  assert.match(printed[0] ?? "", /^run 1 of 4 {2}seed 100 .* VALID {2}a headline for 0$/);
-  assert.match(printed[1] ?? "", /^run 2 of 4 {2}seed 101 .* INVALID {2}a headline for 2\n/);
+  assert.match(printed[0] ?? "", /^run 1 of 4 {2}seed 100 .* PASS {2}Every promise was kept: lease$/);
+  assert.match(printed[1] ?? "", /^run 2 of 4 {2}seed 101 .* FAIL {2}A promise was broken: lease\n/);
   assert.match(printed[1] ?? "", /\n {2}repeat {3}faultline run p --seed 101$/);
-  assert.equal(printed[4], "\n2 of 4 runs broke a promise: lease in 2; 1 passed; 1 inconclusive");
+  assert.equal(
+    printed[4],
+    "\nFAIL  run 2: Consistency violation (lease): s (and 2 more)\n2 of 4 runs broke a promise: lease in 2; 1 passed; 1 inconclusive",
+  );
 });
 
 test("a first run that cannot begin is the last, and says why; a later one is counted", async () => {

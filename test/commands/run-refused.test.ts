@@ -25,12 +25,15 @@ test("a full store ends a run undecided, with the reason before any figure", asy
   const { code, stdout } = await place.run("--target", `endpoints=127.0.0.1:${clientPort}`).ended;
   assert.equal(code, 3, stdout);
   const [title, reason, check] = stdout.trim().split("\n") as [string, string, string];
-  assert.match(title, /^VERDICT UNKNOWN {2}Not decided: linearizable$/);
+  assert.match(title, /^VERDICT INCONCLUSIVE {2}Not decided \(linearizable\): /);
   assert.match(
     reason,
     /^ {2}Nothing was answered in phase "only": 0 of \d+ requests; most: .*database space exceeded$/,
   );
-  assert.match(check, /^ {2}unknown +linearizable +No linearizable operation of the load was answered/);
+  assert.match(
+    check,
+    /^ {2}INCONCLUSIVE {2}Not decided \(linearizable\): No linearizable operation of the load was answered/,
+  );
   const page = readFileSync(join(place.runs()[0] as string, "report.html"), "utf8");
   assert.ok(page.indexOf("database space exceeded") < page.indexOf('class="tiles"'));
 });

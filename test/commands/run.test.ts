@@ -27,7 +27,7 @@ test("two runs side by side: each proves the partition and leaves a report, file
   ]);
   assert.equal(first.code, 0, first.stderr + first.stdout);
   assert.equal(second.code, 0, second.stderr + second.stdout);
-  assert.match(first.stdout, /^VERDICT VALID {2}Every promise was kept/m);
+  assert.match(first.stdout, /^VERDICT PASS {2}Every promise was kept/m);
   assert.match(first.stdout, /^repeat .* --rate 150 --members 3 --seed 7 --out \S+$/m);
   assert.equal((JSON.parse(second.stdout) as { verdict: { verdict: string } }).verdict.verdict, "valid");
   for (const run of place.runs()) {
@@ -58,7 +58,7 @@ test("two runs side by side: each proves the partition and leaves a report, file
   assert.equal(check.code, 0, check.stderr);
   assert.deepEqual({ ...readVerdict(run), checks: [] }, { ...before, checks: [] });
   const alone = await faultline("check", join(run, "history.jsonl.gz"));
-  assert.match(alone.stdout, /^VERDICT VALID/);
+  assert.match(alone.stdout, /^VERDICT PASS/);
   assert.equal((await faultline("report", run)).stdout, `${join(run, "report.html")}\n`);
 });
 

@@ -11,7 +11,7 @@ test("a run's end has a column for each kind of request that there was, and no o
   const headOf = (shown: typeof stretches): string | undefined =>
     summaryText({ ...samples, stretches: shown }, readVerdict(EXAMPLE), null, "report.html")
       .split("\n")
-      .find((line) => /^ +(\w|$)/.test(line) && !/valid /.test(line));
+      .find((line) => /^ +(\w|$)/.test(line) && !/PASS /.test(line));
   assert.match(headOf(stretches) ?? "", /^ +linearizable get +serializable get +put +watch delivery$/);
   const nothing = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
   const written = stretches.map((stretch) => ({

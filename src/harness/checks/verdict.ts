@@ -1,7 +1,23 @@
+/** Turns the results of a run's checks, and what else happened in it, into its verdict and outcome. */
 import type { StopSignal } from "../model/events.ts";
-import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
+import {
+  decideOutcome,
+  type Evidence,
+  headlineOf,
+  interruptEvidence,
+  type Outcome,
+  withEvidence,
+} from "../model/outcome.ts";
 import type { CheckName } from "../model/plan.ts";
-import type { CheckResult, SilentPhase, StalenessSummary, Verdict, VerdictKind } from "../model/verdict.ts";
+import {
+  type CheckResult,
+  checkSubject,
+  RUN_SUBJECT,
+  type SilentPhase,
+  type StalenessSummary,
+  type Verdict,
+  type VerdictKind,
+} from "../model/verdict.ts";
 
 export interface VerdictInput {
   readonly run: string;
@@ -20,6 +36,8 @@ export interface VerdictInput {
   readonly crashReasons?: readonly string[];
   /** Why having passed decides nothing: a fault without effect, a harness that broke. */
   readonly doubts: readonly string[];
+  /** Whether the store served requests while no fault was active; absent for a history without its run. */
+  readonly liveness?: readonly Evidence[];
 }
 
 /** Invalid wins over unknown wins over valid; nothing at all is unknown. */
@@ -28,9 +46,7 @@ export function worstOf(verdicts: readonly VerdictKind[]): VerdictKind {
   return verdicts.length === 0 || verdicts.includes("unknown") ? "unknown" : "valid";
 }
 
-/**
- * The run's verdict and exit code: 2 invalid (wins over all), 129, 130 or 143 interrupted, 1 a member crashed, 3 unknown, 0 valid.
- */
+/** The verdict of a run before its thresholds are applied. */
 export function combine(input: VerdictInput): Verdict {
   const missing = input.planned.filter((name) => !input.checks.some((result) => result.check === name));
   const checks = [...input.checks, ...missing.map((name) => undecided(name, "It was planned and did not run."))];
@@ -38,11 +54,14 @@ export function combine(input: VerdictInput): Verdict {
   const verdict = worstOf(input.doubts.length > 0 ? [...kinds, "unknown"] : kinds);
   const interrupted = input.interruptedBy !== null;
   const reasons = [...new Set(input.crashReasons)];
+  const outcome = decideOutcome(
+    checks.map(({ check }) => checkSubject(check)),
+    [...runEvidence(input), ...checks.map(checkEvidence), ...(input.liveness ?? [])],
+  );
   return {
     run: input.run,
     verdict,
-    headline: headline(verdict, checks, input),
-    exitCode: exitCode(verdict, input),
+    ...decided(outcome, checks),
     interrupted,
     crashed: input.crashed,
     ...(reasons.length > 0 ? { crashReasons: reasons } : {}),
@@ -73,36 +92,37 @@ function undecided(check: CheckName, summary: string): CheckResult {
   return { check, verdict: "unknown", summary, findings: [], findingsTotal: 0, tookMs: 0 };
 }
 
-function exitCode(verdict: VerdictKind, { interruptedBy, crashed }: VerdictInput): number {
-  if (verdict === "invalid") return EXIT.safety;
-  if (interruptedBy !== null) return SIGNAL_EXITS[interruptedBy];
-  if (crashed.length > 0) return EXIT.gate;
-  return verdict === "valid" ? EXIT.pass : EXIT.inconclusive;
+/** The verdict with more evidence, and the outcome, headline and exit code that then follow. */
+export function amendVerdict(verdict: Verdict, more: readonly Evidence[]): Verdict {
+  return { ...verdict, ...decided(withEvidence(verdict.outcome, more), verdict.checks) };
 }
 
-function headline(verdict: VerdictKind, checks: readonly CheckResult[], input: VerdictInput): string {
-  const found = checked(verdict, checks, input);
-  const [reason] = input.crashReasons ?? [];
-  const why = reason === undefined ? "" : ` (${reason})`;
-  const crash = input.crashed.length > 0 ? [`${[...new Set(input.crashed)].join(", ")} crashed${why}`] : [];
-  // What weighs more comes first.
-  const said = verdict === "invalid" ? [found, ...crash] : [...crash, found];
-  return `${said.join(". ")}${input.interruptedBy !== null ? " (the run was interrupted)" : ""}`;
+function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict, "outcome" | "headline" | "exitCode"> {
+  const passed = `Every promise was kept: ${checks.map(({ check }) => check).join(", ")}`;
+  const violated = checks.filter(({ verdict }) => verdict === "invalid").map(({ check }) => check);
+  const others = outcome.reasons.filter(({ kind }) => kind !== "violation");
+  const sentences = [
+    ...(violated.length > 0 ? [`A promise was broken: ${violated.join(", ")}`] : []),
+    ...(others.length > 0 ? [headlineOf({ ...outcome, reasons: others }, "")] : []),
+  ];
+  return { outcome, headline: sentences.length > 0 ? sentences.join(". ") : passed, exitCode: outcome.exitCode };
 }
 
-function checked(verdict: VerdictKind, checks: readonly CheckResult[], input: VerdictInput): string {
-  const named = (kind: VerdictKind): string =>
-    checks
-      .filter((result) => result.verdict === kind)
-      .map((result) => result.check)
-      .join(", ");
-  switch (verdict) {
-    case "invalid":
-      return `A promise was broken: ${named("invalid")}`;
-    case "unknown":
-      if (checks.length === 0) return "Nothing was checked";
-      return `Not decided: ${[named("unknown"), ...input.doubts].filter((text) => text !== "").join(", ")}`;
-    case "valid":
-      return `Every promise was kept: ${named("valid")}`;
-  }
+function checkEvidence({ check, verdict, summary }: CheckResult): Evidence {
+  const subject = checkSubject(check);
+  if (verdict === "valid") return { subject, kind: "pass", summary };
+  return verdict === "invalid"
+    ? { subject, kind: "violation", summary: `Consistency violation (${check}): ${summary}` }
+    : { subject, kind: "inconclusive", summary: `Not decided (${check}): ${summary}` };
+}
+
+function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interruptedBy }: VerdictInput): Evidence[] {
+  const subject = RUN_SUBJECT;
+  const crash = `${[...new Set(crashed)].join(", ")} crashed${reason === undefined ? "" : ` (${reason})`}`;
+  const evidence: Evidence[] = [
+    ...(crashed.length > 0 ? [{ subject, kind: "crash", summary: crash } as const] : []),
+    ...interruptEvidence(subject, interruptedBy),
+    ...doubts.map((doubt) => ({ subject, kind: "inconclusive", summary: `Not decided: ${doubt}` }) as const),
+  ];
+  return evidence.length > 0 ? evidence : [{ subject, kind: "pass", summary: "No member crashed" }];
 }

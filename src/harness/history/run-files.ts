@@ -3,9 +3,10 @@ import { join } from "node:path";
 import { readText } from "../../base/text.ts";
 import type { RunEvent } from "../model/events.ts";
 import { withNames } from "../model/fault-names.ts";
+import { decideOutcome, kindOfExitCode, type Outcome } from "../model/outcome.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
-import type { Verdict } from "../model/verdict.ts";
+import { RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
 
 /** What a run leaves in its folder (D12). */
 export const RUN_FILES = {
@@ -67,7 +68,20 @@ export function readSamples(folder: string): Samples {
 }
 
 export function readVerdict(folder: string): Verdict {
-  return readJson<Verdict>(folder, RUN_FILES.verdict);
+  const verdict = readJson<StoredVerdict>(folder, RUN_FILES.verdict);
+  return { ...verdict, outcome: verdict.outcome ?? outcomeOfExitCode(verdict) };
+}
+
+/** Releases up to 2d1094b stored no outcome. */
+type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "outcome">>;
+
+function outcomeOfExitCode({ exitCode, headline, crashed = [] }: StoredVerdict): Outcome {
+  const kind = kindOfExitCode(exitCode);
+  const isThreshold = kind === "crash" && crashed.length === 0;
+  return decideOutcome(
+    [RUN_SUBJECT],
+    [{ subject: RUN_SUBJECT, kind: isThreshold ? "threshold" : kind, summary: headline }],
+  );
 }
 
 function writeJson(folder: string, name: string, value: unknown): void {

@@ -88,6 +88,36 @@ export function decideOutcome(expected: readonly string[], evidence: readonly Ev
   };
 }
 
+/** All evidence of an outcome, reasons first. */
+export function evidenceOf({ reasons, notes }: Outcome): readonly Evidence[] {
+  return [...reasons, ...notes];
+}
+
+/** The outcome with more evidence. What was missing before stays missing. */
+export function withEvidence(outcome: Outcome, more: readonly Evidence[]): Outcome {
+  const all = [...evidenceOf(outcome), ...more];
+  return decideOutcome(
+    all.filter(({ kind }) => kind !== "warning").map(({ subject }) => subject),
+    all,
+  );
+}
+
+/** The same outcome with details or durations added to its evidence; `describe` must keep each entry's kind. */
+export function mapEvidence(outcome: Outcome, describe: (evidence: Evidence) => Evidence): Outcome {
+  return { ...outcome, reasons: outcome.reasons.map(describe), notes: outcome.notes.map(describe) };
+}
+
+/** Evidence that a signal cut `subject` short; none if `signal` is null. */
+export function interruptEvidence(subject: string, signal: StopSignal | null): readonly Evidence[] {
+  return signal === null ? [] : [{ subject, kind: signal, summary: `Interrupted by ${signal}` }];
+}
+
+/** The first reason and how many follow; `ifPassed` for a pass. */
+export function headlineOf({ reasons: [first, ...rest] }: Outcome, ifPassed: string): string {
+  if (first === undefined) return ifPassed;
+  return rest.length === 0 ? first.summary : `${first.summary} (and ${rest.length} more)`;
+}
+
 /**
  * A part's outcome (one run of a series) as evidence for the whole, under the part's name. Every reason, known failure
  * and warning is kept; a pass becomes one entry with `summary`. The first entry carries the part's duration.

@@ -1,4 +1,5 @@
 import type { FigureUnit } from "./figure.ts";
+import type { Status } from "./outcome.ts";
 
 /** What a release must reach, `put.steady.p99 < 50ms`. */
 export interface Threshold {
@@ -21,3 +22,10 @@ export interface ThresholdResult extends Threshold {
   /** Why `value` is null or decides nothing: "57 of 60 requests timed out", "too few samples (114 of 1,000)". */
   readonly reason?: string;
 }
+
+/** How a threshold's verdict is shown to people. */
+export const THRESHOLD_STATUS: Readonly<Record<ThresholdResult["verdict"], Status>> = {
+  met: "PASS",
+  missed: "FAIL",
+  inconclusive: "INCONCLUSIVE",
+};

@@ -1,8 +1,16 @@
+import type { Outcome, Status } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
 import type { ThresholdResult } from "./threshold.ts";
 
 export type VerdictKind = "valid" | "invalid" | "unknown";
+
+/** How a check's verdict is shown to people. */
+export const CHECK_STATUS: Readonly<Record<VerdictKind, Status>> = {
+  valid: "PASS",
+  invalid: "FAIL",
+  unknown: "INCONCLUSIVE",
+};
 
 export interface Finding {
   readonly text: string;
@@ -52,9 +60,23 @@ export interface StalenessSummary<Window extends string = WindowSummary["name"]>
   readonly worstRevisions: number;
 }
 
+/** The subject of evidence about the run as a whole: crashes, signals, faults without effect. */
+export const RUN_SUBJECT = "run";
+
+export function checkSubject(check: CheckName): string {
+  return `check ${check}`;
+}
+
+export function thresholdSubject(text: string): string {
+  return `threshold ${text}`;
+}
+
 export interface Verdict {
   readonly run: string;
+  /** Of the consistency checks alone: a run that crashed or missed a threshold can be `valid`. */
   readonly verdict: VerdictKind;
+  /** Of the whole run. `headline` and `exitCode` follow from it. */
+  readonly outcome: Outcome;
   readonly headline: string;
   readonly exitCode: number;
   readonly interrupted: boolean;

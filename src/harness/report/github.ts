@@ -1,49 +1,29 @@
-import type { Verdict } from "../model/verdict.ts";
-import { otherTrouble } from "./other-trouble.ts";
-import { measuredText } from "./threshold-text.ts";
+/** An outcome as GitHub Actions annotations: workflow commands that the runner reads from a step's output. */
+import type { Evidence, Outcome } from "../model/outcome.ts";
 
-/** GitHub shows so many of a kind for each step. */
+/** GitHub shows this many annotations of each level per step. */
 export const ANNOTATIONS_MAX = 10;
+/** The runner cuts a message off at 4,096 characters, and the command to reproduce comes last. */
+const DETAILS_MAX = 4;
 
-/** Lines that GitHub Actions takes from a job's output and shows beside the change. */
-export function annotationsOf(verdict: Verdict, command: string): readonly string[] {
-  const { checks, thresholds = [] } = verdict;
-  const other = otherTrouble(verdict);
-  const lines = [
-    ...(other === null
-      ? []
-      : [annotation(other.kind === "failure" ? "error" : "warning", "faultline run", `${other.text}\n${command}`)]),
-    ...checks.flatMap((one) =>
-      one.verdict === "valid"
-        ? []
-        : [
-            annotation(
-              one.verdict === "invalid" ? "error" : "warning",
-              `faultline ${one.check}`,
-              `${one.summary}\n${command}`,
-            ),
-          ],
-    ),
-    ...thresholds.flatMap((one) =>
-      one.verdict === "met"
-        ? []
-        : [
-            annotation(
-              one.verdict === "missed" ? "error" : "warning",
-              `faultline ${one.text}`,
-              `${measuredText(one)}\n${command}`,
-            ),
-          ],
-    ),
-  ];
-  return lines.slice(0, ANNOTATIONS_MAX);
+/** An error for every reason that the exit code is not 0, then a warning for every warning and known failure. */
+export function annotationsOf({ reasons, notes }: Outcome): readonly string[] {
+  const lines = (level: "error" | "warning", evidence: readonly Evidence[]): readonly string[] =>
+    evidence.slice(0, ANNOTATIONS_MAX).map(({ subject, summary, details = [] }) => {
+      const shown = details.filter((_, i) => i < DETAILS_MAX - 1 || i === details.length - 1);
+      return annotation(level, `faultline ${subject}`, [summary, ...shown].join("\n"));
+    });
+  const warnings = notes.filter(({ kind }) => kind !== "pass");
+  return [...lines("error", reasons), ...lines("warning", warnings)];
 }
 
-export function annotation(kind: "error" | "warning", title: string, message: string): string {
+export function annotation(level: "error" | "warning", title: string, message: string): string {
   const property = escaped(title).replaceAll(":", "%3A").replaceAll(",", "%2C");
-  return `::${kind} title=${property}::${escaped(message)}`;
+  return `::${level} title=${property}::${escaped(message)}`;
 }
 
+/** A line break would end the command, and other control characters would reach the terminal. */
 function escaped(text: string): string {
-  return text.replaceAll("%", "%25").replaceAll("\r", "%0D").replaceAll("\n", "%0A");
+  const oneLine = text.replaceAll("%", "%25").replaceAll("\r", "%0D").replaceAll("\n", "%0A");
+  return oneLine.replaceAll(/\p{Cc}/gu, "\ufffd");
 }

@@ -1,14 +1,13 @@
-import type { Verdict } from "../model/verdict.ts";
+/** An outcome as JUnit XML: one test case per subject. */
+import { type Evidence, evidenceOf, type Outcome, statusOf } from "../model/outcome.ts";
 import { type Html, html, raw } from "./html.ts";
-import { otherTrouble } from "./other-trouble.ts";
-import { measuredText } from "./threshold-text.ts";
 
 /** One test. */
 export interface JunitCase {
   readonly className: string;
   readonly name: string;
   readonly seconds: number;
-  /** Empty: it passed. `error`: nothing can be said. `skipped`: it is no reason for a red build. */
+  /** Empty: it passed. `error`: inconclusive, which no CI takes for a pass. `skipped`: a known failure or a warning. */
   readonly trouble: "" | "failure" | "error" | "skipped";
   readonly message: string;
   readonly details: readonly string[];
@@ -19,82 +18,62 @@ export interface JunitSuite {
   readonly cases: readonly JunitCase[];
 }
 
-/**
- * A run as JUnit's XML: a test for the run itself, for each check and each threshold. What could not be decided is an error, which no CI
- * takes for a pass.
- */
-export function junitOf(runs: readonly { readonly verdict: Verdict; readonly command: string }[]): string {
-  return junitXml(
-    runs.map(({ verdict, command }) => ({ name: `faultline ${verdict.run}`, cases: casesOf(verdict, command) })),
-  );
+/** A run's checks and thresholds each have a class of their own, and go by their bare names. */
+const GROUPED = /^(check|threshold) (.+)$/s;
+
+/** The XML has a failure or an error exactly when the outcome is not a pass. `name` is the test suite's. */
+export function junitOf(name: string, outcome: Outcome): string {
+  const bySubject = new Map<string, Evidence[]>();
+  for (const one of evidenceOf(outcome)) {
+    if (!bySubject.has(one.subject)) bySubject.set(one.subject, []);
+    bySubject.get(one.subject)?.push(one);
+  }
+  return junitXml([{ name: `faultline ${name}`, cases: [...bySubject.values()].map(caseOf) }]);
+}
+
+/** `evidence` is of one subject, most severe first. */
+function caseOf(evidence: readonly Evidence[]): JunitCase {
+  const [{ subject, summary }] = evidence as [Evidence];
+  const [, group, name = subject] = GROUPED.exec(subject) ?? [];
+  const lines = evidence.flatMap((one, i) => [...(i === 0 ? [] : [one.summary]), ...(one.details ?? [])]);
+  return {
+    className: group === undefined ? "faultline" : `faultline.${group}s`,
+    name,
+    seconds: evidence.reduce((sum, { durationMs = 0 }) => sum + durationMs, 0) / 1000,
+    trouble: troubleOf(evidence),
+    message: summary,
+    details: [...new Set(lines)],
+  };
+}
+
+function troubleOf(evidence: readonly Evidence[]): JunitCase["trouble"] {
+  const [{ kind }] = evidence as [Evidence];
+  if (statusOf(kind) !== "PASS") return statusOf(kind) === "FAIL" ? "failure" : "error";
+  return kind === "known" || evidence.every((one) => one.kind === "warning") ? "skipped" : "";
 }
 
 export function junitXml(suites: readonly JunitSuite[]): string {
   return `${raw('<?xml version="1.0" encoding="UTF-8"?>').markup}\n${html`<testsuites>\n${suites.map(suite)}</testsuites>\n`.markup}`;
 }
 
-function suite({ name: title, cases }: JunitSuite): Html {
+function suite({ name, cases }: JunitSuite): Html {
   const count = (trouble: JunitCase["trouble"]): number => cases.filter((one) => one.trouble === trouble).length;
-  return html`<testsuite name="${legal(title)}" tests="${cases.length}" failures="${count("failure")}" errors="${count("error")}" skipped="${count("skipped")}">
-${cases.map(
-  ({
-    className,
-    name,
-    seconds,
-    trouble,
-    message,
-    details,
-  }) => html`<testcase classname="${legal(className)}" name="${legal(name)}" time="${seconds.toFixed(3)}">${
-    trouble === ""
-      ? null
-      : html`<${raw(trouble)} message="${legal(message)}">${legal(details.join("\n"))}</${raw(trouble)}>`
-  }</testcase>
-`,
-)}</testsuite>
+  const seconds = cases.reduce((sum, one) => sum + one.seconds, 0);
+  return html`<testsuite name="${legal(name)}" tests="${cases.length}" failures="${count("failure")}" errors="${count("error")}" skipped="${count("skipped")}" time="${seconds.toFixed(3)}">
+${cases.map(testCase)}</testsuite>
 `;
 }
 
-function casesOf(verdict: Verdict, command: string): readonly JunitCase[] {
-  const { checks, thresholds = [] } = verdict;
-  const other = otherTrouble(verdict);
-  const repeat = `repeat: ${command}`;
-  const trouble = {
-    valid: "",
-    met: "",
-    invalid: "failure",
-    missed: "failure",
-    unknown: "error",
-    inconclusive: "error",
-  } as const;
-  return [
-    {
-      className: "faultline",
-      name: "run",
-      seconds: 0,
-      trouble: other?.kind ?? "",
-      message: other?.text ?? "",
-      details: [repeat],
-    },
-    ...thresholds.map((one) => ({
-      className: "faultline.thresholds",
-      name: one.text,
-      seconds: 0,
-      trouble: trouble[one.verdict],
-      message: `${one.figure}: ${measuredText(one)}`,
-      details: [repeat],
-    })),
-    ...checks.map((one) => ({
-      className: "faultline.checks",
-      name: one.check,
-      seconds: one.tookMs / 1000,
-      trouble: trouble[one.verdict],
-      message: one.summary,
-      details: [...one.findings.map(({ text }) => text), repeat],
-    })),
-  ];
+function testCase({ className, name, seconds, trouble, message, details }: JunitCase): Html {
+  const body =
+    trouble === ""
+      ? null
+      : html`<${raw(trouble)} message="${legal(message)}">${legal(details.join("\n"))}</${raw(trouble)}>`;
+  return html`<testcase classname="${legal(className)}" name="${legal(name)}" time="${seconds.toFixed(3)}">${body}</testcase>
+`;
 }
 
-/** XML 1.0 has no way to write most control characters and halves of pairs, and stores say anything. */
+/** XML 1.0 cannot represent most control characters or lone surrogates, and a store's error text may hold either. */
 function legal(text: string): string {
   return text.replaceAll(/(?![\t\n\r])\p{Cc}|\p{Cs}|[\ufffe\uffff]/gu, "\ufffd");
 }

@@ -1,65 +1,53 @@
-import { EXIT } from "../model/exit.ts";
-import { OPERATIONS } from "../model/operations.ts";
-import type { Samples } from "../model/samples.ts";
-import type { Verdict } from "../model/verdict.ts";
-import { formatDuration, formatRate, formatShare } from "./format.ts";
-import { stretchRows } from "./stretches.ts";
-import { measuredText } from "./threshold-text.ts";
+/** An outcome as Markdown, for a pull request or a job summary. */
+import { type Evidence, evidenceOf, type Outcome, statusOf } from "../model/outcome.ts";
 
-const MARKS = { met: "✅", valid: "✅", missed: "❌", invalid: "❌", inconclusive: "❔", unknown: "❔" } as const;
-/** A comment on a pull request is read at a glance. */
-const FINDINGS_MAX = 3;
+const MARKS = { PASS: "✅", FAIL: "❌", INCONCLUSIVE: "❔" } as const;
+/** A comment on a pull request is read at a glance, and GitHub refuses one of more than 65,536 characters. */
+const ROWS_MAX = 60;
+const EXPLAINED_MAX = 3;
+const DETAILS_MAX = 4;
 
-/** A run for a pull request or a job's summary: verdict, thresholds, checks, figures, and how to repeat it. */
-export function markdownOf(samples: Samples, verdict: Verdict): string {
-  const { thresholds = [], checks } = verdict;
-  const findings = checks.flatMap((one) => one.findings.map(({ text }) => `- ${one.check}: ${plain(text)}`));
+/** Status and headline, a row for each piece of evidence (worst first), and the details of the first reasons. */
+export function markdownOf(headline: string, outcome: Outcome): string {
+  const evidence = evidenceOf(outcome);
+  const rows = evidence.slice(0, ROWS_MAX).map((one) => [markOf(one), one.subject, one.summary]);
+  const explained = outcome.reasons.filter(({ details = [] }) => details.length > 0).slice(0, EXPLAINED_MAX);
   return [
-    `### ${markOf(verdict)} ${plain(verdict.headline)}`,
-    `${plain(samples.environment.target)}, run \`${verdict.run}\``,
-    ...(thresholds.length === 0
-      ? []
-      : [
-          table(
-            ["", "threshold", "measured"],
-            thresholds.map((one) => [MARKS[one.verdict], one.text, measuredText(one)]),
-          ),
-        ]),
-    table(
-      ["", "check", ""],
-      checks.map((one) => [MARKS[one.verdict], one.check, one.summary]),
-    ),
-    ...(findings.length === 0 ? [] : [findings.slice(0, FINDINGS_MAX).join("\n")]),
-    `<details><summary>Figures</summary>\n\n${figures(samples)}\n\n</details>`,
-    `\`\`\`\n${samples.command}\n\`\`\``,
+    `### ${MARKS[outcome.status]} ${outcome.status}: ${plain(headline)}`,
+    table(["", "subject", "result"], rows),
+    ...(evidence.length > ROWS_MAX ? [`and ${evidence.length - ROWS_MAX} more`] : []),
+    ...explained.map(({ subject, details = [] }) => {
+      const shown = details.filter((_, i) => i < DETAILS_MAX - 1 || i === details.length - 1);
+      return `${plain(subject)}:\n\n${codeBlock(shown.join("\n"))}`;
+    }),
   ].join("\n\n");
 }
 
-function markOf({ exitCode }: Verdict): string {
-  if (exitCode === EXIT.pass) return MARKS.valid;
-  return exitCode === EXIT.gate || exitCode === EXIT.safety ? MARKS.invalid : MARKS.unknown;
+function markOf({ kind }: Evidence): string {
+  if (kind === "known") return "☑️";
+  return kind === "warning" ? "⚠️" : MARKS[statusOf(kind)];
 }
 
-function figures(samples: Samples): string {
-  const rows = stretchRows(samples).flatMap(({ name, classes }) =>
-    classes.map((one) => [
-      name,
-      OPERATIONS[one.class].label,
-      formatRate(one.perSecond),
-      formatDuration(one.latency.p50Ns),
-      formatDuration(one.latency.p99Ns),
-      formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
-    ]),
-  );
-  return table(["time", "request", "ok/s", "p50", "p99", "not answered"], rows);
-}
-
+/** A table whose cells are plain text. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.map(plain).join(" | ")} |`;
   return [line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n");
 }
 
-/** Text from a store or a plan is no markup here. */
+/** A fenced block that no backticks in `text` can close. */
+export function codeBlock(text: string): string {
+  const longest = (text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length), 2);
+  const fence = "`".repeat(longest + 1);
+  return `${fence}\n${text}\n${fence}`;
+}
+
+/**
+ * Text from a store or a plan, on one line and without markup. A backslash does not disarm a mention, so a zero-width
+ * space follows each `@` that could start one; `etcd@3.7.3` cannot.
+ */
 export function plain(text: string): string {
-  return text.replaceAll(/[\\`*_[\]<>|#~]/g, (character) => `\\${character}`).replaceAll(/\s+/g, " ");
+  return text
+    .replaceAll(/[\\`*_[\]<>|#~&]/g, (character) => `\\${character}`)
+    .replaceAll(/\s+/g, " ")
+    .replaceAll(/(?<![A-Za-z0-9])@/g, "@\u200b");
 }

@@ -61,6 +61,6 @@ ${events(run.events)}
 ${environment(run)}
 </main>
 ${chartScripts(charts, scripts)}`;
-  const title = `${run.verdict.verdict}: ${run.samples.run}`;
+  const title = `${run.verdict.outcome.status}: ${run.samples.run}`;
   return wholePage({ title, policy: scripts.policy, style: STYLE, body });
 }

@@ -2,14 +2,20 @@ import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { isIndicativeOnly } from "../figures/indicative.ts";
 import { labelledBuildText } from "../model/build.ts";
 import type { RunEvent } from "../model/events.ts";
+import { type Status, statusOf } from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
-import type { ThresholdResult } from "../model/threshold.ts";
-import type { CheckResult, StalenessSummary, Verdict, VerdictKind } from "../model/verdict.ts";
+import { THRESHOLD_STATUS, type ThresholdResult } from "../model/threshold.ts";
+import {
+  CHECK_STATUS,
+  type CheckResult,
+  type StalenessSummary,
+  type Verdict,
+  type VerdictKind,
+} from "../model/verdict.ts";
 import { eventText } from "./event-text.ts";
 import { formatCount, formatDuration, formatMoment, formatShare } from "./format.ts";
 import { type Html, html } from "./html.ts";
 import { indicativeText } from "./indicative-text.ts";
-import { hasCrashed } from "./other-trouble.ts";
 import type { RunFiles } from "./page.ts";
 import { silenceText } from "./silence-text.ts";
 import { measuredText } from "./threshold-text.ts";
@@ -17,8 +23,9 @@ import { measuredText } from "./threshold-text.ts";
 export function headline({ samples, verdict }: RunFiles): Html {
   const indicative = indicativeText(samples);
   return html`<header>
-${badge(verdict.verdict)} ${hasCrashed(verdict) ? html`<span class="badge invalid">crashed</span> ` : null}${missesThresholds(verdict) ? html`<span class="badge invalid">thresholds missed</span> ` : null}${indicativeBadge(samples)}<span class="soft">${samples.run} · ${samples.environment.target} · ${samples.startedAt}</span>
+${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}<span class="soft">${samples.run} · ${samples.environment.target} · ${samples.startedAt}</span>
 <h1>${verdict.headline}</h1>
+${reasons(verdict)}
 ${(verdict.silentPhases ?? []).map((phase) => html`<p class="warning">${silenceText(phase)}</p>`)}
 ${verdict.interrupted ? html`<p class="warning">This run was interrupted; what follows is what it had.</p>` : null}
 ${indicative === null ? null : html`<p class="warning">These figures are ${indicative}.</p>`}
@@ -31,12 +38,21 @@ export function indicativeBadge(samples: Samples): Html | null {
   return isIndicativeOnly(samples) ? html`<span class="badge unknown">indicative only</span> ` : null;
 }
 
-function missesThresholds({ thresholds: results = [] }: Verdict): boolean {
-  return results.some((one) => one.verdict === "missed");
+/** Every reason for the outcome, unless the headline already is the only one. */
+function reasons({ outcome, headline: title }: Verdict): Html | null {
+  if (outcome.reasons.every(({ summary }) => summary === title)) return null;
+  return html`${outcome.reasons.map(({ kind, summary }) => html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`)}`;
 }
 
+const BADGE_CLASSES = { PASS: "valid", FAIL: "invalid", INCONCLUSIVE: "unknown" } as const;
+
+export function statusBadge(status: Status): Html {
+  return html`<span class="badge ${BADGE_CLASSES[status]}">${status}</span>`;
+}
+
+/** The badge of one check. */
 export function badge(verdict: VerdictKind): Html {
-  return html`<span class="badge ${verdict}">${verdict}</span>`;
+  return statusBadge(CHECK_STATUS[verdict]);
 }
 
 function tile(value: string, label: string): Html {
@@ -62,17 +78,15 @@ export function tiles({ samples, verdict, events: log }: RunFiles): Html {
   );
   const faults = log.filter((event) => event.kind === "fault-injected").length;
   return html`<div class="tiles">
-${tile(`${judged} of ${verdict.checks.length}`, "checks valid")}
+${tile(`${judged} of ${verdict.checks.length}`, "consistency checks passed")}
 ${outageTile(samples, faults)}
 ${worst === null ? null : tile(formatDuration(worst.worstNs), `worst staleness of a serializable read (${formatCount(worst.worstRevisions)} revisions)`)}
 ${tile(formatDuration(samples.startLag.p99Ns), "start lag p99: how late the load generator itself was")}
 </div>`;
 }
 
-const THRESHOLD_BADGES = { met: "valid", missed: "invalid", inconclusive: "unknown" } as const;
-
 export function thresholdBadge({ verdict }: Pick<ThresholdResult, "verdict">): Html {
-  return html`<span class="badge ${THRESHOLD_BADGES[verdict]}">${verdict}</span>`;
+  return statusBadge(THRESHOLD_STATUS[verdict]);
 }
 
 /** Nothing where the plan has none. */

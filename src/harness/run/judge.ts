@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { judge } from "../checks/judge.ts";
 import { FAULT_KINDS } from "../faults/catalogue.ts";
-import { gate } from "../figures/gate.ts";
 import { measuredStretches } from "../figures/stretches.ts";
 import { judgeRunThresholds, readThresholds } from "../figures/thresholds.ts";
 import type { Recorder } from "../history/recorder.ts";
@@ -15,6 +14,7 @@ import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { askedOf } from "../plan/load.ts";
+import { gate } from "./gate.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
 
 /** What can be said of a history that comes without the run it belongs to. */

@@ -187,7 +187,8 @@ class Run {
     const { syscall, message } = error as NodeJS.ErrnoException;
     if (error instanceof HistoryError) return new RunError(message, "environment");
     if (syscall === undefined) return error;
-    const known = verdict === null ? "there is no verdict" : `verdict ${verdict.verdict}: ${verdict.headline}`;
+    const known =
+      verdict === null ? "there is no verdict" : `the run itself: ${verdict.outcome.status}, ${verdict.headline}`;
     const text = `${this.#folder} could not be written: ${message}; ${known}`;
     return new RunError(text, verdict?.exitCode === EXIT.safety ? "safety" : "environment");
   }

@@ -144,11 +144,11 @@ test("a crash fails the gate, and a fault without proven effect decides nothing"
   const fine = { ...base, planned: [], checks: [result("watch", "valid")] };
   const crash = combine({ ...fine, crashed: ["n2"] });
   deepEqual([crash.verdict, crash.exitCode], ["valid", 1]);
-  equal(crash.headline, "n2 crashed. Every promise was kept: watch");
+  equal(crash.headline, "n2 crashed");
   const both = combine({ ...fine, crashed: ["n2", "n2"], checks: [result("watch", "invalid")] });
   deepEqual([both.exitCode, both.headline], [2, "A promise was broken: watch. n2 crashed"]);
   const why = combine({ ...fine, crashed: ["n2", "n3"], crashReasons: ["no room", "no room"] });
-  deepEqual([why.headline, why.crashReasons], ["n2, n3 crashed (no room). Every promise was kept: watch", ["no room"]]);
+  deepEqual([why.headline, why.crashReasons], ["n2, n3 crashed (no room)", ["no room"]]);
   const leaky = combine({ ...fine, doubts: ["fault partition-leader was not proven"] });
   deepEqual([leaky.verdict, leaky.exitCode], ["unknown", 3]);
   match(leaky.headline, /fault partition-leader was not proven/);

@@ -1,5 +1,6 @@
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../../src/harness/model/operations.ts";
+import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
@@ -167,6 +168,7 @@ function verdict(text: string): Verdict {
   return {
     run: "example",
     verdict: "valid",
+    outcome: decideOutcome(["run"], [{ subject: "run", kind: "pass", summary: text }]),
     headline: text,
     exitCode: 0,
     interrupted: false,

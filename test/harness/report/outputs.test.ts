@@ -1,98 +1,122 @@
-/** What other programs read of a run: JUnit's XML, Markdown and GitHub's lines, with texts from a store that mean harm there. */
+/** What other programs read of an outcome: JUnit XML, Markdown and GitHub annotations, with hostile text in them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gate } from "../../../src/harness/figures/gate.ts";
+import { combine, type VerdictInput } from "../../../src/harness/checks/verdict.ts";
 import { readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
+import { decideOutcome, EVIDENCE_KINDS, type Evidence } from "../../../src/harness/model/outcome.ts";
 import type { ThresholdResult } from "../../../src/harness/model/threshold.ts";
-import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdict.ts";
 import { annotationsOf } from "../../../src/harness/report/github.ts";
 import { junitOf } from "../../../src/harness/report/junit.ts";
-import { markdownOf } from "../../../src/harness/report/markdown.ts";
+import { codeBlock, markdownOf, plain } from "../../../src/harness/report/markdown.ts";
+import { detailedOutcome } from "../../../src/harness/report/run-result.ts";
+import { gate } from "../../../src/harness/run/gate.ts";
+import fc from "../../support/fast-check.ts";
 
 const FOLDER = "test/harness/report/released-run";
-const passed = readVerdict(FOLDER);
+const HOSTILE = "</failure> & <b>]]>\u0000\ud800 | ::error::x\n::warning::y";
 
-function threshold(verdict: ThresholdResult["verdict"], figure: string): ThresholdResult {
+function threshold(verdict: ThresholdResult["verdict"], figure = "put.steady.p99"): ThresholdResult {
   const measured = verdict === "inconclusive" ? { value: null, unit: null } : { value: 61.2e6, unit: "ns" as const };
   return { text: `${figure} < 50ms`, figure, comparison: "<", limit: 50e6, verdict, samples: 1200, ...measured };
 }
 
-test("thresholds decide the exit code of what kept its promises, and of nothing else", () => {
-  const after = (exitCode: number, ...results: readonly ThresholdResult["verdict"][]) =>
+function check(verdict: VerdictKind): CheckResult {
+  const findings = verdict === "invalid" ? [{ text: HOSTILE, operations: [], atNs: null }] : [];
+  return { check: "linearizable", verdict, summary: "50% of <all>, gone", findings, findingsTotal: 1, tookMs: 1500 };
+}
+
+function verdictOf(kind: VerdictKind, more: Partial<VerdictInput> = {}) {
+  const base = { ...readVerdict(FOLDER), planned: [], silentPhases: [], interruptedBy: null, crashed: [], doubts: [] };
+  return combine({ ...base, checks: [check(kind)], ...more });
+}
+
+const broken = detailedOutcome(
+  gate(verdictOf("invalid"), [threshold("missed"), threshold("inconclusive", "put.steady.p999")]),
+  readSamples(FOLDER),
+);
+
+test("thresholds fail a consistent run, and never hide a violation, a crash or a signal", () => {
+  const after = (verdict: ReturnType<typeof verdictOf>, ...results: ThresholdResult["verdict"][]) =>
     gate(
-      { ...passed, exitCode },
-      results.map((verdict) => threshold(verdict, "put.steady.p99")),
+      verdict,
+      results.map((one) => threshold(one)),
     ).exitCode;
-  assert.deepEqual([after(0), after(0, "met"), after(0, "met", "missed", "inconclusive")], [0, 0, 1]);
-  assert.deepEqual([after(0, "inconclusive"), after(3, "missed"), after(3, "met")], [3, 1, 3]);
-  assert.deepEqual([after(2, "missed"), after(130, "missed"), after(1, "met")], [2, 130, 1]);
-  const { headline } = gate(passed, [threshold("missed", "put.steady.p99"), threshold("met", "put.run.outage")]);
-  assert.match(headline, /^1 of 2 thresholds missed: put\.steady\.p99; /);
+  const [passed, undecided] = [verdictOf("valid"), verdictOf("unknown")];
+  assert.deepEqual([after(passed), after(passed, "met"), after(passed, "met", "missed", "inconclusive")], [0, 0, 1]);
+  assert.deepEqual([after(passed, "inconclusive"), after(undecided, "missed"), after(undecided, "met")], [3, 1, 3]);
+  assert.equal(after(verdictOf("invalid"), "missed"), 2);
+  assert.equal(after(verdictOf("valid", { interruptedBy: "SIGINT" }), "missed"), 130);
+  assert.equal(after(verdictOf("valid", { crashed: ["n1"] }), "met"), 1);
+  const { headline } = gate(passed, [threshold("met", "put.run.outage"), threshold("missed")]);
+  assert.match(headline, /^Threshold missed: put\.steady\.p99 < 50ms, measured: 61\.2 ms/);
+  assert.match(gate(verdictOf("invalid"), [threshold("missed")]).headline, /^A promise was broken: linearizable\. Thr/);
 });
 
-const finding = { text: "</failure> & <b>]]>\u0000\ud800 | ::error::x\n::warning::y", operations: [], atNs: null };
-const broken: Verdict = {
-  ...gate(passed, [threshold("missed", "put.steady.p99"), threshold("inconclusive", "put.steady.p999")]),
-  checks: [
-    {
-      check: "linearizable",
-      verdict: "invalid",
-      summary: "50% of <all>, gone",
-      findings: [finding],
-      findingsTotal: 1,
-      tookMs: 1500,
-    },
-    { check: "watch", verdict: "valid", summary: "fine", findings: [], findingsTotal: 0, tookMs: 2 },
-  ],
-};
-
-test("JUnit: a test for each check and threshold; what is not decided is an error", () => {
-  const xml = junitOf([{ verdict: broken, command: "faultline run x --seed 1" }]);
+test("JUnit has a test for the run and for each check and threshold; what is undecided is an error", () => {
+  const xml = junitOf("x", broken);
+  assert.match(xml, /^<\?xml [^\n]+\n<testsuites>\n<testsuite name="faultline x" tests="4" failures="2" errors="1" /);
   assert.match(
     xml,
-    /^<\?xml version="1.0" encoding="UTF-8"\?>\n<testsuites>\n<testsuite name="faultline [^"]+" tests="5" failures="2" errors="1" skipped="0">/,
+    /classname="faultline.checks" name="linearizable" time="1.500"><failure message="[^"]+ &lt;all&gt;, gone">&lt;\/failure&gt; &amp; &lt;b&gt;/,
   );
-  assert.match(
-    xml,
-    /name="linearizable" time="1.500"><failure message="50% of &lt;all&gt;, gone">&lt;\/failure&gt; &amp; &lt;b&gt;/,
-  );
-  assert.match(xml, /name="put.steady.p999 &lt; 50ms" time="0.000"><error /);
+  assert.match(xml, /classname="faultline.thresholds" name="put.steady.p999 &lt; 50ms" time="0.000"><error /);
+  assert.match(xml, /name="run" time="[1-9]\d*\.\d+"><\/testcase>/);
   assert.ok(!/\p{Cs}|\0/u.test(xml));
 });
 
-test("what no check or threshold tells reaches every CI, too: a crash, or a fault without effect", () => {
-  const [crashed, doubtful] = [
-    { ...passed, exitCode: 1, headline: "n2 crashed (no room). All well", crashed: ["n2"] },
-    { ...passed, exitCode: 3, headline: "Not decided: fault kill was not proven" },
-  ];
-  const xmlOf = (verdict: Verdict): string => junitOf([{ verdict, command: "again" }]);
-  assert.match(
-    xmlOf(crashed),
-    /name="run" time="0.000"><failure message="n2 crashed \(no room\). All well">repeat: again</,
-  );
-  assert.match(xmlOf(doubtful), /failures="0" errors="1" .*\n.*name="run" time="0.000"><error message="Not decided/);
-  assert.match(xmlOf(passed), /failures="0" errors="0"/);
-  assert.match(
-    annotationsOf(crashed, "x").join(),
-    /^::error title=faultline run::n2 crashed \(no room\). All well%0Ax$/,
-  );
-  assert.match(annotationsOf(doubtful, "x").join(), /^::warning title=faultline run::Not decided/);
-  assert.deepEqual(annotationsOf(passed, "x"), []);
-  // One that is broken says so by itself, unless somebody crashed as well.
-  assert.match(xmlOf(broken), /name="run" time="0.000"><\/testcase>/);
-  assert.match(xmlOf({ ...broken, crashed: ["n1"] }), /name="run" time="0.000"><failure /);
+test("a crash and a fault without effect reach JUnit and the annotations, although every check passed", () => {
+  const crashed = verdictOf("valid", { crashed: ["n2"], crashReasons: ["no room"] }).outcome;
+  const doubtful = verdictOf("valid", { doubts: ["fault kill was not proven"] }).outcome;
+  assert.match(junitOf("x", crashed), /name="run" time="0.000"><failure message="n2 crashed \(no room\)">/);
+  assert.match(junitOf("x", doubtful), /name="run" time="0.000"><error message="Not decided: fault kill/);
+  assert.deepEqual(annotationsOf(crashed), ["::error title=faultline run::n2 crashed (no room)"]);
+  assert.match(annotationsOf(doubtful).join(), /^::error title=faultline run::Not decided/);
+  assert.deepEqual(annotationsOf(verdictOf("valid").outcome), []);
 });
 
-test("Markdown: a store's text is text, on one line", () => {
-  const markdown = markdownOf(readSamples(FOLDER), broken);
-  assert.match(markdown, /\| ❌ \| put\.steady\.p99 \\< 50ms \| 61\.2 ms \\?\(n = 1,200\\?\) \|/);
-  assert.ok(markdown.includes("- linearizable: \\</failure\\> & \\<b\\>\\]\\]\\>"), markdown);
-  assert.ok(!markdown.split("\n").some((line) => line.startsWith("::")));
+test("every output agrees with the exit code, whatever the evidence", () => {
+  const subjects = Array.from({ length: 14 }, (_, i) => `subject ${i}`);
+  const anyEvidence = fc.record({
+    subject: fc.constantFrom(...subjects),
+    kind: fc.oneof(fc.constantFrom("pass", "warning", "known"), fc.constantFrom(...EVIDENCE_KINDS)),
+    summary: fc.constantFrom("fine", HOSTILE),
+  }) as fc.Arbitrary<Evidence>;
+  const fewOrMany = fc.oneof(fc.array(anyEvidence, { maxLength: 3 }), fc.array(anyEvidence, { maxLength: 40 }));
+  fc.assert(
+    fc.property(fewOrMany, (evidence) => {
+      const outcome = decideOutcome(
+        evidence.map(({ subject }) => subject),
+        evidence,
+      );
+      const failed = outcome.exitCode !== 0;
+      const xml = junitOf("x", outcome);
+      assert.equal(/<(failure|error) /.test(xml), failed);
+      const names = xml.match(/<testcase [^>]*? time=/g) ?? [];
+      assert.equal(new Set(names).size, names.length);
+      assert.equal(markdownOf("headline", outcome).startsWith("### ✅ PASS"), !failed);
+      const levels = annotationsOf(outcome).map((line) => /^::(error|warning) [^\n]*$/.exec(line)?.[1]);
+      assert.equal(levels[0] === "error", failed);
+      assert.ok(!levels.includes(undefined));
+      assert.deepEqual(levels, levels.toSorted());
+    }),
+  );
 });
 
-test("GitHub: no text ends a line or begins a command", () => {
-  const lines = annotationsOf(broken, "faultline run x");
+test("Markdown keeps a store's text as text", () => {
+  const markdown = markdownOf("<b>x</b>", broken);
+  assert.match(markdown, /^### ❌ FAIL: \\<b\\>x/);
+  assert.match(markdown, /\| ❌ \| threshold put\.steady\.p99 \\< 50ms \| .*61\.2 ms/);
+  assert.equal(plain("@team, _@a &#64;b\netcd@3.7.3"), "@\u200bteam, \\_@\u200ba \\&\\#64;b etcd@3.7.3");
+  assert.equal(codeBlock("a\n```\n@team"), "````\na\n```\n@team\n````");
+});
+
+test("no text ends an annotation or starts another", () => {
+  const lines = annotationsOf(broken);
   assert.equal(lines.length, 3);
-  assert.equal(lines[0], "::error title=faultline linearizable::50%25 of <all>, gone%0Afaultline run x");
-  assert.match(lines[2] ?? "", /^::warning title=faultline put\.steady\.p999 < 50ms::/);
+  assert.match(
+    lines[0] ?? "",
+    /^::error title=faultline check linearizable::.*50%25 of <all>, gone%0A.*%0A::warning::y$/,
+  );
+  assert.ok(lines.every((line) => !/\p{Cc}/u.test(line)));
 });

@@ -2,7 +2,7 @@ import { CHARTS_HINT, chartFigure, chartScripts } from "../chart-figures.ts";
 import { type Html, html } from "../html.ts";
 import type { RenderedChart } from "../render.ts";
 import type { PageScripts } from "../scripts.ts";
-import { badge, indicativeBadge } from "../sections.ts";
+import { indicativeBadge, statusBadge } from "../sections.ts";
 import { wholePage } from "../whole-page.ts";
 import { figuresTable } from "./figures.ts";
 import type { Pair, PairedRun } from "./runs.ts";
@@ -36,7 +36,7 @@ ${chartScripts(charts, scripts)}`;
 
 function runCard({ letter, verdict, samples }: PairedRun): Html {
   return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${samples.environment.target}</h2>
-<p>${badge(verdict.verdict)} ${indicativeBadge(samples)}${verdict.headline}</p><p class="soft">${samples.run}</p></article>
+<p>${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}${verdict.headline}</p><p class="soft">${samples.run}</p></article>
 `;
 }
 

@@ -92,7 +92,7 @@ test("thresholds come first, and one that only one run was given is no other's",
     "utf8",
   );
   assert.ok(page.indexOf('id="thresholds"') < page.indexOf('id="figures"'));
-  assert.match(page, /not set<\/td><td class="name"><span class="badge invalid">missed<\/span> 60\.0 ms \(n = 2,000\)/);
+  assert.match(page, /not set<\/td><td class="name"><span class="badge invalid">FAIL<\/span> 60\.0 ms \(n = 2,000\)/);
 });
 
 test("Chromium opens two hostile runs without a complaint, each class in charts of both", {

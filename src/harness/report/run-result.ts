@@ -1,0 +1,35 @@
+/** What JUnit, Markdown and annotations show of a single run beyond the outcome that verdict.json holds. */
+import { OPERATIONS } from "../model/operations.ts";
+import { type Evidence, mapEvidence, type Outcome } from "../model/outcome.ts";
+import type { Samples } from "../model/samples.ts";
+import { checkSubject, RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
+import { formatDuration, formatRate, formatShare } from "./format.ts";
+import { plain, table } from "./markdown.ts";
+import { stretchRows } from "./stretches.ts";
+
+/** The run's outcome with each check's findings and duration, and the duration of the load. */
+export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Samples): Outcome {
+  const first = [...outcome.reasons, ...outcome.notes].find(({ subject }) => subject === RUN_SUBJECT);
+  return mapEvidence(outcome, (one): Evidence => {
+    if (one === first) return { ...one, durationMs: durationNs / 1e6 };
+    const check = checks.find(({ check }) => checkSubject(check) === one.subject);
+    if (check === undefined) return one;
+    return { ...one, details: check.findings.map(({ text }) => text), durationMs: check.tookMs };
+  });
+}
+
+/** The target and a collapsed table of metrics, as Markdown. */
+export function metricsMarkdown(samples: Samples): string {
+  const rows = stretchRows(samples).flatMap(({ name, classes }) =>
+    classes.map((one) => [
+      name,
+      OPERATIONS[one.class].label,
+      formatRate(one.perSecond),
+      formatDuration(one.latency.p50Ns),
+      formatDuration(one.latency.p99Ns),
+      formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
+    ]),
+  );
+  const metrics = table(["interval", "request", "ok/s", "p50", "p99", "error rate"], rows);
+  return `${plain(`${samples.environment.target}, run ${samples.run}`)}\n\n<details><summary>Metrics</summary>\n\n${metrics}\n\n</details>`;
+}
