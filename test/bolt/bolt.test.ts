@@ -1,47 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeMeta } from "../../src/etcd/bolt/format.ts";
-import { BoltError, BoltReader } from "../../src/etcd/bolt/read.ts";
-import { type BoltRow, boltFileOf } from "../../src/etcd/bolt/write.ts";
+import { BoltError } from "../../src/etcd/bolt/read.ts";
 import fc from "../support/fast-check.ts";
-
-type Contents = Readonly<Record<string, readonly BoltRow[]>>;
-
-async function fileOf(contents: Contents, sliceRows = 7): Promise<Buffer> {
-  const buckets = Object.entries(contents).map(([name, rows]) => ({
-    name,
-    async *rows(sizesOnly: boolean) {
-      for (let i = 0; i < rows.length; i += sliceRows) {
-        const slice = rows.slice(i, i + sliceRows);
-        yield sizesOnly ? slice.map(({ key, value }) => ({ key, value: new Uint8Array(value.length) })) : slice;
-      }
-    },
-  }));
-  const file = await boltFileOf(buckets);
-  const pages: Uint8Array[] = [];
-  for await (const page of file.read()) pages.push(page);
-  const bytes = Buffer.concat(pages);
-  assert.equal(bytes.length, file.bytes);
-  return bytes;
-}
-
-function open(bytes: Buffer): Promise<BoltReader | null> {
-  const read = async (offset: number, length: number) => bytes.subarray(offset, offset + length);
-  return BoltReader.open({ bytes: bytes.length, read });
-}
-
-async function contentsOf(bytes: Buffer): Promise<Contents> {
-  const reader = await open(bytes);
-  assert.ok(reader !== null);
-  const contents: Record<string, BoltRow[]> = {};
-  for (const name of await reader.buckets()) {
-    const rows: BoltRow[] = [];
-    for await (const elements of reader.rows(name))
-      for (const { key, value } of elements) rows.push({ key: Uint8Array.from(key), value: Uint8Array.from(value) });
-    contents[name] = rows;
-  }
-  return contents;
-}
+import { contentsOf, fileOf, open } from "./files.ts";
 
 test("the checksum of a meta is bbolt's", () => {
   const meta = Buffer.from(encodeMeta({ pageBytes: 4096, root: 4, pages: 5, transaction: 2n }));

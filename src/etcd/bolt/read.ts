@@ -1,3 +1,4 @@
+/** Reads bbolt files. They come from outside, so reading a bucket costs no more than the file's size, whatever it holds. */
 import {
   BUCKET_BYTES,
   decodeMeta,
@@ -96,18 +97,28 @@ export class BoltReader {
   async *#leaves(root: Page): AsyncGenerator<readonly BoltElement[]> {
     /** From the root on, each with the child that is next. */
     const way: { readonly page: Page; next: number }[] = [{ page: root, next: 0 }];
-    let seen = 0;
+    let seenBytes = 0;
+    let lastKey: Uint8Array = new Uint8Array(0);
     for (let at = way.at(-1); at !== undefined; at = way.at(-1)) {
       const { page, next } = at;
-      if (page.kind === PAGE_KIND.leaf) yield elementsOf(page);
+      if (page.kind === PAGE_KIND.leaf) {
+        const elements = elementsOf(page);
+        for (const { key } of elements) {
+          if (Buffer.compare(lastKey, key) >= 0) throw new BoltError("keys are out of order");
+          lastKey = key;
+        }
+        yield elements;
+      }
       if (page.kind === PAGE_KIND.leaf || next === page.count) {
         way.pop();
         continue;
       }
       at.next++;
-      if (way.length === HEIGHT_MAX || ++seen > this.#meta.pages) throw new BoltError("a page leads back to itself");
-      const child = numberAt(page.bytes, PAGE_HEADER_BYTES + next * ELEMENT_BYTES + 8);
-      way.push({ page: await this.#page(child), next: 0 });
+      const child = await this.#page(numberAt(page.bytes, PAGE_HEADER_BYTES + next * ELEMENT_BYTES + 8));
+      // Overflow pages count too: a tree that is larger than its file uses some page twice.
+      seenBytes += child.bytes.length;
+      if (way.length === HEIGHT_MAX || seenBytes > this.bytes) throw new BoltError("a page leads back to itself");
+      way.push({ page: child, next: 0 });
     }
   }
 
@@ -151,18 +162,22 @@ function pageOf(bytes: Buffer): Page {
   if (kind !== PAGE_KIND.branch && kind !== PAGE_KIND.leaf) throw new BoltError("a page of a tree is of another kind");
   if (PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length)
     throw new BoltError("a page has more elements than room");
+  if (kind === PAGE_KIND.branch && count === 0) throw new BoltError("a branch page has no children");
   return { kind, count, bytes };
 }
 
 /** Of a leaf. */
 function elementsOf({ count, bytes }: Page): readonly BoltElement[] {
   const elements: BoltElement[] = [];
+  let free = PAGE_HEADER_BYTES + count * ELEMENT_BYTES;
   for (let i = 0; i < count; i++) {
     const at = PAGE_HEADER_BYTES + i * ELEMENT_BYTES;
     const key = at + bytes.readUInt32LE(at + 4);
     const value = key + bytes.readUInt32LE(at + 8);
     const end = value + bytes.readUInt32LE(at + 12);
     if (end > bytes.length) throw new BoltError("an element reaches beyond its page");
+    if (key < free) throw new BoltError("elements of a page overlap");
+    free = end;
     const isBucket = (bytes.readUInt32LE(at) & IS_BUCKET) !== 0;
     elements.push({ key: bytes.subarray(key, value), value: bytes.subarray(value, end), isBucket });
   }

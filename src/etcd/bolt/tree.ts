@@ -1,10 +1,11 @@
+/** Lays sorted rows out as the pages of a bbolt B+tree, in one pass. */
 import { assert } from "../../base/assert.ts";
 import { ELEMENT_BYTES, IS_BUCKET, PAGE_HEADER_BYTES, PAGE_KIND } from "./format.ts";
 
 /** As bbolt has it on most machines; a reader takes it from the file. */
 export const PAGE_BYTES = 4096;
-/** A page's count of elements has 16 bits. */
-const ELEMENTS_MAX = 0xffff;
+/** bbolt asserts this when it rebalances: Go etcd panics on a branch with one child at its next compaction. */
+const CHILDREN_MIN = 2;
 
 /** What a page lists: a key with its value, or with the page of its child. */
 interface Element {
@@ -50,7 +51,8 @@ export class PageSequence {
 
 /**
  * Writes a B+tree from its rows in order: a page leaves when the next row does not fit into it, a branch right behind the last of its
- * children. So no more is held than one page a level, however large the tree.
+ * children. So no more is held than one page a level, however large the tree. A full branch hands its last child on to
+ * the next one, which therefore has two children even if the tree ends there.
  */
 export class TreeWriter {
   readonly #pages: PageSequence;
@@ -80,11 +82,21 @@ export class TreeWriter {
   #addTo(height: number, element: Element): void {
     this.#levels[height] ??= { elements: [], bytes: PAGE_HEADER_BYTES };
     const level = this.#levels[height] as Level;
-    const bytes = ELEMENT_BYTES + element.key.length + element.value.length;
-    const isFull = level.bytes + bytes > PAGE_BYTES || level.elements.length === ELEMENTS_MAX;
-    if (level.elements.length > 0 && isFull) this.#addTo(height + 1, this.#close(height));
+    if (level.bytes + sizeOf(element) > PAGE_BYTES) {
+      if (height === 0 && level.elements.length > 0) this.#addTo(1, this.#close(0));
+      // A branch with too few children to split runs into overflow pages instead.
+      else if (level.elements.length > CHILDREN_MIN) this.#splitBranch(height);
+    }
     level.elements.push(element);
-    level.bytes += bytes;
+    level.bytes += sizeOf(element);
+  }
+
+  #splitBranch(height: number): void {
+    const level = this.#levels[height] as Level;
+    const last = level.elements.pop() as Element;
+    level.bytes -= sizeOf(last);
+    this.#addTo(height + 1, this.#close(height));
+    this.#addTo(height, last);
   }
 
   /** Writes what a level has gathered: as its parent lists it. */
@@ -96,6 +108,10 @@ export class TreeWriter {
     level.bytes = PAGE_HEADER_BYTES;
     return { key: elements[0]?.key ?? NO_BYTES, value: NO_BYTES, isBucket: false, child };
   }
+}
+
+function sizeOf({ key, value }: Element): number {
+  return ELEMENT_BYTES + key.length + value.length;
 }
 
 function encodePage(number: number, kind: number, elements: readonly Element[], pages: number): Uint8Array {
