@@ -10,13 +10,15 @@ import type { Wraps } from "../etcd/wraps.ts";
 import { mutantOf } from "./catalogue.ts";
 import { slower } from "./slower.ts";
 import { type Told, toldDisk } from "./told-disk.ts";
+import { unavailableOf } from "./unavailable.ts";
 
 const EXIT_USAGE = 64;
 const NUMBER_LENGTH = 16;
 const UNTOLD: Told = { syncDelayMs: 0, forgetful: false };
 
 const [name = "", ...words] = process.argv.slice(2);
-const wraps = name === "healthy" ? {} : name === "slower" ? slower(cpuMicros) : mutantOf(name);
+const wraps =
+  name === "healthy" ? {} : name === "slower" ? slower(cpuMicros) : (unavailableOf(name, nodeClock) ?? mutantOf(name));
 if (wraps === null) {
   process.stderr.write(`there is no mutant "${name}"\n`);
   process.exitCode = EXIT_USAGE;

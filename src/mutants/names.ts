@@ -36,6 +36,9 @@ export const MUTANT_NAMES = [
   "watch-old-value",
   "watch-order",
   "defragment-brittle",
+  "failing-puts",
+  "hanging-puts",
+  "hang",
   "slower",
 ] as const;
 

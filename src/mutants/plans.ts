@@ -42,6 +42,10 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "watch-old-value": "clients",
   "watch-order": "clients",
   "defragment-brittle": "operators",
+  // These violate no safety guarantee: any plan with puts fails them for liveness, with exit code 1.
+  "failing-puts": null,
+  "hanging-puts": null,
+  hang: null,
   // It keeps every promise: `faultline compare` finds it.
   slower: null,
 };

@@ -7,13 +7,14 @@ import { readVerdict } from "../../src/harness/history/run-files.ts";
 import { MUTANTS } from "../../src/mutants/catalogue.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
+import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
 import { Workplace } from "../support/faultline.ts";
 
 const place = new Workplace();
 after(() => place.remove());
 
 test("every mutant has its name, and every name its mutant", () => {
-  const names = [...MUTANTS.map(({ name }) => name), "slower"];
+  const names = [...MUTANTS.map(({ name }) => name), ...Object.keys(UNAVAILABLE), "slower"];
   assert.deepEqual(names.sort(), [...MUTANT_NAMES].sort());
 });
 

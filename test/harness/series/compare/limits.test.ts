@@ -20,7 +20,7 @@ test("a limit names a time or CPU of the measured phase, and how much more it ma
   for (const [wrong, expected] of [
     ["put.steady.p99", /is not a limit; write, for example, 'put\.steady\.p99 \+10%'/],
     ["put.steady.p99 < 50ms", /is not a limit/],
-    ["put.stedy.p99 +10%", /no figure of this plan is named "put\.steady\.p98"; did you mean put\.steady\.p99\?/],
+    ["put.stedy.p99 +10%", /no figure of this plan is named "put\.stedy\.p99"; did you mean put\.steady\.p99\?/],
     ["put.steady.rate +10%", /cannot be compared: only times and CPU/],
     ["get-serializable.run.staleness +10%", /cannot be compared/],
     ["put.steady.p99 +0%", /a limit lies above 0%/],

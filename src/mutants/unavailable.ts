@@ -1,0 +1,56 @@
+/** Servers that violate no safety guarantee and are useless all the same: the liveness check must fail them. */
+import type { Clock } from "../env/clock.ts";
+import type { EtcdError } from "../etcd/errors.ts";
+import type { ClientRequests, Wraps } from "../etcd/wraps.ts";
+import type { MutantName } from "./names.ts";
+
+/** One put in so many is served. */
+const SERVED_ONE_IN = 20;
+/** After a member's first put rather than its start, so that a slow launch cannot run into the hang. */
+const HANG_AFTER_MS = 2000;
+const INTERNAL: EtcdError = { code: 13, message: "etcdserver: internal error" };
+
+/** Kept apart from the catalogue: the simulator looks for safety violations, which these do not commit. */
+export const UNAVAILABLE: Readonly<Partial<Record<MutantName, (clock: Clock) => Wraps>>> = {
+  "failing-puts": () => rarePuts(() => INTERNAL),
+  "hanging-puts": () => rarePuts(never),
+  hang: (clock) => ({ requests: (requests) => hanging(requests, clock) }),
+};
+
+export function unavailableOf(name: string, clock: Clock): Wraps | null {
+  return Object.entries(UNAVAILABLE).find(([own]) => own === name)?.[1](clock) ?? null;
+}
+
+/** Responds to 95 % of puts with `instead`. */
+function rarePuts(instead: () => ReturnType<ClientRequests["put"]>): Wraps {
+  let puts = 0;
+  return {
+    requests: (requests) => ({
+      range: (...args) => requests.range(...args),
+      put: (...args) => (puts++ % SERVED_ONE_IN === 0 ? requests.put(...args) : instead()),
+      deleteRange: (...args) => requests.deleteRange(...args),
+      txn: (...args) => requests.txn(...args),
+      compact: (...args) => requests.compact(...args),
+    }),
+  };
+}
+
+/** Stops responding to KV requests for good. Raft and Status go on, so the member looks healthy from outside. */
+function hanging(requests: ClientRequests, clock: Clock): ClientRequests {
+  let hangsAtMs = Number.POSITIVE_INFINITY;
+  const hangs = (): boolean => clock.monotonicMs() >= hangsAtMs;
+  return {
+    range: (...args) => (hangs() ? never() : requests.range(...args)),
+    put: (...args) => {
+      hangsAtMs = Math.min(hangsAtMs, clock.monotonicMs() + HANG_AFTER_MS);
+      return hangs() ? never() : requests.put(...args);
+    },
+    deleteRange: (...args) => (hangs() ? never() : requests.deleteRange(...args)),
+    txn: (...args) => (hangs() ? never() : requests.txn(...args)),
+    compact: (...args) => (hangs() ? never() : requests.compact(...args)),
+  };
+}
+
+function never(): Promise<never> {
+  return new Promise(() => {});
+}
