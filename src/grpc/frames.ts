@@ -63,18 +63,23 @@ export class FrameParser {
   /** The payload being gathered; null between frames and inside a header. */
   #payload: Buffer | null = null;
   #payloadLength = 0;
+  /** Set by the sink to make `push` return after the current frame. */
+  isInterrupted = false;
 
   constructor(maxPayloadBytes: number, sink: FrameSink) {
     this.#maxPayloadBytes = maxPayloadBytes;
     this.#sink = sink;
   }
 
-  /** Throws `ConnectionError` for a frame above the limit, as soon as its header is there. */
-  push(chunk: Buffer): void {
+  /**
+   * Returns how many bytes of `chunk` it took: all, unless it was interrupted. Throws `ConnectionError` for a frame
+   * above the limit, as soon as its header is there.
+   */
+  push(chunk: Buffer): number {
     let offset = 0;
     if (this.#headerLength > 0) {
       offset = this.#finishSplitFrame(chunk);
-      if (this.#headerLength > 0) return;
+      if (this.#headerLength > 0 || this.isInterrupted) return offset;
     }
     while (chunk.length - offset >= FRAME_HEADER_BYTES) {
       const length = (chunk[offset]! << 16) | (chunk[offset + 1]! << 8) | chunk[offset + 2]!;
@@ -84,8 +89,10 @@ export class FrameParser {
       if (end > chunk.length) break;
       this.#sink.frame(chunk[offset + 3]!, chunk[offset + 4]!, streamIdAt(chunk, offset + 5), chunk, start, end);
       offset = end;
+      if (this.isInterrupted) return offset;
     }
     if (offset < chunk.length) this.#finishSplitFrame(offset === 0 ? chunk : chunk.subarray(offset));
+    return chunk.length;
   }
 
   /** Continues the frame that is being gathered, emits it when it is complete, and returns how much of `chunk` it took. */

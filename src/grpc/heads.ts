@@ -14,6 +14,10 @@ export interface RequestHead {
   readonly contentLength: number;
   readonly timeoutMs: number | null;
   readonly timeoutMalformed: boolean;
+  /** The messages of a gRPC request may be compressed with gzip. */
+  readonly gzip: boolean;
+  /** All regular fields, with `:authority` as `host`: what a handler of plain HTTP sees. */
+  readonly headers: ReadonlyMap<string, string>;
   /** What the application may see: everything but pseudo-headers and gRPC's own. */
   readonly metadata: ReadonlyMap<string, string>;
 }
@@ -39,7 +43,7 @@ const VALUE = /^(?:[^\0\r\n\t ](?:[^\0\r\n]*[^\0\r\n\t ])?)?$/;
 
 interface Fields {
   readonly pseudo: ReadonlyMap<string, string>;
-  readonly regular: ReadonlyMap<string, string>;
+  readonly regular: Map<string, string>;
 }
 
 /** Sorts and checks a field list; null when it is malformed. Repeated fields are joined with ", " (RFC 9110, section 5.3). */
@@ -78,6 +82,8 @@ export function readRequestHead(fields: readonly string[], tooLarge: boolean): R
   const lengthMalformed = length !== undefined && !/^\d{1,15}$/.test(length);
   const timeout = regular.get("grpc-timeout");
   const timeoutMs = timeout === undefined ? null : parseTimeout(timeout);
+  const authority = pseudo.get(":authority");
+  if (authority !== undefined) regular.set("host", authority);
   return {
     malformed: read === null || (!trailers && !complete && !tooLarge) || lengthMalformed,
     tooLarge,
@@ -88,6 +94,8 @@ export function readRequestHead(fields: readonly string[], tooLarge: boolean): R
     contentLength: length === undefined || lengthMalformed ? -1 : Number(length),
     timeoutMs,
     timeoutMalformed: timeout !== undefined && timeoutMs === null,
+    gzip: regular.get("grpc-encoding") === "gzip",
+    headers: regular,
     metadata: metadataOf(regular),
   };
 }

@@ -2,6 +2,7 @@
 
 const METHODS = new Set(["GET", "HEAD", "POST", "OPTIONS"]);
 const FIELDS_MAX = 100;
+const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 
 /** Status of a refusal that is not answered: what does not speak HTTP would not understand it. */
 export const NO_ANSWER = 0;
@@ -24,9 +25,22 @@ export interface Http1Head {
   readonly chunks: boolean;
   /** Bytes of the body, or "chunked". */
   readonly body: number | "chunked";
+  /** The client waits for "100 Continue" before it sends the body. */
+  readonly expectsContinue: boolean;
 }
 
-export function parseRequestLine(line: string): { method: string; target: string; version: string } {
+export interface RequestLine {
+  readonly method: string;
+  readonly target: string;
+  readonly version: string;
+}
+
+/** Refuses binary protocols, such as a TLS handshake on a plain port, without waiting for the end of a line. */
+export function checkFirstByte(byte: number): void {
+  if (byte !== 0x0d && !TOKEN.test(String.fromCharCode(byte))) throw new Refusal(NO_ANSWER, "this is not HTTP");
+}
+
+export function parseRequestLine(line: string): RequestLine {
   if (!/ HTTP\/\d\.\d$/.test(line)) throw new Refusal(NO_ANSWER, "this is not HTTP");
   const match = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+) ([!-~]+) HTTP\/(\d\.\d)$/.exec(line);
   if (match === null) throw new Refusal(400, "malformed request line");
@@ -36,17 +50,17 @@ export function parseRequestLine(line: string): { method: string; target: string
   return { method, target: target.replace(/^http:\/\/[^/?]*/i, ""), version };
 }
 
-export function parseHead(text: string): Http1Head {
-  const lines = text.split("\r\n");
-  const { method, target, version } = parseRequestLine(lines[0] as string);
+/** `lines` are the header fields, without their line ends. Throws `Refusal`. */
+export function parseHead({ method, target, version }: RequestLine, lines: readonly string[]): Http1Head {
   if (!target.startsWith("/")) throw new Refusal(400, "malformed request target");
-  if (lines.length - 1 > FIELDS_MAX) throw new Refusal(431, "too many header fields");
+  if (lines.length > FIELDS_MAX) throw new Refusal(431, "too many header fields");
   const headers = new Map<string, string>();
-  for (const line of lines.slice(1)) {
-    const match = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):[ \t]*([^\0\r\n]*?)[ \t]*$/.exec(line);
-    if (match === null) throw new Refusal(400, "malformed header field");
-    const name = (match[1] as string).toLowerCase();
-    const value = match[2] as string;
+  for (const line of lines) {
+    const colon = line.indexOf(":");
+    if (colon < 0 || !TOKEN.test(line.slice(0, colon)) || /[\0\r]/.test(line))
+      throw new Refusal(400, "malformed header field");
+    const name = line.slice(0, colon).toLowerCase();
+    const value = trimBlanks(line.slice(colon + 1));
     const before = headers.get(name);
     // Two of these are how requests are smuggled (RFC 9112, sections 3.2 and 6.3).
     if (before !== undefined && (name === "host" || name === "content-length" || name === "transfer-encoding")) {
@@ -55,9 +69,26 @@ export function parseHead(text: string): Http1Head {
     headers.set(name, before === undefined ? value : `${before}, ${value}`);
   }
   if (version === "1.1" && !headers.has("host")) throw new Refusal(400, "the host header is missing");
-  const connection = (headers.get("connection") ?? "").toLowerCase().split(/[ \t]*,[ \t]*/);
+  const connection = (headers.get("connection") ?? "").toLowerCase().split(",").map(trimBlanks);
   const keepAlive = version === "1.1" ? !connection.includes("close") : connection.includes("keep-alive");
-  return { method, target, headers, keepAlive, chunks: version === "1.1", body: bodyOf(headers, version) };
+  const chunks = version === "1.1";
+  // HTTP/1.0 has no expectations (RFC 9110, section 10.1.1).
+  const expectsContinue = chunks && expectsContinueIn(headers);
+  return { method, target, headers, keepAlive, chunks, body: bodyOf(headers, version), expectsContinue };
+}
+
+/** Whether the headers (lower-case names) say `Expect: 100-continue`. Other expectations are ignored. */
+export function expectsContinueIn(headers: ReadonlyMap<string, string>): boolean {
+  return headers.get("expect")?.toLowerCase() === "100-continue";
+}
+
+/** Not a regular expression: one that looks for trailing blanks starts over at each blank of an inner run. */
+function trimBlanks(text: string): string {
+  let start = 0;
+  let end = text.length;
+  while (start < end && (text[start] === " " || text[start] === "\t")) start++;
+  while (end > start && (text[end - 1] === " " || text[end - 1] === "\t")) end--;
+  return text.slice(start, end);
 }
 
 function bodyOf(headers: ReadonlyMap<string, string>, version: string): number | "chunked" {

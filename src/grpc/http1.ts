@@ -1,7 +1,8 @@
-import { AssertionError } from "../base/assert.ts";
+/** HTTP/1.1 on a gRPC server's port, and the handler interface that plain requests over HTTP/2 share with it. */
 import type { ByteStream, StreamPeer } from "../env/streams.ts";
-import type { Trace } from "../env/trace.ts";
-import { type Http1Head, NO_ANSWER, parseHead, parseRequestLine, Refusal } from "./http1-head.ts";
+import type { Bugs } from "./bugs.ts";
+import { type Http1Head, NO_ANSWER, Refusal } from "./http1-head.ts";
+import { HEAD_MAX_BYTES, type Http1Message, Http1Reader } from "./http1-reader.ts";
 
 export interface Http1Request {
   readonly method: string;
@@ -11,7 +12,10 @@ export interface Http1Request {
   /** Lower-case names; a repeated one is joined with ", ". */
   readonly headers: ReadonlyMap<string, string>;
   readonly body: Uint8Array;
+  /** The same object for all requests of one connection. */
   readonly client: StreamPeer;
+  /** "host:port" of the client. */
+  readonly remote: string;
   /** Has `action` called when the client goes before it has all of its answer. Of several the last counts. */
   whenCancelled(action: () => void): void;
 }
@@ -32,6 +36,8 @@ export interface BodySink {
   /** False: more waits than should, wait for `drained`. */
   write(bytes: Uint8Array): boolean;
   end(): void;
+  /** Logs an unexpected exception and breaks the response off, so that the client cannot take it for complete. */
+  fail(error: unknown): void;
 }
 
 export interface BodySource {
@@ -41,7 +47,7 @@ export interface BodySource {
 export type Http1Handler = (request: Http1Request) => Http1Response | Promise<Http1Response>;
 
 export interface Http1Options {
-  readonly trace: Trace;
+  readonly bugs: Bugs;
   readonly handler: Http1Handler | null;
   readonly maxBodyBytes: number;
   /** A whole request is there. */
@@ -50,9 +56,6 @@ export interface Http1Options {
   answered(): void;
 }
 
-const HEAD_MAX_BYTES = 16 * 1024;
-/** What a chunked body may spend on framing beside its bytes, for each chunk. */
-const CHUNK_LINE_MAX_BYTES = 256;
 const REASONS: Readonly<Record<number, string>> = {
   200: "OK",
   204: "No Content",
@@ -84,12 +87,7 @@ const REASONS: Readonly<Record<number, string>> = {
 export class Http1Connection {
   readonly #stream: ByteStream;
   readonly #options: Http1Options;
-  #buffer: Buffer = Buffer.alloc(0);
-  #head: Http1Head | null = null;
-  /** How far the buffer was searched for the end of a head, so that a slow one is not searched again. */
-  #searched = 0;
-  #body: Buffer[] = [];
-  #bodyBytes = 0;
+  readonly #reader: Http1Reader;
   /** A handler is at work. */
   #busy = false;
   /** Of the body that is being sent. */
@@ -104,24 +102,28 @@ export class Http1Connection {
   constructor(stream: ByteStream, options: Http1Options) {
     this.#stream = stream;
     this.#options = options;
+    this.#reader = new Http1Reader(options.maxBodyBytes, () => void stream.write(CONTINUE));
   }
 
   data(bytes: Buffer): void {
     if (this.#closed) return;
-    this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
-    if (this.#busy && this.#buffer.length > HEAD_MAX_BYTES) this.#stream.pause();
+    this.#reader.push(bytes);
+    if (this.#busy && this.#reader.bufferedBytes > HEAD_MAX_BYTES) this.#stream.pause();
     this.#advance();
   }
 
   drained(): void {
-    if (this.#closed || !this.#full) return;
+    if (!this.#full) return;
     this.#full = false;
+    if (this.#closed) {
+      this.#stream.end();
+      return;
+    }
     if (this.#source !== null) {
       this.#source.drained();
       return;
     }
-    this.#advance();
-    this.#resume();
+    this.#proceed();
   }
 
   closed(): void {
@@ -139,99 +141,39 @@ export class Http1Connection {
   #advance(): void {
     try {
       while (!this.#busy && !this.#full && !this.#closed) {
-        this.#head ??= this.#readHead();
-        if (this.#head === null) return;
-        const complete = this.#head.body === "chunked" ? this.#readChunks() : this.#readBody(this.#head.body);
-        if (!complete) return;
-        this.#serve(this.#head);
+        const message = this.#reader.next();
+        if (message === null) return;
+        this.#serve(message);
       }
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      if (error.status === NO_ANSWER) {
-        this.#closed = true;
-        this.#stream.end();
-        return;
-      }
-      this.#write({ status: error.status, body: `${error.message}\n` }, false, false);
+      if (error.status === NO_ANSWER) this.#close();
+      else this.#write({ status: error.status, body: `${error.message}\n` }, false, false);
     }
   }
 
-  #readHead(): Http1Head | null {
-    // Blank lines before a request are forgiven (RFC 9112, section 2.2).
-    while (this.#buffer.length >= 2 && this.#buffer[0] === 0x0d && this.#buffer[1] === 0x0a) this.#consume(2);
-    const end = this.#buffer.indexOf("\r\n\r\n", Math.max(0, this.#searched - 3), "latin1");
-    this.#searched = this.#buffer.length;
-    if (end > HEAD_MAX_BYTES || (end < 0 && this.#buffer.length > HEAD_MAX_BYTES)) {
-      throw new Refusal(431, "request head too large");
-    }
-    if (end < 0) {
-      this.#refuseGarbageEarly();
-      return null;
-    }
-    const text = this.#buffer.toString("latin1", 0, end);
-    this.#consume(end + 4);
-    return parseHead(text);
+  /** An ended stream waits only briefly for its reader, so a backlog must leave first. The idle timeout bounds that. */
+  #close(): void {
+    this.#closed = true;
+    if (!this.#full) this.#stream.end();
   }
 
-  /** Something that is no HTTP at all may never send the blank line: its first line tells. */
-  #refuseGarbageEarly(): void {
-    const line = this.#buffer.indexOf(0x0a);
-    if (line >= 0) parseRequestLine(this.#buffer.toString("latin1", 0, line).replace(/\r$/, ""));
-    else if (this.#buffer.length > 0 && !/^[A-Z]*(?: [!-~]*(?: [!-~\r]*)?)?$/.test(this.#buffer.toString("latin1"))) {
-      throw new Refusal(NO_ANSWER, "this is not HTTP");
+  /** Runs a step that no event of the stream has started, so that an exception costs this connection only. */
+  #guarded(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.#abort(error);
     }
   }
 
-  #readBody(length: number): boolean {
-    if (length > this.#options.maxBodyBytes) throw new Refusal(413, "request body too large");
-    if (this.#buffer.length < length) return false;
-    this.#body = [this.#consume(length)];
-    return true;
+  #abort(error: unknown): void {
+    this.#options.bugs.report("a connection failed", error, { remote: this.#stream.remote });
+    this.#closed = true;
+    this.#stream.destroy();
   }
 
-  /** Takes whole chunks off the buffer; true behind the last one and its trailers. */
-  #readChunks(): boolean {
-    for (;;) {
-      const line = this.#buffer.indexOf("\r\n", 0, "latin1");
-      if (line > CHUNK_LINE_MAX_BYTES || (line < 0 && this.#buffer.length > CHUNK_LINE_MAX_BYTES)) {
-        throw new Refusal(400, "malformed chunk");
-      }
-      if (line < 0) return false;
-      const match = /^([0-9a-fA-F]{1,8})[ \t]*(?:;.*)?$/.exec(this.#buffer.toString("latin1", 0, line));
-      if (match === null) throw new Refusal(400, "malformed chunk");
-      const length = Number.parseInt(match[1] as string, 16);
-      if (length === 0) return this.#readTrailers(line + 2);
-      if (this.#bodyBytes + length > this.#options.maxBodyBytes) throw new Refusal(413, "request body too large");
-      const end = line + 2 + length;
-      if (this.#buffer.length < end + 2) return false;
-      if (this.#buffer[end] !== 0x0d || this.#buffer[end + 1] !== 0x0a) throw new Refusal(400, "malformed chunk");
-      this.#body.push(this.#consume(end + 2).subarray(line + 2, end));
-      this.#bodyBytes += length;
-    }
-  }
-
-  /** Trailers are read and dropped. */
-  #readTrailers(offset: number): boolean {
-    for (;;) {
-      const line = this.#buffer.indexOf("\r\n", offset, "latin1");
-      if (line < 0 && this.#buffer.length > HEAD_MAX_BYTES) throw new Refusal(431, "trailers too large");
-      if (line < 0) return false;
-      if (line === offset) {
-        this.#consume(line + 2);
-        return true;
-      }
-      offset = line + 2;
-    }
-  }
-
-  #consume(length: number): Buffer {
-    const taken = this.#buffer.subarray(0, length);
-    this.#buffer = this.#buffer.subarray(length);
-    this.#searched = 0;
-    return taken;
-  }
-
-  #serve(head: Http1Head): void {
+  #serve({ head, body }: Http1Message): void {
     this.#options.received();
     const mark = head.target.indexOf("?");
     const request: Http1Request = {
@@ -239,21 +181,19 @@ export class Http1Connection {
       path: mark < 0 ? head.target : head.target.slice(0, mark),
       query: new URLSearchParams(mark < 0 ? "" : head.target.slice(mark + 1)),
       headers: head.headers,
-      body: this.#body.length === 1 ? (this.#body[0] as Buffer) : Buffer.concat(this.#body),
+      body,
       client: this.#stream,
+      remote: this.#stream.remote,
       whenCancelled: (action) => {
         this.#cancel = action;
       },
     };
-    this.#head = null;
-    this.#body = [];
-    this.#bodyBytes = 0;
     const bodiless = head.method === "HEAD";
     let response: Http1Response | Promise<Http1Response>;
     try {
       response = this.#options.handler === null ? NOT_FOUND : this.#options.handler(request);
     } catch (error) {
-      response = this.#failed(request, error);
+      response = this.#failed(request.path, error);
     }
     if (!(response instanceof Promise)) {
       this.#answer(response, head, bodiless);
@@ -262,15 +202,15 @@ export class Http1Connection {
     this.#busy = true;
     // A client that has gone is noticed by reading alone.
     if (this.#cancel === null) this.#stream.pause();
-    response
-      .catch((error) => this.#failed(request, error))
-      .then((value) => {
+    const answer = (value: Http1Response): void =>
+      this.#guarded(() => {
         this.#busy = false;
         if (this.#closed) return;
         this.#answer(value, head, bodiless);
-        this.#advance();
-        this.#resume();
+        this.#proceed();
       });
+    const { path } = request;
+    response.then(answer, (error) => answer(this.#failed(path, error)));
   }
 
   #answer(response: Http1Response, { keepAlive, chunks }: Http1Head, bodiless: boolean): void {
@@ -293,23 +233,17 @@ export class Http1Connection {
     this.#stream.resume();
     let isOver = false;
     const end = (): void => {
+      if (isOver) return;
       isOver = true;
       this.#source = null;
       this.#cancel = null;
       if (this.#closed) return;
       this.#busy = false;
-      if (chunks) this.#stream.write(Buffer.from("0\r\n\r\n"));
+      if (chunks && !this.#stream.write(LAST_CHUNK)) this.#full = true;
       this.#options.answered();
-      if (!stays || this.#draining) {
-        this.#closed = true;
-        this.#stream.end();
-        return;
-      }
-      // What came in the meantime is read in a turn of its own.
-      queueMicrotask(() => {
-        this.#advance();
-        this.#resume();
-      });
+      if (!stays || this.#draining) this.#close();
+      // The next request is not served from inside the writer of this body.
+      else queueMicrotask(() => this.#guarded(() => this.#proceed()));
     };
     const source = body.begin({
       write: (bytes) => {
@@ -320,13 +254,13 @@ export class Http1Connection {
         return isWritable;
       },
       end,
+      fail: (error) => this.#abort(error),
     });
     if (!isOver) this.#source = source;
   }
 
-  #failed(request: Http1Request, error: unknown): Http1Response {
-    if (error instanceof AssertionError) throw error;
-    this.#options.trace.error("an HTTP handler failed", { path: request.path, error: String(error) });
+  #failed(path: string, error: unknown): Http1Response {
+    this.#options.bugs.report("an HTTP handler failed", error, { path });
     return { status: 500, body: "internal error\n" };
   }
 
@@ -338,22 +272,24 @@ export class Http1Connection {
     const writable = this.#stream.write(
       bodiless ? Buffer.from(head, "latin1") : Buffer.concat([Buffer.from(head, "latin1"), body]),
     );
-    if (!stays) {
-      this.#closed = true;
-      this.#stream.end();
-    } else if (!writable) {
+    if (!writable) {
       this.#full = true;
       this.#stream.pause();
     }
+    if (!stays) this.#close();
   }
 
-  #resume(): void {
+  /** Serves the requests that have arrived meanwhile, then reads on. */
+  #proceed(): void {
+    this.#advance();
     if (!this.#closed && !this.#busy && !this.#full) this.#stream.resume();
   }
 }
 
 const NOT_FOUND: Http1Response = { status: 404, body: "not found\n" };
 const CRLF = Buffer.from("\r\n");
+const LAST_CHUNK = Buffer.from("0\r\n\r\n");
+const CONTINUE = Buffer.from("HTTP/1.1 100 Continue\r\n\r\n");
 
 /** But for what says how long the body is, and the empty line. */
 function headOf({ status, headers }: Http1Response): string {

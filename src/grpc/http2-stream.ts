@@ -1,3 +1,4 @@
+import type { Queue } from "../base/queue.ts";
 import { Expiring } from "./deadlines.ts";
 
 /**
@@ -24,7 +25,7 @@ export abstract class Http2Stream extends Expiring {
   /** What is sent are gRPC messages, each behind its length prefix; otherwise plain body bytes. */
   framed = true;
   /** Pieces of what is to be sent, prefixes among them. */
-  queue: Uint8Array[] | null = null;
+  queue: Queue<Uint8Array> | null = null;
   /** Bytes of the first queued piece that are already sent. */
   sentBytes = 0;
   queuedBytes = 0;

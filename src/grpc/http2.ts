@@ -59,6 +59,8 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
   #ackTimer: Timer | null = null;
   #closed = false;
   #readPaused = false;
+  /** Received bytes that wait for `readOn`; null while reading is not interrupted. */
+  #unread: Buffer | null = null;
   /** When a PING or the answer to one left last. */
   #receiptAtMs: number;
 
@@ -104,9 +106,18 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
   /** Bytes from the peer, any preface taken off. */
   data(chunk: Buffer): void {
     if (this.#closed) return;
+    if (this.#unread !== null) {
+      this.#unread = Buffer.concat([this.#unread, chunk]);
+      this.#stream.pause();
+      return;
+    }
     this.output.cork();
     try {
-      this.#parser.push(chunk);
+      const taken = this.#parser.push(chunk);
+      if (this.#parser.isInterrupted) {
+        this.#unread = chunk.subarray(taken);
+        this.#stream.pause();
+      }
       this.#giveReceipt();
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
@@ -119,6 +130,20 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
       this.#readPaused = true;
       this.#stream.pause();
     }
+  }
+
+  /** Stops reading after the current frame, until `readOn`. */
+  interrupt(): void {
+    this.#parser.isInterrupted = true;
+  }
+
+  readOn(): void {
+    const unread = this.#unread;
+    if (unread === null) return;
+    this.#parser.isInterrupted = false;
+    this.#unread = null;
+    this.data(unread);
+    if (this.#unread === null && !this.#readPaused) this.#stream.resume();
   }
 
   #giveReceipt(): void {
@@ -137,7 +162,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.output.uncork();
     if (this.#readPaused && !this.sender.congested) {
       this.#readPaused = false;
-      this.#stream.resume();
+      if (this.#unread === null) this.#stream.resume();
     }
   }
 

@@ -1,8 +1,15 @@
+import { Queue } from "../base/queue.ts";
 import type { Clock } from "../env/clock.ts";
 import type { ServerRpc } from "./server-call.ts";
 
 /** What late answers may take of one turn of the event loop; the last of them may exceed it. */
 const SLICE_MS = 10;
+
+/** Work that takes turns within `AnswerTime`, and charges it for the time taken. */
+export interface Steps {
+  /** Does one step; true: there may be another. */
+  makeNext(): boolean;
+}
 
 export interface LateAnswersOwner {
   /** Little enough is queued on the connection to queue one more answer. */
@@ -15,11 +22,11 @@ export interface LateAnswersOwner {
  * Answers that were not there when their handlers returned, on one connection, in order. A round of reads may settle thousands at
  * once, so each is made and encoded only when the connection has room for it, and when there is time (`AnswerTime`).
  */
-export class LateAnswers {
+export class LateAnswers implements Steps {
   readonly #time: AnswerTime;
   readonly #owner: LateAnswersOwner;
   /** At most one for each call that was open when its promise settled. */
-  #waiting: { readonly call: ServerRpc; readonly answer: unknown }[] = [];
+  #waiting = new Queue<{ readonly call: ServerRpc; readonly answer: unknown }>();
 
   constructor(time: AnswerTime, owner: LateAnswersOwner) {
     this.#time = time;
@@ -54,7 +61,7 @@ export class LateAnswers {
   }
 
   close(): void {
-    this.#waiting = [];
+    this.#waiting = new Queue();
   }
 
   #make(call: ServerRpc, answer: unknown): void {
@@ -68,7 +75,7 @@ export class LateAnswers {
 export class AnswerTime {
   readonly #clock: Clock;
   /** Connections that could make an answer, in the order of their turns. */
-  readonly #ready = new Set<LateAnswers>();
+  readonly #ready = new Set<Steps>();
   /** Since the last rest, which may be many turns ago: one rest too many costs nothing. */
   #spentMs = 0;
   #scheduled = false;
@@ -90,7 +97,7 @@ export class AnswerTime {
   }
 
   /** Gives `answers` a turn, not now but soon. */
-  wait(answers: LateAnswers): void {
+  wait(answers: Steps): void {
     this.#ready.add(answers);
     this.#schedule();
   }

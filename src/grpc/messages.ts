@@ -9,20 +9,25 @@ export interface MessageSink {
   message(bytes: Uint8Array): void;
 }
 
+/** Decompresses one message. Throws `GrpcError`. */
+export type Inflate = (bytes: Uint8Array) => Uint8Array;
+
 /**
  * Cuts the DATA of one stream into gRPC messages (a flag, a length, the bytes), however they are split. Throws `GrpcError` for
- * a compressed message (UNIMPLEMENTED) and for one above the limit (RESOURCE_EXHAUSTED), as soon as its prefix is there.
+ * a compressed message without `inflate` (UNIMPLEMENTED) and for one above the limit (RESOURCE_EXHAUSTED), as soon as its prefix is there.
  */
 export class MessageReader {
   readonly #maxBytes: number;
+  readonly #inflate: Inflate | null;
   readonly #prefix: Buffer = Buffer.alloc(MESSAGE_PREFIX_BYTES);
   #prefixLength = 0;
   #body: Buffer | null = null;
   #bodyLength = 0;
   #length = 0;
 
-  constructor(maxBytes: number) {
+  constructor(maxBytes: number, inflate: Inflate | null = null) {
     this.#maxBytes = maxBytes;
+    this.#inflate = inflate;
   }
 
   /** Bytes of an incomplete message are held. */
@@ -43,12 +48,12 @@ export class MessageReader {
         this.#prefixLength += taken;
         start += taken;
         if (this.#prefixLength < MESSAGE_PREFIX_BYTES) return;
-        this.#length = messageLength(this.#prefix, 0, this.#maxBytes);
+        this.#length = this.#readPrefix();
       }
       const rest = this.#length - this.#bodyLength;
       if (this.#body === null && end - start >= rest) {
         this.#prefixLength = 0;
-        sink.message(bytes.subarray(start, start + rest));
+        this.#deliver(bytes.subarray(start, start + rest), sink);
         start += rest;
         continue;
       }
@@ -66,7 +71,7 @@ export class MessageReader {
       this.#body = null;
       this.#bodyLength = 0;
       this.#prefixLength = 0;
-      sink.message(body.subarray(0, this.#length));
+      this.#deliver(body.subarray(0, this.#length), sink);
     }
     return start + taken;
   }
@@ -79,15 +84,23 @@ export class MessageReader {
     body?.copy(larger, 0, 0, this.#bodyLength);
     this.#body = larger;
   }
+
+  /** Checks the flag and returns the length. */
+  #readPrefix(): number {
+    if ((this.#prefix[0] as number) > (this.#inflate === null ? 0 : 1))
+      throw new GrpcError(StatusCode.UNIMPLEMENTED, "compressed messages are not supported");
+    const length = this.#prefix.readUInt32BE(1);
+    if (length > this.#maxBytes) throw messageTooLarge(length, this.#maxBytes);
+    return length;
+  }
+
+  #deliver(bytes: Uint8Array, sink: MessageSink): void {
+    sink.message(this.#inflate !== null && this.#prefix[0] === 1 ? this.#inflate(bytes) : bytes);
+  }
 }
 
-/** Reads a message's prefix at `offset`. */
-function messageLength(bytes: Buffer, offset: number, maxBytes: number): number {
-  if (bytes[offset] !== 0) throw new GrpcError(StatusCode.UNIMPLEMENTED, "compressed messages are not supported");
-  const length = bytes.readUInt32BE(offset + 1);
-  if (length > maxBytes) {
-    const text = `grpc: received message larger than max (${length} vs. ${maxBytes})`;
-    throw new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text);
-  }
-  return length;
+/** In grpc-go's words, which clients match. */
+export function messageTooLarge(length: number, maxBytes: number): GrpcError {
+  const text = `grpc: received message larger than max (${length} vs. ${maxBytes})`;
+  return new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text);
 }

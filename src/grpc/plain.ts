@@ -1,38 +1,52 @@
-import { AssertionError } from "../base/assert.ts";
-import type { StreamPeer } from "../env/streams.ts";
-import type { Trace } from "../env/trace.ts";
+/** Plain HTTP requests on an HTTP/2 connection. */
+import type { ByteStream } from "../env/streams.ts";
+import { BodyBuffer } from "./body-buffer.ts";
+import type { Bugs } from "./bugs.ts";
+import { ErrorCode } from "./frames.ts";
 import type { RequestHead } from "./heads.ts";
 import type { Http1Handler, Http1Request, Http1Response, StreamedBody } from "./http1.ts";
+import { expectsContinueIn } from "./http1-head.ts";
 import type { Http2Connection } from "./http2.ts";
 import type { ServerRpc } from "./server-call.ts";
 
 export interface PlainOptions {
-  readonly trace: Trace;
+  readonly bugs: Bugs;
   readonly http1: Http1Handler | null;
-  readonly maxRequestBytes: number;
+  readonly maxBodyBytes: number;
 }
+
+const TOO_LARGE: Http1Response = { status: 413, body: "request body too large" };
 
 /** Requests over HTTP/2 that are not gRPC: the same handler serves them as serves HTTP/1.1. */
 export class PlainCalls {
   readonly #http2: Http2Connection<ServerRpc, RequestHead>;
-  readonly #client: StreamPeer;
+  readonly #client: ByteStream;
   readonly #options: PlainOptions;
 
-  constructor(http2: Http2Connection<ServerRpc, RequestHead>, client: StreamPeer, options: PlainOptions) {
+  constructor(http2: Http2Connection<ServerRpc, RequestHead>, client: ByteStream, options: PlainOptions) {
     this.#http2 = http2;
     this.#client = client;
     this.#options = options;
   }
 
+  /** The head has arrived. */
+  begin(call: ServerRpc, head: RequestHead): void {
+    if (head.contentLength > this.#options.maxBodyBytes) this.answer(call, TOO_LARGE);
+    else if (!call.remoteClosed && expectsContinueIn(head.headers)) {
+      this.#http2.encoder.field(":status", "100", "plain");
+      this.#http2.headers(call, this.#http2.encoder.finish(), false);
+    }
+  }
+
   /** Takes a part of the body. False: nothing was kept. */
   data(call: ServerRpc, bytes: Buffer, start: number, end: number): boolean {
     if (call.finished || start === end) return false;
-    if (call.bodyBytes > this.#options.maxRequestBytes) {
-      this.answer(call, { status: 413, body: "request body too large" });
+    if (call.bodyBytes > this.#options.maxBodyBytes) {
+      this.answer(call, TOO_LARGE);
       return false;
     }
-    call.body ??= [];
-    call.body.push(bytes.subarray(start, end));
+    call.body ??= new BodyBuffer();
+    call.body.append(bytes, start, end);
     return true;
   }
 
@@ -40,27 +54,23 @@ export class PlainCalls {
   run(call: ServerRpc, head: RequestHead): void {
     const handler = this.#options.http1;
     if (handler === null) return;
-    let response: Http1Response | Promise<Http1Response>;
     try {
-      response = handler(requestOf(call, head, this.#client));
+      const response = handler(requestOf(call, head, this.#client));
+      if (!(response instanceof Promise)) this.answer(call, response);
+      else response.then((value) => this.answer(call, value)).catch((error) => this.#failed(call, error));
     } catch (error) {
       this.#failed(call, error);
-      return;
     }
-    if (!(response instanceof Promise)) {
-      this.answer(call, response);
-      return;
-    }
-    response.then(
-      (value) => this.answer(call, value),
-      (error) => this.#failed(call, error),
-    );
   }
 
   #failed(call: ServerRpc, error: unknown): void {
-    if (error instanceof AssertionError) throw error;
-    this.#options.trace.error("an HTTP handler failed", { path: call.head?.path ?? "", error: String(error) });
-    this.answer(call, { status: 500, body: "internal error" });
+    this.#options.bugs.report("an HTTP handler failed", error, { path: call.head?.path ?? "" });
+    if (!call.finished) {
+      this.answer(call, { status: 500, body: "internal error" });
+      return;
+    }
+    this.#http2.streams.reset(call, ErrorCode.INTERNAL_ERROR);
+    call.owner.cancel(call);
   }
 
   /** Answers and ends the call, unless it has ended. */
@@ -94,7 +104,14 @@ export class PlainCalls {
   #stream(call: ServerRpc, response: Http1Response, body: StreamedBody): void {
     this.#head(call, response, null, false);
     const source = body.begin({
-      write: (bytes) => call.detached || bytes.length === 0 || this.#http2.sender.send(call, bytes, false),
+      write: (bytes) => {
+        if (call.detached || call.ending !== "open" || bytes.length === 0) return true;
+        this.#http2.sender.send(call, bytes, false);
+        // The writer waits as soon as anything is queued: many stalled bodies must not use up the connection's limit.
+        call.blocked = call.queue !== null;
+        return !call.blocked;
+      },
+      fail: (error) => this.#failed(call, error),
       end: () => {
         call.handler = null;
         if (!call.detached) this.#http2.sender.end(call, "data");
@@ -105,15 +122,16 @@ export class PlainCalls {
   }
 }
 
-function requestOf(call: ServerRpc, head: RequestHead, client: StreamPeer): Http1Request {
+function requestOf(call: ServerRpc, head: RequestHead, client: ByteStream): Http1Request {
   const mark = head.path.indexOf("?");
   return {
     method: head.method,
     path: mark < 0 ? head.path : head.path.slice(0, mark),
     query: new URLSearchParams(mark < 0 ? "" : head.path.slice(mark + 1)),
-    headers: head.metadata,
-    body: Buffer.concat(call.body ?? []),
+    headers: head.headers,
+    body: call.body?.take() ?? new Uint8Array(0),
     client,
+    remote: client.remote,
     whenCancelled: (action) => void call.whenCancelled(action),
   };
 }

@@ -1,4 +1,5 @@
 import type { Pieces } from "../base/codec.ts";
+import { Queue } from "../base/queue.ts";
 import { ConnectionError, ErrorCode } from "./frames.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 import { MESSAGE_PREFIX_BYTES, messagePrefix, type Output } from "./output.ts";
@@ -155,7 +156,7 @@ export class Sender<S extends Http2Stream> {
 
   #enqueue(stream: S, bytes: Uint8Array): void {
     if (stream.queue === null) {
-      stream.queue = [];
+      stream.queue = new Queue();
       stream.sentBytes = 0;
     }
     stream.queue.push(bytes);
@@ -203,7 +204,7 @@ export class Sender<S extends Http2Stream> {
   }
 
   /** Sends one DATA frame of what is queued and returns its size, or -1 when a window is used up. */
-  #sendFrame(stream: S, queue: Uint8Array[]): number {
+  #sendFrame(stream: S, queue: Queue<Uint8Array>): number {
     const room = Math.min(this.connectionWindow, stream.sendWindow, this.#settings.maxFrameBytes);
     if (room <= 0 && stream.queuedBytes > 0) return -1;
     const size = Math.max(0, Math.min(room, stream.queuedBytes));
@@ -220,9 +221,9 @@ export class Sender<S extends Http2Stream> {
   }
 
   /** Takes `size` bytes out of the queue: what has left is let go piece by piece. */
-  #appendQueued(stream: S, queue: Uint8Array[], size: number): void {
+  #appendQueued(stream: S, queue: Queue<Uint8Array>, size: number): void {
     let left = size;
-    for (let piece = queue[0]; piece !== undefined; piece = queue[0]) {
+    for (let piece = queue.first; piece !== undefined; piece = queue.first) {
       const start = stream.sentBytes;
       const end = Math.min(piece.length, start + left);
       this.#output.append(piece, start, end);

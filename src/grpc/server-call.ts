@@ -1,4 +1,5 @@
 import type { Method, Pieces } from "../base/codec.ts";
+import type { BodyBuffer } from "./body-buffer.ts";
 import type { CallCounts } from "./call-counts.ts";
 import type { RequestHead } from "./heads.ts";
 import { Http2Stream } from "./http2-stream.ts";
@@ -86,6 +87,8 @@ export interface CallOwner {
   received(call: ServerRpc, bytes: Uint8Array): void;
   resumeCredit(call: ServerRpc): void;
   abort(call: ServerRpc, error: GrpcError): void;
+  cancel(call: ServerRpc): void;
+  fail(call: ServerRpc, error: unknown): void;
 }
 
 const NO_METADATA: ReadonlyMap<string, string> = new Map();
@@ -114,8 +117,8 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
   waitsSinceMs = 0;
   /** Of an incomplete request, as counted by the connection. */
   heldBytes = 0;
-  /** Parts of a plain HTTP request's body. */
-  body: Uint8Array[] | null = null;
+  /** Of a plain HTTP request. */
+  body: BodyBuffer | null = null;
   /** To be told when nobody waits any more. */
   waiters: Set<() => void> | null = null;
 
@@ -159,7 +162,13 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
 
   send(message: unknown): boolean {
     if (this.finished || this.route === null) return true;
-    return this.owner.sendResponse(this, this.route.method.response.encode(message));
+    try {
+      return this.owner.sendResponse(this, this.route.method.response.encode(message));
+    } catch (error) {
+      // The sender may be the member's loop, which must not end over one response.
+      this.owner.fail(this, error);
+      return true;
+    }
   }
 
   sendEncoded(message: Pieces): boolean {

@@ -1,75 +1,55 @@
-import { AssertionError } from "../base/assert.ts";
-import { CodecError, type Method, type Pieces } from "../base/codec.ts";
-import type { Clock } from "../env/clock.ts";
+/** The gRPC server's half of one HTTP/2 connection: from header blocks and DATA to calls and back. */
+import type { Pieces } from "../base/codec.ts";
 import type { ByteStream } from "../env/streams.ts";
-import type { Trace } from "../env/trace.ts";
-import type { Deadlines } from "./deadlines.ts";
+import { CallRunner, type CallRunnerOptions } from "./call-runner.ts";
 import { ErrorCode } from "./frames.ts";
 import { type RequestHead, readRequestHead } from "./heads.ts";
 import type { Http1Handler } from "./http1.ts";
 import { Http2Connection } from "./http2.ts";
 import type { Http2Owner } from "./http2-owner.ts";
-import { type AnswerTime, LateAnswers, type LateAnswersOwner } from "./late-answers.ts";
-import { MESSAGE_MAX_BYTES, MessageReader } from "./messages.ts";
+import { type Inflate, MessageReader } from "./messages.ts";
 import { MESSAGE_PREFIX_BYTES } from "./output.ts";
 import { PlainCalls } from "./plain.ts";
 import { ResponseBlocks } from "./response-blocks.ts";
-import { type CallOwner, type Route, ServerRpc } from "./server-call.ts";
+import { ServerRpc } from "./server-call.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
-/** In place of a request that its handler has. */
-const HANDED_OVER = new Uint8Array(0);
+/**
+ * After so many decompressed bytes, other connections get a turn: gzip expands up to a thousandfold, so one read from
+ * a socket could otherwise bring the work of a thousand.
+ */
+const INFLATED_PER_TURN_BYTES = 256 * 1024;
+/** What a small compressed message counts for: setting up a decompressor costs more than its bytes. */
+const INFLATED_MIN_BYTES = 4 * 1024;
 
-export interface SlowCalls {
-  /** They took longer than that. */
-  readonly overMs: number;
-  told(call: SlowCall): void;
-}
+/** Null when the result would exceed `maxBytes`. Throws for input that is not gzip. */
+export type Gunzip = (bytes: Uint8Array, maxBytes: number) => Uint8Array | null;
 
-export interface SlowCall {
-  readonly path: string;
-  /** "host:port" of the client. */
-  readonly remote: string;
-  readonly tookMs: number;
-  readonly requestBytes: number;
-}
-
-export interface ServerConnectionOptions {
-  readonly trace: Trace;
-  readonly clock: Clock;
-  readonly deadlines: Deadlines;
-  readonly answerTime: AnswerTime;
-  readonly routes: ReadonlyMap<string, Route>;
+export interface ServerConnectionOptions extends CallRunnerOptions {
   readonly http1: Http1Handler | null;
-  readonly maxRequestBytes: number;
-  readonly maxConcurrentStreams: number;
+  readonly maxBodyBytes: number;
+  readonly gunzip: Gunzip | null;
   readonly streamQueueBytes: number;
-  /** Responses that wait for windows, over all streams, above which late answers wait and new calls are refused; also the most for one stream, and for incomplete requests. */
-  readonly connectionQueueBytes: number;
   readonly pingMinMs: number | undefined;
   readonly receiptEveryMs: number | undefined;
-  /** Null: nobody wants to know how long calls take. */
-  readonly callEnded: ((method: Method<unknown, unknown>, seconds: number) => void) | null;
-  /** Null: nobody wants to know of them. */
-  readonly slowCalls: SlowCalls | null;
 }
 
-/** The gRPC server's half of one HTTP/2 connection: from header blocks and DATA to handlers and back. */
-export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, CallOwner, LateAnswersOwner {
-  readonly remote: string;
-  readonly commonName: string | null;
+export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc, RequestHead> {
   readonly http2: Http2Connection<ServerRpc, RequestHead>;
   readonly #options: ServerConnectionOptions;
   readonly #blocks: ResponseBlocks;
   readonly #plain: PlainCalls;
-  readonly #late: LateAnswers;
+  readonly #later: (step: () => void) => void;
   #draining = false;
   /** Of incomplete requests, over all calls. */
   #heldBytes = 0;
+  /** Since reading was last interrupted. */
+  #inflatedBytes = 0;
 
-  constructor(stream: ByteStream, options: ServerConnectionOptions) {
-    this.remote = stream.remote;
-    this.commonName = stream.commonName ?? null;
+  /** `later` runs a step of this connection in the next turn of the event loop. */
+  constructor(stream: ByteStream, options: ServerConnectionOptions, later: (step: () => void) => void) {
+    super(stream.remote, stream.commonName ?? null, options);
+    this.#later = later;
     this.#options = options;
     this.http2 = new Http2Connection<ServerRpc, RequestHead>(stream, this, {
       clock: options.clock,
@@ -80,7 +60,6 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
       receiptEveryMs: options.receiptEveryMs,
     });
     this.#plain = new PlainCalls(this.http2, stream, options);
-    this.#late = new LateAnswers(options.answerTime, this);
     this.#blocks = new ResponseBlocks(this.http2.encoder);
     this.http2.start();
   }
@@ -121,33 +100,14 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
     } else if (head.tooLarge) {
       this.#plain.answer(call, { status: 431, body: "header fields too large" });
     } else if (head.grpc) {
-      this.#startCall(call, head);
+      if (head.method === "POST") this.start(call, head);
+      else this.#plain.answer(call, { status: 405, body: "gRPC calls are POST requests" });
     } else if (this.#options.http1 === null) {
       this.#plain.answer(call, { status: 415, body: "this server speaks application/grpc" });
+    } else {
+      this.#plain.begin(call, head);
     }
     if (call.remoteClosed && !call.detached) this.#requestEnded(call);
-  }
-
-  #startCall(call: ServerRpc, head: RequestHead): void {
-    if (head.method !== "POST") {
-      this.#plain.answer(call, { status: 405, body: "gRPC calls are POST requests" });
-      return;
-    }
-    const route = this.#options.routes.get(head.path);
-    if (route === undefined) {
-      this.finish(call, new GrpcError(StatusCode.UNIMPLEMENTED, `unknown method ${head.path}`));
-      return;
-    }
-    if (head.timeoutMalformed) {
-      this.finish(call, new GrpcError(StatusCode.INTERNAL, "malformed grpc-timeout"));
-      return;
-    }
-    call.route = route;
-    route.counts.started++;
-    if (this.#options.callEnded !== null) call.startedMs = this.#options.clock.monotonicMs();
-    // The time runs while the request is still on its way, too.
-    if (head.timeoutMs !== null) this.#options.deadlines.add(call, head.timeoutMs);
-    if (route.kind === "stream") this.#run(call, () => route.handler(call));
   }
 
   data(call: ServerRpc, bytes: Buffer, start: number, end: number): void {
@@ -167,6 +127,7 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
     ) {
       // The whole request in one frame: the usual case.
       call.request = bytes.subarray(start + MESSAGE_PREFIX_BYTES, end);
+      if (!call.remoteClosed) this.#hold(call, length);
     } else if (start < end && !call.finished) {
       this.#gather(call, bytes, start, end);
     }
@@ -174,10 +135,43 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
   }
 
   #gather(call: ServerRpc, bytes: Buffer, start: number, end: number): void {
-    call.reader ??= new MessageReader(this.#options.maxRequestBytes);
+    call.reader ??= new MessageReader(this.#options.maxRequestBytes, this.#inflateFor(call));
     const reader = call.reader;
-    this.#run(call, () => reader.push(bytes, start, end, call));
-    this.#hold(call, reader.heldBytes);
+    this.run(call, () => reader.push(bytes, start, end, call));
+    // A unary request is held until its stream ends, which a client may put off for ever.
+    this.#hold(call, reader.heldBytes + (call.remoteClosed ? 0 : (call.request?.length ?? 0)));
+  }
+
+  #inflateFor(call: ServerRpc): Inflate | null {
+    const { gunzip } = this.#options;
+    return gunzip !== null && call.head?.gzip === true ? (bytes) => this.#inflate(gunzip, bytes) : null;
+  }
+
+  #inflate(gunzip: Gunzip, compressed: Uint8Array): Uint8Array {
+    const { maxRequestBytes } = this.#options;
+    let bytes: Uint8Array | null = null;
+    try {
+      bytes = gunzip(compressed, maxRequestBytes);
+    } catch (error) {
+      throw new GrpcError(StatusCode.INTERNAL, `grpc: failed to decompress the message: ${(error as Error).message}`);
+    } finally {
+      // A failure may come at the very end, so it counts as the largest message.
+      this.#countInflated(bytes?.length ?? maxRequestBytes);
+    }
+    if (bytes !== null) return bytes;
+    const text = `grpc: received message after decompression larger than max ${maxRequestBytes}`;
+    throw new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text);
+  }
+
+  #countInflated(bytes: number): void {
+    const wasInterrupted = this.#inflatedBytes >= INFLATED_PER_TURN_BYTES;
+    this.#inflatedBytes += Math.max(bytes, INFLATED_MIN_BYTES);
+    if (wasInterrupted || this.#inflatedBytes < INFLATED_PER_TURN_BYTES) return;
+    this.http2.interrupt();
+    this.#later(() => {
+      this.#inflatedBytes = 0;
+      this.http2.readOn();
+    });
   }
 
   /** Incomplete requests are bounded over all calls too, not only each for itself. */
@@ -186,30 +180,10 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
     this.#heldBytes += heldBytes - call.heldBytes;
     call.heldBytes = heldBytes;
     if (this.#heldBytes <= this.#options.connectionQueueBytes) return;
-    this.finish(call, new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "too many incomplete requests"));
-    this.#cancelled(call);
-  }
-
-  /** One whole message of a call whose request did not come in one piece. */
-  received(call: ServerRpc, bytes: Uint8Array): void {
-    const { route } = call;
-    if (call.finished || route === null) return;
-    if (!route.method.requestStream) {
-      if (call.request !== null) throw new GrpcError(StatusCode.INTERNAL, "more than one request message");
-      call.request = route.kind === "unary" ? bytes : HANDED_OVER;
-    }
-    if (route.kind === "stream") call.handler?.message(this.#decode(route, bytes));
-  }
-
-  #decode(route: Route, bytes: Uint8Array): unknown {
-    route.counts.receivedMessages++;
-    route.counts.receivedBytes += bytes.length;
-    try {
-      return route.method.request.decode(bytes);
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      throw new GrpcError(StatusCode.INTERNAL, `malformed request: ${error.message}`);
-    }
+    const text = "too many incomplete requests";
+    if (call.route === null) this.#plain.answer(call, { status: 429, body: text });
+    else this.finish(call, new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text));
+    this.cancel(call);
   }
 
   #requestEnded(call: ServerRpc): void {
@@ -219,96 +193,27 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
       return;
     }
     if (call.finished) return;
-    const route = call.route;
-    if (route === null) {
-      this.#plain.run(call, head);
-      return;
-    }
-    if (call.reader?.partial) {
-      this.finish(call, new GrpcError(StatusCode.INTERNAL, "the request ends inside a message"));
-    } else if (route.kind === "unary") {
-      this.#runUnary(call, route);
-    } else if (call.handler !== null) {
-      const handler = call.handler;
-      this.#run(call, () => handler.ended());
-    }
+    if (call.heldBytes > 0) this.#letGo(call);
+    if (call.route === null) this.#plain.run(call, head);
+    else if (!call.reader?.partial) this.requestsEnded(call);
+    else this.finish(call, new GrpcError(StatusCode.INTERNAL, "the request ends inside a message"));
   }
 
-  // -------------------------------------------------------------------------------------------------- handlers run
-
-  #runUnary(call: ServerRpc, route: Route & { kind: "unary" }): void {
-    if (call.request === null) {
-      this.finish(call, new GrpcError(StatusCode.INTERNAL, "the request message is missing"));
-      return;
-    }
-    let response: unknown;
-    try {
-      response = route.handler(this.#decode(route, call.request), call);
-      call.request = null;
-      if (!(response instanceof Promise)) {
-        this.#answer(call, route, response);
-        return;
-      }
-    } catch (error) {
-      this.#failed(call, error);
-      return;
-    }
-    // Nothing is slow that was answered at once, and those are to cost nothing.
-    if (this.#options.slowCalls !== null) call.waitsSinceMs = this.#options.clock.monotonicMs();
-    response.then(
-      (answer) => this.#late.add(call, answer),
-      (error) => this.#failed(call, error),
-    );
-  }
-
-  answerLate(call: ServerRpc, answer: unknown): void {
-    const route = call.route as Route;
-    this.#run(call, () => this.#answer(call, route, typeof answer === "function" ? answer() : answer));
-  }
-
-  #answer(call: ServerRpc, route: Route, response: unknown): void {
-    if (call.finished) return;
-    const { response: codec } = route.method;
-    const message = codec.pieces?.(response) ?? null;
-    if (message === null) this.sendResponse(call, codec.encode(response));
-    else this.sendPieces(call, checked(message));
-    this.finish(call, null);
-  }
-
-  #run(call: ServerRpc, action: () => void): void {
-    try {
-      action();
-    } catch (error) {
-      this.#failed(call, error);
-    }
-  }
-
-  /** A handler or a codec threw. A broken invariant is nobody's status: it goes on up. */
-  #failed(call: ServerRpc, error: unknown): void {
-    if (error instanceof AssertionError) throw error;
-    if (error instanceof GrpcError) {
-      this.finish(call, error);
-    } else {
-      this.#options.trace.error("a handler failed", { method: call.head?.path ?? "", error: String(error) });
-      this.finish(call, new GrpcError(StatusCode.INTERNAL, "internal error"));
-    }
-    if (call.handler !== null && !call.cancelled) this.#cancelled(call);
+  #letGo(call: ServerRpc): void {
+    this.#heldBytes -= call.heldBytes;
+    call.heldBytes = 0;
   }
 
   // ------------------------------------------------------------------------------------------------ responses go out
 
-  sendResponse(call: ServerRpc, bytes: Uint8Array): boolean {
-    if (call.detached) return true;
-    countSent(call, bytes.length);
+  protected transmit(call: ServerRpc, bytes: Uint8Array): boolean {
     this.#sendHead(call);
-    return this.#sentOne(call, this.http2.sender.send(call, bytes, false));
+    return this.http2.sender.send(call, bytes, false);
   }
 
-  sendPieces(call: ServerRpc, message: Pieces): boolean {
-    if (call.detached) return true;
-    countSent(call, message.length);
+  protected transmitPieces(call: ServerRpc, message: Pieces): boolean {
     this.#sendHead(call);
-    return this.#sentOne(call, this.http2.sender.sendPieces(call, message));
+    return this.http2.sender.sendPieces(call, message);
   }
 
   #sendHead(call: ServerRpc): void {
@@ -317,36 +222,12 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
     this.http2.headers(call, this.#blocks.head(), false);
   }
 
-  #sentOne(call: ServerRpc, more: boolean): boolean {
-    if (!more && call.route?.kind === "stream" && call.queuedBytes > this.#options.connectionQueueBytes) {
-      // A handler that does not wait for `drained` must not fill the memory.
-      this.#options.trace.warn("a stream's queue overflowed", { method: call.head?.path ?? "", remote: this.remote });
-      this.http2.streams.reset(call, ErrorCode.ENHANCE_YOUR_CALM);
-      this.#cancelled(call);
-    }
-    return more;
-  }
-
-  /** Ends a call with a status; the first end counts. */
-  finish(call: ServerRpc, error: GrpcError | null): void {
-    if (call.finished) return;
-    this.#count(call, error?.code ?? StatusCode.OK);
-    call.finished = true;
-    call.error = error;
-    this.#options.deadlines.remove(call);
-    if (call.detached) return;
+  protected transmitStatus(call: ServerRpc): void {
     this.http2.sender.end(call, "trailers");
   }
 
-  #count({ route, startedMs, waitsSinceMs, bodyBytes: requestBytes }: ServerRpc, code: number): void {
-    if (route === null) return;
-    route.counts.ended[code] = (route.counts.ended[code] ?? 0) + 1;
-    const { callEnded, slowCalls, clock } = this.#options;
-    callEnded?.(route.method, (clock.monotonicMs() - startedMs) / 1000);
-    if (slowCalls === null || waitsSinceMs === 0) return;
-    const tookMs = clock.monotonicMs() - waitsSinceMs;
-    const { path } = route.method;
-    if (tookMs > slowCalls.overMs) slowCalls.told({ path, remote: this.remote, tookMs, requestBytes });
+  protected overflowed(call: ServerRpc): void {
+    this.http2.streams.reset(call, ErrorCode.ENHANCE_YOUR_CALM);
   }
 
   trailers(call: ServerRpc): Uint8Array {
@@ -357,17 +238,8 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
     this.http2.streams.localEnd(call);
   }
 
-  drained(call: ServerRpc): void {
-    const handler = call.handler;
-    if (handler?.drained !== undefined) this.#run(call, () => handler.drained?.());
-  }
-
   get hasRoom(): boolean {
     return this.http2.sender.queuedBytes <= this.#options.connectionQueueBytes;
-  }
-
-  relieved(): void {
-    this.#late.relieved();
   }
 
   resumeCredit(call: ServerRpc): void {
@@ -378,29 +250,11 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
 
   #malformed(call: ServerRpc): void {
     this.http2.streams.reset(call, ErrorCode.PROTOCOL_ERROR);
-    this.#cancelled(call);
+    this.cancel(call);
   }
 
   reset(call: ServerRpc, _code: number, _byPeer: boolean): void {
-    this.#cancelled(call);
-  }
-
-  abort(call: ServerRpc, error: GrpcError): void {
-    if (call.finished) return;
-    this.finish(call, error);
-    this.#cancelled(call);
-  }
-
-  #cancelled(call: ServerRpc): void {
-    if (call.cancelled) return;
-    if (!call.finished) this.#count(call, StatusCode.CANCELLED);
-    call.cancelled = true;
-    call.finished = true;
-    this.#options.deadlines.remove(call);
-    const handler = call.handler;
-    call.handler = null;
-    if (handler !== null) this.#run(call, () => handler.cancelled());
-    for (const waiter of call.waiters ?? []) this.#run(call, waiter);
+    this.cancel(call);
   }
 
   settled(): void {}
@@ -414,33 +268,18 @@ export class ServerConnection implements Http2Owner<ServerRpc, RequestHead>, Cal
     if (error !== null) this.#options.trace.debug("connection broke", { remote: this.remote, error: error.message });
     for (const call of this.http2.streams.values()) {
       call.detached = true;
-      this.#cancelled(call);
+      this.cancel(call);
     }
     this.http2.streams.clear();
-    this.#late.close();
+    this.late.close();
   }
 
   released(call: ServerRpc): void {
-    this.#heldBytes -= call.heldBytes;
-    call.heldBytes = 0;
+    this.#letGo(call);
     if (this.#draining) queueMicrotask(() => this.#closeIfDrained());
   }
 
   #closeIfDrained(): void {
     if (this.#draining && this.http2.streams.size === 0) this.http2.close(null);
   }
-}
-
-function countSent({ route }: ServerRpc, bytes: number): void {
-  if (route === null) return;
-  route.counts.sentMessages++;
-  route.counts.sentBytes += bytes;
-}
-
-/** Refused as etcd refuses it, where it is longer than one message may be. */
-function checked(message: Pieces): Pieces {
-  const { length } = message;
-  if (length <= MESSAGE_MAX_BYTES) return message;
-  const text = `grpc: trying to send message larger than max (${length} vs. ${MESSAGE_MAX_BYTES})`;
-  throw new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text);
 }

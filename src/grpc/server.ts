@@ -3,22 +3,34 @@ import type { Method } from "../base/codec.ts";
 import type { Clock } from "../env/clock.ts";
 import type { ByteStream, StreamHandler } from "../env/streams.ts";
 import type { Trace } from "../env/trace.ts";
+import { Bugs } from "./bugs.ts";
 import { CallCounts } from "./call-counts.ts";
+import type { SlowCalls } from "./call-runner.ts";
 import { Deadlines, Expiring } from "./deadlines.ts";
 import { PREFACE } from "./frames.ts";
 import { Http1Connection, type Http1Handler } from "./http1.ts";
 import { AnswerTime } from "./late-answers.ts";
+import { LocalConnection } from "./local-connection.ts";
 import type { Route, ServerStream, UnaryHandler } from "./server-call.ts";
-import { ServerConnection, type ServerConnectionOptions, type SlowCalls } from "./server-connection.ts";
+import { type Gunzip, ServerConnection, type ServerConnectionOptions } from "./server-connection.ts";
 
+export type { SlowCall, SlowCalls } from "./call-runner.ts";
 export type { ServerCall, ServerStream, ServerStreamHandler, UnaryHandler } from "./server-call.ts";
-export type { SlowCall, SlowCalls } from "./server-connection.ts";
 
 export interface GrpcServerOptions {
   readonly trace: Trace;
   readonly clock: Clock;
-  /** Largest request message, and largest body of a plain HTTP request. Default 4 MiB, as in grpc. */
+  /** Largest request message, after decompression too. Default 4 MiB, as in grpc. */
   readonly maxRequestBytes?: number;
+  /** Largest body of a plain HTTP request. Default: `maxRequestBytes`. */
+  readonly maxBodyBytes?: number;
+  /** Decompresses requests with `grpc-encoding: gzip`. Default: they are refused. Responses are never compressed. */
+  readonly gunzip?: Gunzip;
+  /**
+   * A failed assertion, like any other exception, fails only the call or connection in which it is thrown. For servers
+   * whose handlers read state or queue work, and so cannot leave it half changed. Default: it ends the process.
+   */
+  readonly survivesAssertions?: boolean;
   /** Calls at a time on one connection. Default 4,096. */
   readonly maxConcurrentStreams?: number;
   /** Above this much unsent, a stream's `send` says to wait. Default 1 MiB. */
@@ -111,16 +123,25 @@ export class GrpcServer {
     stream.handle(accepted);
   }
 
+  /** For calls from inside this process, made for the client at `remote`. Needs no closing, but its calls do. */
+  connectLocally(remote: string): LocalConnection {
+    return new LocalConnection(remote, this.#connectionOptions());
+  }
+
   #connectionOptions(): ServerConnectionOptions {
     const options = this.#options;
+    const maxRequestBytes = options.maxRequestBytes ?? 4 * 1024 * 1024;
     return {
       trace: options.trace,
+      bugs: new Bugs(options.trace, options.survivesAssertions ?? false),
       clock: options.clock,
       deadlines: this.#deadlines,
       answerTime: this.#answerTime,
       routes: this.#routes,
       http1: this.#http1,
-      maxRequestBytes: options.maxRequestBytes ?? 4 * 1024 * 1024,
+      maxRequestBytes,
+      maxBodyBytes: options.maxBodyBytes ?? maxRequestBytes,
+      gunzip: options.gunzip ?? null,
       maxConcurrentStreams: options.maxConcurrentStreams ?? 4_096,
       streamQueueBytes: options.streamQueueBytes ?? 1024 * 1024,
       connectionQueueBytes: options.connectionQueueBytes ?? 64 * 1024 * 1024,
@@ -171,6 +192,8 @@ class Accepted extends Expiring implements StreamHandler {
   #first: Buffer = Buffer.alloc(0);
   /** An HTTP/2 client's SETTINGS came in time: now it has some longer for its first call. */
   #greeted = false;
+  /** An exception has left the connection in an unknown state: it is being destroyed. */
+  #isBroken = false;
 
   constructor(stream: ByteStream, options: ServerConnectionOptions, gone: (accepted: Accepted) => void) {
     super();
@@ -180,10 +203,29 @@ class Accepted extends Expiring implements StreamHandler {
   }
 
   data(bytes: Uint8Array): void {
+    if (this.#isBroken) return;
     const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    if (this.#http2 !== null) this.#http2.http2.data(buffer);
-    else if (this.#http1 !== null) this.#http1.data(buffer);
-    else this.#decide(buffer);
+    try {
+      if (this.#http2 !== null) this.#http2.http2.data(buffer);
+      else if (this.#http1 !== null) this.#http1.data(buffer);
+      else this.#decide(buffer);
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  #guarded(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  #failed(error: unknown): void {
+    this.#options.bugs.report("a connection failed", error, { remote: this.#stream.remote });
+    this.#isBroken = true;
+    this.#stream.destroy();
   }
 
   #decide(bytes: Buffer): void {
@@ -195,7 +237,9 @@ class Accepted extends Expiring implements StreamHandler {
       this.#http1.data(first);
     } else if (length === PREFACE.length) {
       this.#first = Buffer.alloc(0);
-      this.#http2 = new ServerConnection(this.#stream, this.#options);
+      this.#http2 = new ServerConnection(this.#stream, this.#options, (step) =>
+        setImmediate(() => this.#guarded(step)),
+      );
       this.#http2.http2.data(first.subarray(PREFACE.length));
     } else {
       this.#first = first;
@@ -203,24 +247,28 @@ class Accepted extends Expiring implements StreamHandler {
   }
 
   #makeHttp1(): Http1Connection {
-    const { trace, http1, maxRequestBytes, deadlines } = this.#options;
+    const { bugs, http1, maxBodyBytes, deadlines } = this.#options;
     return new Http1Connection(this.#stream, {
-      trace,
+      bugs,
       handler: http1,
-      maxBodyBytes: maxRequestBytes,
+      maxBodyBytes,
       received: () => deadlines.remove(this),
       answered: () => deadlines.add(this, HTTP1_IDLE_MS),
     });
   }
 
   drained(): void {
-    this.#http2?.http2.drained();
-    this.#http1?.drained();
+    this.#guarded(() => {
+      this.#http2?.http2.drained();
+      this.#http1?.drained();
+    });
   }
 
   closed(error: Error | null): void {
-    this.#http2?.http2.disconnected(error);
-    this.#http1?.closed();
+    this.#guarded(() => {
+      this.#http2?.http2.disconnected(error);
+      this.#http1?.closed();
+    });
     this.#gone(this);
   }
 

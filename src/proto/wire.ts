@@ -14,6 +14,7 @@ import { Writer } from "./writer.ts";
 export interface FieldInfo {
   /** As the .proto spells it. */
   readonly name: string;
+  readonly number: number;
   /** The message's property, or for a member of a oneof its `kind`. */
   readonly key: string;
   readonly type: "bool" | "uint32" | "int64" | "uint64" | "string" | "bytes" | "enum" | "message";

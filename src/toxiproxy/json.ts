@@ -152,7 +152,7 @@ export function floatField(object: JsonObject, name: string): number | undefined
 /** A 64-bit integer; beyond 2^53 it saturates. */
 export function integerField(object: JsonObject, name: string): number | undefined {
   return typedField(object, name, "int64", (value) => {
-    if (!(value instanceof NumberLiteral) || !/^-?\d+$/.test(value.text)) return undefined;
+    if (!(value instanceof NumberLiteral) || !/^-?\d{1,19}$/.test(value.text)) return undefined;
     if (BigInt.asIntN(64, BigInt(value.text)) !== BigInt(value.text)) return undefined;
     const number = Number(value.text);
     return Math.min(Number.MAX_SAFE_INTEGER, Math.max(Number.MIN_SAFE_INTEGER, number));

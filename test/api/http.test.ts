@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { MemberId } from "../../src/base/ids.ts";
 import type { StreamPeer } from "../../src/env/streams.ts";
 import { guarded, type HttpAccess } from "../../src/etcd/api/access.ts";
-import { type GatewayCalls, withGateway } from "../../src/etcd/api/gateway.ts";
+import { withGateway } from "../../src/etcd/api/gateway.ts";
 import { ETCD_ERRORS } from "../../src/etcd/errors.ts";
 import type { Http1Handler } from "../../src/grpc/http1.ts";
 import { AlarmType, RangeResponse } from "../../src/proto/gen/etcdserverpb.ts";
@@ -15,7 +15,7 @@ function requestOf(
   client: StreamPeer = {},
 ): Parameters<Http1Handler>[0] {
   const request = { method, path: "/", query: new URLSearchParams(), headers: new Map(Object.entries(headers)) };
-  return { ...request, body: new Uint8Array(0), client, whenCancelled() {} };
+  return { ...request, body: new Uint8Array(0), client, remote: "client:1", whenCancelled() {} };
 }
 
 test("health is a read, and says why when it fails", async (context) => {
@@ -120,9 +120,9 @@ test("browsers are told whose pages may read an answer, and a page is not fooled
 
 test("who calls in JSON with a certificate that names a user is told that the name does not count", async () => {
   let namesCount = true;
-  const calls: GatewayCalls = { unary: () => assert.fail("it is called"), stream: () => assert.fail("it is called") };
+  const server = { connectLocally: () => assert.fail("it is called") };
   const handler = withGateway(
-    calls,
+    server,
     () => ({ status: 200, body: "page" }),
     () => namesCount,
   );

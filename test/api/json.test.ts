@@ -1,7 +1,8 @@
 /** Messages and their JSON, by protobuf's rules. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromJson, JsonError, toJson } from "../../src/etcd/api/json.ts";
+import { fromJson, toJson } from "../../src/etcd/api/json.ts";
+import { JsonError } from "../../src/etcd/api/json-scanner.ts";
 import * as etcdserverpb from "../../src/proto/gen/etcdserverpb.ts";
 import type { MessageCodec } from "../../src/proto/wire.ts";
 import fc from "../support/fast-check.ts";

@@ -100,7 +100,7 @@ ${[...properties].reverse().map(generateWrite).join("\n")}
 function describeFields({ name, fields, oneof }: Property): string[] {
   return fields.map((field) => {
     const resolved = field.resolvedType;
-    const facts = [`name: "${field.name}"`, `key: "${oneof ? camelCase(field.name) : name}"`];
+    const facts = [`name: "${field.name}"`, `number: ${field.id}`, `key: "${oneof ? camelCase(field.name) : name}"`];
     facts.push(`type: "${resolved instanceof protobuf.Type ? "message" : resolved === null ? field.type : "enum"}"`);
     if (field.repeated) facts.push("repeated: true");
     if (field.options?.["jstype"] === "JS_STRING") facts.push("big: true");

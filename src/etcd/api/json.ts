@@ -1,27 +1,35 @@
 /** Messages as JSON, by protobuf's own mapping with the names of the .proto (protobuf.dev, "ProtoJSON Format"), as etcd's gateway has them. */
+import { NESTING_MAX } from "../../proto/reader.ts";
 import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../../proto/wire.ts";
+import { JsonError, JsonScanner } from "./json-scanner.ts";
 
-/** The text is not JSON, or not that of the message. */
-export class JsonError extends Error {
-  override readonly name = "JsonError";
+interface Schema {
+  readonly fields: readonly FieldInfo[];
+  /** By the name in the .proto, and by the same in camelCase. */
+  readonly byName: ReadonlyMap<string, FieldInfo>;
 }
 
-type Plain = Readonly<Record<string, unknown>>;
+const schemas = new Map<MessageCodec<unknown>, Schema>();
 
-const DEPTH_MAX = 100;
-/** Strings and what looks like a number. Each is taken whole, also where its end is missing: nothing is looked at twice, however long. */
-const STRINGS_AND_NUMBERS = /"(?:[^"\\]+|\\.)*"?|-?\d[\d.eE+-]*/g;
-/** A double may not hold it. */
-const LONG_NUMBER = /^-?\d{16,}$/;
+function schemaOf(codec: MessageCodec<unknown>): Schema {
+  let schema = schemas.get(codec);
+  if (schema === undefined) {
+    const fields = codec.fields();
+    const names = fields.flatMap((field) => [[camelCase(field.name), field] as const, [field.name, field] as const]);
+    schema = { fields, byName: new Map(names) };
+    schemas.set(codec, schema);
+  }
+  return schema;
+}
 
 // ------------------------------------------------------------------------------------------------------------- to JSON
 
 /** What is zero, empty or absent is left out. */
 export function toJson<Message>(codec: MessageCodec<Message>, message: Message): string {
   const parts: string[] = [];
-  for (const field of codec.fields()) {
+  for (const field of schemaOf(codec).fields) {
     const value = valueIn(field, message);
-    if (value === undefined || (field.oneof === undefined && isZero(value))) continue;
+    if (value === undefined || isOmitted(field, value)) continue;
     const text = field.repeated
       ? `[${(value as readonly unknown[]).map((item) => valueText(field, item)).join(",")}]`
       : valueText(field, value);
@@ -30,17 +38,20 @@ export function toJson<Message>(codec: MessageCodec<Message>, message: Message):
   return `{${parts.join(",")}}`;
 }
 
-function isZero(value: unknown): boolean {
+/** Whether JSON leaves the field out: it has its zero value, and is not the chosen member of a oneof. */
+export function isOmitted(field: FieldInfo, value: unknown): boolean {
+  if (field.oneof !== undefined) return false;
   if (value instanceof Uint8Array || typeof value === "string" || Array.isArray(value)) return value.length === 0;
   return value === null || value === 0 || value === 0n || value === false;
 }
 
-function valueText(field: FieldInfo, value: unknown): string {
+/** One value of the field: of a repeated field, one item. */
+export function valueText(field: FieldInfo, value: unknown): string {
   switch (field.type) {
     case "message":
       return toJson(field.message as MessageCodec<unknown>, value);
     case "bytes":
-      return `"${Buffer.from(value as Uint8Array).toString("base64")}"`;
+      return `"${base64Of(value as Uint8Array)}"`;
     case "int64":
     case "uint64":
       return `"${value}"`;
@@ -53,68 +64,95 @@ function valueText(field: FieldInfo, value: unknown): string {
   }
 }
 
+export function base64Of(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
+}
+
 // ----------------------------------------------------------------------------------------------------------- from JSON
 
-/** Names are taken as the .proto has them and in camelCase, numbers also as strings; unknown fields are ignored. Throws `JsonError`. */
+/**
+ * Names are taken as the .proto has them and in camelCase, numbers also as strings; unknown fields are ignored.
+ * Throws `JsonError`.
+ */
 export function fromJson<Message>(codec: MessageCodec<Message>, text: string): Message {
-  return readMessage(codec, parse(text), 0) as Message;
+  const json = new JsonScanner(text);
+  const message = readMessage(codec, json, 0) as Message;
+  if (!json.isAtEnd()) throw json.unexpected();
+  return message;
 }
 
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text.replace(STRINGS_AND_NUMBERS, (found) => (LONG_NUMBER.test(found) ? `"${found}"` : found)));
-  } catch (error) {
-    throw new JsonError(error instanceof Error ? error.message : String(error));
-  }
+/** The same for one or more messages in a row, each parsed when it is asked for. */
+export function* eachFromJson<Message>(codec: MessageCodec<Message>, text: string): Generator<Message, void> {
+  const json = new JsonScanner(text);
+  do yield readMessage(codec, json, 0) as Message;
+  while (!json.isAtEnd());
 }
 
-function readMessage(codec: MessageCodec<unknown>, json: unknown, depth: number): unknown {
-  if (typeof json !== "object" || json === null || Array.isArray(json)) throw new JsonError("an object is wanted");
-  if (depth > DEPTH_MAX) throw new JsonError("objects lie too deep in each other");
-  const object = json as Plain;
+function readMessage(codec: MessageCodec<unknown>, json: JsonScanner, depth: number): unknown {
+  if (!json.take("{")) throw json.isAtEnd() ? json.unexpected() : new JsonError("an object is wanted");
+  // The wire format's own limit, so that JSON takes exactly what gRPC takes.
+  if (depth > NESTING_MAX) throw new JsonError("messages are nested too deeply");
+  if (json.take("}")) return codec.create();
+  const { byName } = schemaOf(codec);
   const message: Record<string, unknown> = {};
-  for (const field of codec.fields()) {
-    const value = Object.hasOwn(object, field.name) ? object[field.name] : own(object, camelCase(field.name));
-    if (value === undefined || value === null) continue;
-    const read = (item: unknown): unknown => readValue(field, item, depth);
+  const seen: FieldInfo[] = [];
+  do {
+    const name = json.key();
+    const field = byName.get(name);
+    if (field === undefined) {
+      json.skipValue();
+      continue;
+    }
+    if (seen.includes(field)) throw new JsonError(`duplicate field "${name}"`);
+    seen.push(field);
+    if (json.take("null")) continue;
     if (field.oneof !== undefined) {
       if (message[field.oneof] !== undefined) throw new JsonError(`more than one of "${field.oneof}"`);
-      message[field.oneof] = { kind: field.key, value: read(value) };
-    } else if (!field.repeated) message[field.key] = read(value);
-    else if (Array.isArray(value)) message[field.key] = value.map(read);
-    else throw new JsonError(`"${field.name}": a list is wanted`);
-  }
+      message[field.oneof] = { kind: field.key, value: readValue(field, json, depth) };
+    } else message[field.key] = field.repeated ? readList(field, json, depth) : readValue(field, json, depth);
+  } while (json.continues("}"));
   return codec.create(message);
 }
 
-function own(object: Plain, name: string): unknown {
-  return Object.hasOwn(object, name) ? object[name] : undefined;
+function readList(field: FieldInfo, json: JsonScanner, depth: number): unknown[] {
+  if (!json.take("[")) throw wanted(field, "a list");
+  const items: unknown[] = [];
+  if (json.take("]")) return items;
+  do items.push(readValue(field, json, depth));
+  while (json.continues("]"));
+  return items;
 }
 
-function readValue(field: FieldInfo, value: unknown, depth: number): unknown {
-  const wanted = (what: string): JsonError => new JsonError(`"${field.name}": ${what} is wanted`);
+function readValue(field: FieldInfo, json: JsonScanner, depth: number): unknown {
   switch (field.type) {
     case "message":
-      return readMessage(field.message as MessageCodec<unknown>, value, depth + 1);
+      return readMessage(field.message as MessageCodec<unknown>, json, depth + 1);
     case "bool":
-      if (typeof value !== "boolean") throw wanted("true or false");
-      return value;
+      if (json.take("true")) return true;
+      return json.take("false") ? false : fail(wanted(field, "true or false"));
     case "string":
-      if (typeof value !== "string") throw wanted("a string");
-      return value;
-    case "bytes":
-      if (typeof value !== "string" || !isBase64(value)) throw wanted("base64");
-      return new Uint8Array(Buffer.from(value, "base64"));
+      return json.string() ?? fail(wanted(field, "a string"));
+    case "bytes": {
+      const text = json.string();
+      if (text === null || !isBase64(text)) throw wanted(field, "base64");
+      const bytes = Buffer.from(text, "base64");
+      return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+    }
     case "enum": {
-      const number = typeof value === "string" ? field.values?.[value] : value;
-      // One that nobody knows is passed on, as far as the wire can hold it.
+      const name = json.string();
+      const number = name === null ? Number(json.number() ?? Number.NaN) : field.values?.[name];
+      // A number without a name is passed on, as far as the wire can hold it.
       if (typeof number !== "number" || (number | 0) !== number)
-        throw wanted(`one of ${Object.keys(field.values ?? {}).join(", ")}`);
+        throw wanted(field, `one of ${Object.keys(field.values ?? {}).join(", ")}`);
       return number;
     }
     default:
-      return readInteger(field, value) ?? fail(wanted("a whole number"));
+      return readInteger(field, json) ?? fail(wanted(field, "a whole number"));
   }
+}
+
+function wanted({ name }: FieldInfo, what: string): JsonError {
+  return new JsonError(`"${name}": ${what} is wanted`);
 }
 
 /** In either alphabet, with all of its padding or none. */
@@ -122,15 +160,20 @@ function isBase64(text: string): boolean {
   return /^[\w+/-]*={0,2}$/.test(text) && text.length % 4 !== 1 && (text.length % 4 === 0 || !text.endsWith("="));
 }
 
-function readInteger({ type, big }: FieldInfo, value: unknown): number | bigint | null {
-  if (typeof value !== "number" && typeof value !== "string") return null;
-  const text = String(value);
-  if (!/^-?\d{1,20}$/.test(text)) return null;
+/** Revisions, limits and other ordinals saturate at the safe integers, as they do when read from the wire. */
+function readInteger({ type, big }: FieldInfo, json: JsonScanner): number | bigint | null {
+  const text = json.string() ?? plainDigits(json.number());
+  if (text === null || !/^-?\d{1,20}$/.test(text)) return null;
   const number = BigInt(text);
   const fits = type === "int64" ? BigInt.asIntN(64, number) : BigInt.asUintN(type === "uint64" ? 64 : 32, number);
   if (fits !== number) return null;
-  if (big) return number;
-  return Number.isSafeInteger(Number(number)) ? Number(number) : null;
+  return big ? number : Math.min(Number.MAX_SAFE_INTEGER, Math.max(Number.MIN_SAFE_INTEGER, Number(number)));
+}
+
+/** Writes 1e3 and 1000.0 as 1000. Null where a double cannot tell which integer is meant. */
+function plainDigits(literal: string | null): string | null {
+  if (literal === null || !/[.eE]/.test(literal)) return literal;
+  return Number.isSafeInteger(Number(literal)) ? String(Number(literal)) : null;
 }
 
 function fail(error: Error): never {

@@ -71,7 +71,8 @@ function isFullOfLearners(members: readonly ClusterMember[], learnersMax: number
 }
 
 function sharesUrl(members: readonly ClusterMember[], id: MemberId, peerUrls: readonly string[]): boolean {
-  return members.some((other) => other.id !== id && other.peerUrls.some((url) => peerUrls.includes(url)));
+  const urls = new Set(peerUrls);
+  return members.some((other) => other.id !== id && other.peerUrls.some((url) => urls.has(url)));
 }
 
 // ---------------------------------------------------------------------------------------- etcd's --strict-reconfig-check

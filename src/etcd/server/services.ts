@@ -1,6 +1,7 @@
 /** What a member serves to its clients, and what it does for them unasked. */
 import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import { gunzip } from "../../env/node/gzip.ts";
 import type { Trace } from "../../env/trace.ts";
 import { GrpcServer } from "../../grpc/server.ts";
 import { guarded } from "../api/access.ts";
@@ -9,7 +10,7 @@ import { ClientServer } from "../api/client-server.ts";
 import { serveCluster } from "../api/cluster.ts";
 import type { Durations } from "../api/durations.ts";
 import { serveElection } from "../api/election.ts";
-import { withGateway } from "../api/gateway.ts";
+import { gatewayBodyMaxBytes, withGateway } from "../api/gateway.ts";
 import { serveHealth } from "../api/health.ts";
 import { clientPages, monitoringPages, servePages } from "../api/http.ts";
 import { serveKv } from "../api/kv.ts";
@@ -27,7 +28,6 @@ import { Membership } from "../membership.ts";
 import type { PeerTransport } from "../peer/transport.ts";
 import type { Requests } from "../requests.ts";
 import { makeAuth } from "./auth.ts";
-import { callsTo } from "./loopback.ts";
 import { ownProcess } from "./own-process.ts";
 
 /** What a request may take beside its payload on the wire, as in etcd. */
@@ -56,7 +56,9 @@ export interface Served {
 export function makeServices(config: Config, served: Served, trace: Trace): Services {
   const { member, lessor, requests, transport, durations } = served;
   const { quotaBytes } = config;
-  const options = { trace, clock: nodeClock, maxRequestBytes: config.requestMaxBytes + GRPC_OVERHEAD_BYTES };
+  const maxRequestBytes = config.requestMaxBytes + GRPC_OVERHEAD_BYTES;
+  const maxBodyBytes = config.hasGateway ? gatewayBodyMaxBytes(maxRequestBytes) : maxRequestBytes;
+  const options = { trace, clock: nodeClock, maxRequestBytes, maxBodyBytes, gunzip, survivesAssertions: true };
   const { callers, requests: auth } = makeAuth(config.auth, member);
   const clients = new ClientServer({
     ...{ ...options, callers },
@@ -69,7 +71,7 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
     slowCalls: new SlowRequests(trace, nodeClock, config.slowRequestMs),
   });
   const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer(options);
-  const monitoring = new GrpcServer(options);
+  const monitoring = new GrpcServer({ ...options, maxBodyBytes: maxRequestBytes });
   const metrics = new Metrics({ member, quotaBytes, durations, process: ownProcess });
   const leases = new LeaseRequests(lessor, {
     clock: nodeClock,
@@ -94,11 +96,10 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
   durations.served(clients.calls.map(({ method }) => method));
   const pages = monitoringPages(member, requests, metrics);
   monitoring.http1(servePages(pages));
-  const gateway = config.hasGateway ? callsTo(clients) : null;
   const pagesServed = servePages(clientPages(pages, member, ownProcess));
   const namesCount = (): boolean => config.auth.certificatesCount && member.users.isEnabled;
   http.http1(
-    guarded(gateway === null ? pagesServed : withGateway(gateway, pagesServed, namesCount), {
+    guarded(config.hasGateway ? withGateway(clients, pagesServed, namesCount) : pagesServed, {
       origins: config.httpOrigins,
       hosts: config.httpHosts,
     }),
@@ -114,7 +115,6 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
       compaction?.stop();
       watchService.close();
       leaseService.close();
-      gateway?.close();
       await Promise.all([...new Set([clients, http, monitoring])].map((server) => server.close(STOP_GRACE_MS)));
     },
   };

@@ -17,7 +17,7 @@ export const UserAddOptions: MessageCodec<UserAddOptions> = messageCodec(
   readUserAddOptions,
   writeUserAddOptions,
   createUserAddOptions,
-  () => [{ name: "no_password", key: "noPassword", type: "bool" }],
+  () => [{ name: "no_password", number: 1, key: "noPassword", type: "bool" }],
 );
 
 function createUserAddOptions(partial: Partial<UserAddOptions> = {}): UserAddOptions {
@@ -53,10 +53,10 @@ export interface User {
 }
 
 export const User: MessageCodec<User> = messageCodec(readUser, writeUser, createUser, () => [
-  { name: "name", key: "name", type: "bytes" },
-  { name: "password", key: "password", type: "bytes" },
-  { name: "roles", key: "roles", type: "string", repeated: true },
-  { name: "options", key: "options", type: "message", message: UserAddOptions },
+  { name: "name", number: 1, key: "name", type: "bytes" },
+  { name: "password", number: 2, key: "password", type: "bytes" },
+  { name: "roles", number: 3, key: "roles", type: "string", repeated: true },
+  { name: "options", number: 4, key: "options", type: "message", message: UserAddOptions },
 ]);
 
 function createUser(partial: Partial<User> = {}): User {
@@ -126,9 +126,9 @@ export const Permission: MessageCodec<Permission> = messageCodec(
   writePermission,
   createPermission,
   () => [
-    { name: "permType", key: "permType", type: "enum", values: PermissionType },
-    { name: "key", key: "key", type: "bytes" },
-    { name: "range_end", key: "rangeEnd", type: "bytes" },
+    { name: "permType", number: 1, key: "permType", type: "enum", values: PermissionType },
+    { name: "key", number: 2, key: "key", type: "bytes" },
+    { name: "range_end", number: 3, key: "rangeEnd", type: "bytes" },
   ],
 );
 
@@ -181,8 +181,8 @@ export interface Role {
 }
 
 export const Role: MessageCodec<Role> = messageCodec(readRole, writeRole, createRole, () => [
-  { name: "name", key: "name", type: "bytes" },
-  { name: "keyPermission", key: "keyPermission", type: "message", repeated: true, message: Permission },
+  { name: "name", number: 1, key: "name", type: "bytes" },
+  { name: "keyPermission", number: 2, key: "keyPermission", type: "message", repeated: true, message: Permission },
 ]);
 
 function createRole(partial: Partial<Role> = {}): Role {

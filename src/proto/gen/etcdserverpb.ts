@@ -91,10 +91,10 @@ export const ResponseHeader: MessageCodec<ResponseHeader> = messageCodec(
   writeResponseHeader,
   createResponseHeader,
   () => [
-    { name: "cluster_id", key: "clusterId", type: "uint64", big: true },
-    { name: "member_id", key: "memberId", type: "uint64", big: true },
-    { name: "revision", key: "revision", type: "int64" },
-    { name: "raft_term", key: "raftTerm", type: "uint64" },
+    { name: "cluster_id", number: 1, key: "clusterId", type: "uint64", big: true },
+    { name: "member_id", number: 2, key: "memberId", type: "uint64", big: true },
+    { name: "revision", number: 3, key: "revision", type: "int64" },
+    { name: "raft_term", number: 4, key: "raftTerm", type: "uint64" },
   ],
 );
 
@@ -170,19 +170,19 @@ export const RangeRequest: MessageCodec<RangeRequest> = messageCodec(
   writeRangeRequest,
   createRangeRequest,
   () => [
-    { name: "key", key: "key", type: "bytes" },
-    { name: "range_end", key: "rangeEnd", type: "bytes" },
-    { name: "limit", key: "limit", type: "int64" },
-    { name: "revision", key: "revision", type: "int64" },
-    { name: "sort_order", key: "sortOrder", type: "enum", values: SortOrder },
-    { name: "sort_target", key: "sortTarget", type: "enum", values: SortTarget },
-    { name: "serializable", key: "serializable", type: "bool" },
-    { name: "keys_only", key: "keysOnly", type: "bool" },
-    { name: "count_only", key: "countOnly", type: "bool" },
-    { name: "min_mod_revision", key: "minModRevision", type: "int64" },
-    { name: "max_mod_revision", key: "maxModRevision", type: "int64" },
-    { name: "min_create_revision", key: "minCreateRevision", type: "int64" },
-    { name: "max_create_revision", key: "maxCreateRevision", type: "int64" },
+    { name: "key", number: 1, key: "key", type: "bytes" },
+    { name: "range_end", number: 2, key: "rangeEnd", type: "bytes" },
+    { name: "limit", number: 3, key: "limit", type: "int64" },
+    { name: "revision", number: 4, key: "revision", type: "int64" },
+    { name: "sort_order", number: 5, key: "sortOrder", type: "enum", values: SortOrder },
+    { name: "sort_target", number: 6, key: "sortTarget", type: "enum", values: SortTarget },
+    { name: "serializable", number: 7, key: "serializable", type: "bool" },
+    { name: "keys_only", number: 8, key: "keysOnly", type: "bool" },
+    { name: "count_only", number: 9, key: "countOnly", type: "bool" },
+    { name: "min_mod_revision", number: 10, key: "minModRevision", type: "int64" },
+    { name: "max_mod_revision", number: 11, key: "maxModRevision", type: "int64" },
+    { name: "min_create_revision", number: 12, key: "minCreateRevision", type: "int64" },
+    { name: "max_create_revision", number: 13, key: "maxCreateRevision", type: "int64" },
   ],
 );
 
@@ -335,10 +335,10 @@ export const RangeResponse: MessageCodec<RangeResponse> = messageCodec(
   writeRangeResponse,
   createRangeResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "kvs", key: "kvs", type: "message", repeated: true, message: KeyValue },
-    { name: "more", key: "more", type: "bool" },
-    { name: "count", key: "count", type: "int64" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "kvs", number: 2, key: "kvs", type: "message", repeated: true, message: KeyValue },
+    { name: "more", number: 3, key: "more", type: "bool" },
+    { name: "count", number: 4, key: "count", type: "int64" },
   ],
 );
 
@@ -417,12 +417,12 @@ export const PutRequest: MessageCodec<PutRequest> = messageCodec(
   writePutRequest,
   createPutRequest,
   () => [
-    { name: "key", key: "key", type: "bytes" },
-    { name: "value", key: "value", type: "bytes" },
-    { name: "lease", key: "lease", type: "int64", big: true },
-    { name: "prev_kv", key: "prevKv", type: "bool" },
-    { name: "ignore_value", key: "ignoreValue", type: "bool" },
-    { name: "ignore_lease", key: "ignoreLease", type: "bool" },
+    { name: "key", number: 1, key: "key", type: "bytes" },
+    { name: "value", number: 2, key: "value", type: "bytes" },
+    { name: "lease", number: 3, key: "lease", type: "int64", big: true },
+    { name: "prev_kv", number: 4, key: "prevKv", type: "bool" },
+    { name: "ignore_value", number: 5, key: "ignoreValue", type: "bool" },
+    { name: "ignore_lease", number: 6, key: "ignoreLease", type: "bool" },
   ],
 );
 
@@ -503,8 +503,8 @@ export const PutResponse: MessageCodec<PutResponse> = messageCodec(
   writePutResponse,
   createPutResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "prev_kv", key: "prevKv", type: "message", message: KeyValue },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "prev_kv", number: 2, key: "prevKv", type: "message", message: KeyValue },
   ],
 );
 
@@ -561,9 +561,9 @@ export const DeleteRangeRequest: MessageCodec<DeleteRangeRequest> = messageCodec
   writeDeleteRangeRequest,
   createDeleteRangeRequest,
   () => [
-    { name: "key", key: "key", type: "bytes" },
-    { name: "range_end", key: "rangeEnd", type: "bytes" },
-    { name: "prev_kv", key: "prevKv", type: "bool" },
+    { name: "key", number: 1, key: "key", type: "bytes" },
+    { name: "range_end", number: 2, key: "rangeEnd", type: "bytes" },
+    { name: "prev_kv", number: 3, key: "prevKv", type: "bool" },
   ],
 );
 
@@ -621,9 +621,9 @@ export const DeleteRangeResponse: MessageCodec<DeleteRangeResponse> = messageCod
   writeDeleteRangeResponse,
   createDeleteRangeResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "deleted", key: "deleted", type: "int64" },
-    { name: "prev_kvs", key: "prevKvs", type: "message", repeated: true, message: KeyValue },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "deleted", number: 2, key: "deleted", type: "int64" },
+    { name: "prev_kvs", number: 3, key: "prevKvs", type: "message", repeated: true, message: KeyValue },
   ],
 );
 
@@ -686,16 +686,17 @@ export interface RequestOp {
 }
 
 export const RequestOp: MessageCodec<RequestOp> = messageCodec(readRequestOp, writeRequestOp, createRequestOp, () => [
-  { name: "request_range", key: "requestRange", type: "message", oneof: "request", message: RangeRequest },
-  { name: "request_put", key: "requestPut", type: "message", oneof: "request", message: PutRequest },
+  { name: "request_range", number: 1, key: "requestRange", type: "message", oneof: "request", message: RangeRequest },
+  { name: "request_put", number: 2, key: "requestPut", type: "message", oneof: "request", message: PutRequest },
   {
     name: "request_delete_range",
+    number: 3,
     key: "requestDeleteRange",
     type: "message",
     oneof: "request",
     message: DeleteRangeRequest,
   },
-  { name: "request_txn", key: "requestTxn", type: "message", oneof: "request", message: TxnRequest },
+  { name: "request_txn", number: 4, key: "requestTxn", type: "message", oneof: "request", message: TxnRequest },
 ]);
 
 function createRequestOp(partial: Partial<RequestOp> = {}): RequestOp {
@@ -783,16 +784,24 @@ export const ResponseOp: MessageCodec<ResponseOp> = messageCodec(
   writeResponseOp,
   createResponseOp,
   () => [
-    { name: "response_range", key: "responseRange", type: "message", oneof: "response", message: RangeResponse },
-    { name: "response_put", key: "responsePut", type: "message", oneof: "response", message: PutResponse },
+    {
+      name: "response_range",
+      number: 1,
+      key: "responseRange",
+      type: "message",
+      oneof: "response",
+      message: RangeResponse,
+    },
+    { name: "response_put", number: 2, key: "responsePut", type: "message", oneof: "response", message: PutResponse },
     {
       name: "response_delete_range",
+      number: 3,
       key: "responseDeleteRange",
       type: "message",
       oneof: "response",
       message: DeleteRangeResponse,
     },
-    { name: "response_txn", key: "responseTxn", type: "message", oneof: "response", message: TxnResponse },
+    { name: "response_txn", number: 4, key: "responseTxn", type: "message", oneof: "response", message: TxnResponse },
   ],
 );
 
@@ -882,15 +891,15 @@ export interface Compare {
 }
 
 export const Compare: MessageCodec<Compare> = messageCodec(readCompare, writeCompare, createCompare, () => [
-  { name: "result", key: "result", type: "enum", values: CompareResult },
-  { name: "target", key: "target", type: "enum", values: CompareTarget },
-  { name: "key", key: "key", type: "bytes" },
-  { name: "version", key: "version", type: "int64", oneof: "targetUnion" },
-  { name: "create_revision", key: "createRevision", type: "int64", oneof: "targetUnion" },
-  { name: "mod_revision", key: "modRevision", type: "int64", oneof: "targetUnion" },
-  { name: "value", key: "value", type: "bytes", oneof: "targetUnion" },
-  { name: "lease", key: "lease", type: "int64", big: true, oneof: "targetUnion" },
-  { name: "range_end", key: "rangeEnd", type: "bytes" },
+  { name: "result", number: 1, key: "result", type: "enum", values: CompareResult },
+  { name: "target", number: 2, key: "target", type: "enum", values: CompareTarget },
+  { name: "key", number: 3, key: "key", type: "bytes" },
+  { name: "version", number: 4, key: "version", type: "int64", oneof: "targetUnion" },
+  { name: "create_revision", number: 5, key: "createRevision", type: "int64", oneof: "targetUnion" },
+  { name: "mod_revision", number: 6, key: "modRevision", type: "int64", oneof: "targetUnion" },
+  { name: "value", number: 7, key: "value", type: "bytes", oneof: "targetUnion" },
+  { name: "lease", number: 8, key: "lease", type: "int64", big: true, oneof: "targetUnion" },
+  { name: "range_end", number: 64, key: "rangeEnd", type: "bytes" },
 ]);
 
 function createCompare(partial: Partial<Compare> = {}): Compare {
@@ -991,9 +1000,9 @@ export const TxnRequest: MessageCodec<TxnRequest> = messageCodec(
   writeTxnRequest,
   createTxnRequest,
   () => [
-    { name: "compare", key: "compare", type: "message", repeated: true, message: Compare },
-    { name: "success", key: "success", type: "message", repeated: true, message: RequestOp },
-    { name: "failure", key: "failure", type: "message", repeated: true, message: RequestOp },
+    { name: "compare", number: 1, key: "compare", type: "message", repeated: true, message: Compare },
+    { name: "success", number: 2, key: "success", type: "message", repeated: true, message: RequestOp },
+    { name: "failure", number: 3, key: "failure", type: "message", repeated: true, message: RequestOp },
   ],
 );
 
@@ -1062,9 +1071,9 @@ export const TxnResponse: MessageCodec<TxnResponse> = messageCodec(
   writeTxnResponse,
   createTxnResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "succeeded", key: "succeeded", type: "bool" },
-    { name: "responses", key: "responses", type: "message", repeated: true, message: ResponseOp },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "succeeded", number: 2, key: "succeeded", type: "bool" },
+    { name: "responses", number: 3, key: "responses", type: "message", repeated: true, message: ResponseOp },
   ],
 );
 
@@ -1127,8 +1136,8 @@ export const CompactionRequest: MessageCodec<CompactionRequest> = messageCodec(
   writeCompactionRequest,
   createCompactionRequest,
   () => [
-    { name: "revision", key: "revision", type: "int64" },
-    { name: "physical", key: "physical", type: "bool" },
+    { name: "revision", number: 1, key: "revision", type: "int64" },
+    { name: "physical", number: 2, key: "physical", type: "bool" },
   ],
 );
 
@@ -1172,7 +1181,7 @@ export const CompactionResponse: MessageCodec<CompactionResponse> = messageCodec
   readCompactionResponse,
   writeCompactionResponse,
   createCompactionResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createCompactionResponse(partial: Partial<CompactionResponse> = {}): CompactionResponse {
@@ -1233,7 +1242,7 @@ export const HashKVRequest: MessageCodec<HashKVRequest> = messageCodec(
   readHashKVRequest,
   writeHashKVRequest,
   createHashKVRequest,
-  () => [{ name: "revision", key: "revision", type: "int64" }],
+  () => [{ name: "revision", number: 1, key: "revision", type: "int64" }],
 );
 
 function createHashKVRequest(partial: Partial<HashKVRequest> = {}): HashKVRequest {
@@ -1273,10 +1282,10 @@ export const HashKVResponse: MessageCodec<HashKVResponse> = messageCodec(
   writeHashKVResponse,
   createHashKVResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "hash", key: "hash", type: "uint32" },
-    { name: "compact_revision", key: "compactRevision", type: "int64" },
-    { name: "hash_revision", key: "hashRevision", type: "int64" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "hash", number: 2, key: "hash", type: "uint32" },
+    { name: "compact_revision", number: 3, key: "compactRevision", type: "int64" },
+    { name: "hash_revision", number: 4, key: "hashRevision", type: "int64" },
   ],
 );
 
@@ -1346,8 +1355,8 @@ export const HashResponse: MessageCodec<HashResponse> = messageCodec(
   writeHashResponse,
   createHashResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "hash", key: "hash", type: "uint32" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "hash", number: 2, key: "hash", type: "uint32" },
   ],
 );
 
@@ -1420,10 +1429,10 @@ export const SnapshotResponse: MessageCodec<SnapshotResponse> = messageCodec(
   writeSnapshotResponse,
   createSnapshotResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "remaining_bytes", key: "remainingBytes", type: "uint64" },
-    { name: "blob", key: "blob", type: "bytes" },
-    { name: "version", key: "version", type: "string" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "remaining_bytes", number: 2, key: "remainingBytes", type: "uint64" },
+    { name: "blob", number: 3, key: "blob", type: "bytes" },
+    { name: "version", number: 4, key: "version", type: "string" },
   ],
 );
 
@@ -1498,6 +1507,7 @@ export const WatchRequest: MessageCodec<WatchRequest> = messageCodec(
   () => [
     {
       name: "create_request",
+      number: 1,
       key: "createRequest",
       type: "message",
       oneof: "requestUnion",
@@ -1505,6 +1515,7 @@ export const WatchRequest: MessageCodec<WatchRequest> = messageCodec(
     },
     {
       name: "cancel_request",
+      number: 2,
       key: "cancelRequest",
       type: "message",
       oneof: "requestUnion",
@@ -1512,6 +1523,7 @@ export const WatchRequest: MessageCodec<WatchRequest> = messageCodec(
     },
     {
       name: "progress_request",
+      number: 3,
       key: "progressRequest",
       type: "message",
       oneof: "requestUnion",
@@ -1595,14 +1607,14 @@ export const WatchCreateRequest: MessageCodec<WatchCreateRequest> = messageCodec
   writeWatchCreateRequest,
   createWatchCreateRequest,
   () => [
-    { name: "key", key: "key", type: "bytes" },
-    { name: "range_end", key: "rangeEnd", type: "bytes" },
-    { name: "start_revision", key: "startRevision", type: "int64" },
-    { name: "progress_notify", key: "progressNotify", type: "bool" },
-    { name: "filters", key: "filters", type: "enum", repeated: true, values: FilterType },
-    { name: "prev_kv", key: "prevKv", type: "bool" },
-    { name: "watch_id", key: "watchId", type: "int64", big: true },
-    { name: "fragment", key: "fragment", type: "bool" },
+    { name: "key", number: 1, key: "key", type: "bytes" },
+    { name: "range_end", number: 2, key: "rangeEnd", type: "bytes" },
+    { name: "start_revision", number: 3, key: "startRevision", type: "int64" },
+    { name: "progress_notify", number: 4, key: "progressNotify", type: "bool" },
+    { name: "filters", number: 5, key: "filters", type: "enum", repeated: true, values: FilterType },
+    { name: "prev_kv", number: 6, key: "prevKv", type: "bool" },
+    { name: "watch_id", number: 7, key: "watchId", type: "int64", big: true },
+    { name: "fragment", number: 8, key: "fragment", type: "bool" },
   ],
 );
 
@@ -1707,7 +1719,7 @@ export const WatchCancelRequest: MessageCodec<WatchCancelRequest> = messageCodec
   readWatchCancelRequest,
   writeWatchCancelRequest,
   createWatchCancelRequest,
-  () => [{ name: "watch_id", key: "watchId", type: "int64", big: true }],
+  () => [{ name: "watch_id", number: 1, key: "watchId", type: "int64", big: true }],
 );
 
 function createWatchCancelRequest(partial: Partial<WatchCancelRequest> = {}): WatchCancelRequest {
@@ -1771,14 +1783,14 @@ export const WatchResponse: MessageCodec<WatchResponse> = messageCodec(
   writeWatchResponse,
   createWatchResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "watch_id", key: "watchId", type: "int64", big: true },
-    { name: "created", key: "created", type: "bool" },
-    { name: "canceled", key: "canceled", type: "bool" },
-    { name: "compact_revision", key: "compactRevision", type: "int64" },
-    { name: "cancel_reason", key: "cancelReason", type: "string" },
-    { name: "fragment", key: "fragment", type: "bool" },
-    { name: "events", key: "events", type: "message", repeated: true, message: Event },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "watch_id", number: 2, key: "watchId", type: "int64", big: true },
+    { name: "created", number: 3, key: "created", type: "bool" },
+    { name: "canceled", number: 4, key: "canceled", type: "bool" },
+    { name: "compact_revision", number: 5, key: "compactRevision", type: "int64" },
+    { name: "cancel_reason", number: 6, key: "cancelReason", type: "string" },
+    { name: "fragment", number: 7, key: "fragment", type: "bool" },
+    { name: "events", number: 11, key: "events", type: "message", repeated: true, message: Event },
   ],
 );
 
@@ -1885,8 +1897,8 @@ export const LeaseGrantRequest: MessageCodec<LeaseGrantRequest> = messageCodec(
   writeLeaseGrantRequest,
   createLeaseGrantRequest,
   () => [
-    { name: "TTL", key: "ttl", type: "int64" },
-    { name: "ID", key: "id", type: "int64", big: true },
+    { name: "TTL", number: 1, key: "ttl", type: "int64" },
+    { name: "ID", number: 2, key: "id", type: "int64", big: true },
   ],
 );
 
@@ -1934,10 +1946,10 @@ export const LeaseGrantResponse: MessageCodec<LeaseGrantResponse> = messageCodec
   writeLeaseGrantResponse,
   createLeaseGrantResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "ID", key: "id", type: "int64", big: true },
-    { name: "TTL", key: "ttl", type: "int64" },
-    { name: "error", key: "error", type: "string" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "ID", number: 2, key: "id", type: "int64", big: true },
+    { name: "TTL", number: 3, key: "ttl", type: "int64" },
+    { name: "error", number: 4, key: "error", type: "string" },
   ],
 );
 
@@ -2000,7 +2012,7 @@ export const LeaseRevokeRequest: MessageCodec<LeaseRevokeRequest> = messageCodec
   readLeaseRevokeRequest,
   writeLeaseRevokeRequest,
   createLeaseRevokeRequest,
-  () => [{ name: "ID", key: "id", type: "int64", big: true }],
+  () => [{ name: "ID", number: 1, key: "id", type: "int64", big: true }],
 );
 
 function createLeaseRevokeRequest(partial: Partial<LeaseRevokeRequest> = {}): LeaseRevokeRequest {
@@ -2036,7 +2048,7 @@ export const LeaseRevokeResponse: MessageCodec<LeaseRevokeResponse> = messageCod
   readLeaseRevokeResponse,
   writeLeaseRevokeResponse,
   createLeaseRevokeResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createLeaseRevokeResponse(partial: Partial<LeaseRevokeResponse> = {}): LeaseRevokeResponse {
@@ -2079,8 +2091,8 @@ export const LeaseCheckpoint: MessageCodec<LeaseCheckpoint> = messageCodec(
   writeLeaseCheckpoint,
   createLeaseCheckpoint,
   () => [
-    { name: "ID", key: "id", type: "int64", big: true },
-    { name: "remaining_TTL", key: "remainingTtl", type: "int64" },
+    { name: "ID", number: 1, key: "id", type: "int64", big: true },
+    { name: "remaining_TTL", number: 2, key: "remainingTtl", type: "int64" },
   ],
 );
 
@@ -2124,7 +2136,9 @@ export const LeaseCheckpointRequest: MessageCodec<LeaseCheckpointRequest> = mess
   readLeaseCheckpointRequest,
   writeLeaseCheckpointRequest,
   createLeaseCheckpointRequest,
-  () => [{ name: "checkpoints", key: "checkpoints", type: "message", repeated: true, message: LeaseCheckpoint }],
+  () => [
+    { name: "checkpoints", number: 1, key: "checkpoints", type: "message", repeated: true, message: LeaseCheckpoint },
+  ],
 );
 
 function createLeaseCheckpointRequest(partial: Partial<LeaseCheckpointRequest> = {}): LeaseCheckpointRequest {
@@ -2165,7 +2179,7 @@ export const LeaseCheckpointResponse: MessageCodec<LeaseCheckpointResponse> = me
   readLeaseCheckpointResponse,
   writeLeaseCheckpointResponse,
   createLeaseCheckpointResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createLeaseCheckpointResponse(partial: Partial<LeaseCheckpointResponse> = {}): LeaseCheckpointResponse {
@@ -2206,7 +2220,7 @@ export const LeaseKeepAliveRequest: MessageCodec<LeaseKeepAliveRequest> = messag
   readLeaseKeepAliveRequest,
   writeLeaseKeepAliveRequest,
   createLeaseKeepAliveRequest,
-  () => [{ name: "ID", key: "id", type: "int64", big: true }],
+  () => [{ name: "ID", number: 1, key: "id", type: "int64", big: true }],
 );
 
 function createLeaseKeepAliveRequest(partial: Partial<LeaseKeepAliveRequest> = {}): LeaseKeepAliveRequest {
@@ -2245,9 +2259,9 @@ export const LeaseKeepAliveResponse: MessageCodec<LeaseKeepAliveResponse> = mess
   writeLeaseKeepAliveResponse,
   createLeaseKeepAliveResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "ID", key: "id", type: "int64", big: true },
-    { name: "TTL", key: "ttl", type: "int64" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "ID", number: 2, key: "id", type: "int64", big: true },
+    { name: "TTL", number: 3, key: "ttl", type: "int64" },
   ],
 );
 
@@ -2305,8 +2319,8 @@ export const LeaseTimeToLiveRequest: MessageCodec<LeaseTimeToLiveRequest> = mess
   writeLeaseTimeToLiveRequest,
   createLeaseTimeToLiveRequest,
   () => [
-    { name: "ID", key: "id", type: "int64", big: true },
-    { name: "keys", key: "keys", type: "bool" },
+    { name: "ID", number: 1, key: "id", type: "int64", big: true },
+    { name: "keys", number: 2, key: "keys", type: "bool" },
   ],
 );
 
@@ -2355,11 +2369,11 @@ export const LeaseTimeToLiveResponse: MessageCodec<LeaseTimeToLiveResponse> = me
   writeLeaseTimeToLiveResponse,
   createLeaseTimeToLiveResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "ID", key: "id", type: "int64", big: true },
-    { name: "TTL", key: "ttl", type: "int64" },
-    { name: "grantedTTL", key: "grantedTtl", type: "int64" },
-    { name: "keys", key: "keys", type: "bytes", repeated: true },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "ID", number: 2, key: "id", type: "int64", big: true },
+    { name: "TTL", number: 3, key: "ttl", type: "int64" },
+    { name: "grantedTTL", number: 4, key: "grantedTtl", type: "int64" },
+    { name: "keys", number: 5, key: "keys", type: "bytes", repeated: true },
   ],
 );
 
@@ -2455,7 +2469,7 @@ export const LeaseStatus: MessageCodec<LeaseStatus> = messageCodec(
   readLeaseStatus,
   writeLeaseStatus,
   createLeaseStatus,
-  () => [{ name: "ID", key: "id", type: "int64", big: true }],
+  () => [{ name: "ID", number: 1, key: "id", type: "int64", big: true }],
 );
 
 function createLeaseStatus(partial: Partial<LeaseStatus> = {}): LeaseStatus {
@@ -2493,8 +2507,8 @@ export const LeaseLeasesResponse: MessageCodec<LeaseLeasesResponse> = messageCod
   writeLeaseLeasesResponse,
   createLeaseLeasesResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "leases", key: "leases", type: "message", repeated: true, message: LeaseStatus },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "leases", number: 2, key: "leases", type: "message", repeated: true, message: LeaseStatus },
   ],
 );
 
@@ -2549,11 +2563,11 @@ export interface Member {
 }
 
 export const Member: MessageCodec<Member> = messageCodec(readMember, writeMember, createMember, () => [
-  { name: "ID", key: "id", type: "uint64", big: true },
-  { name: "name", key: "name", type: "string" },
-  { name: "peerURLs", key: "peerUrls", type: "string", repeated: true },
-  { name: "clientURLs", key: "clientUrls", type: "string", repeated: true },
-  { name: "isLearner", key: "isLearner", type: "bool" },
+  { name: "ID", number: 1, key: "id", type: "uint64", big: true },
+  { name: "name", number: 2, key: "name", type: "string" },
+  { name: "peerURLs", number: 3, key: "peerUrls", type: "string", repeated: true },
+  { name: "clientURLs", number: 4, key: "clientUrls", type: "string", repeated: true },
+  { name: "isLearner", number: 5, key: "isLearner", type: "bool" },
 ]);
 
 function createMember(partial: Partial<Member> = {}): Member {
@@ -2625,8 +2639,8 @@ export const MemberAddRequest: MessageCodec<MemberAddRequest> = messageCodec(
   writeMemberAddRequest,
   createMemberAddRequest,
   () => [
-    { name: "peerURLs", key: "peerUrls", type: "string", repeated: true },
-    { name: "isLearner", key: "isLearner", type: "bool" },
+    { name: "peerURLs", number: 1, key: "peerUrls", type: "string", repeated: true },
+    { name: "isLearner", number: 2, key: "isLearner", type: "bool" },
   ],
 );
 
@@ -2673,9 +2687,9 @@ export const MemberAddResponse: MessageCodec<MemberAddResponse> = messageCodec(
   writeMemberAddResponse,
   createMemberAddResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "member", key: "member", type: "message", message: Member },
-    { name: "members", key: "members", type: "message", repeated: true, message: Member },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "member", number: 2, key: "member", type: "message", message: Member },
+    { name: "members", number: 3, key: "members", type: "message", repeated: true, message: Member },
   ],
 );
 
@@ -2741,7 +2755,7 @@ export const MemberRemoveRequest: MessageCodec<MemberRemoveRequest> = messageCod
   readMemberRemoveRequest,
   writeMemberRemoveRequest,
   createMemberRemoveRequest,
-  () => [{ name: "ID", key: "id", type: "uint64", big: true }],
+  () => [{ name: "ID", number: 1, key: "id", type: "uint64", big: true }],
 );
 
 function createMemberRemoveRequest(partial: Partial<MemberRemoveRequest> = {}): MemberRemoveRequest {
@@ -2779,8 +2793,8 @@ export const MemberRemoveResponse: MessageCodec<MemberRemoveResponse> = messageC
   writeMemberRemoveResponse,
   createMemberRemoveResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "members", key: "members", type: "message", repeated: true, message: Member },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "members", number: 2, key: "members", type: "message", repeated: true, message: Member },
   ],
 );
 
@@ -2836,8 +2850,8 @@ export const MemberUpdateRequest: MessageCodec<MemberUpdateRequest> = messageCod
   writeMemberUpdateRequest,
   createMemberUpdateRequest,
   () => [
-    { name: "ID", key: "id", type: "uint64", big: true },
-    { name: "peerURLs", key: "peerUrls", type: "string", repeated: true },
+    { name: "ID", number: 1, key: "id", type: "uint64", big: true },
+    { name: "peerURLs", number: 2, key: "peerUrls", type: "string", repeated: true },
   ],
 );
 
@@ -2883,8 +2897,8 @@ export const MemberUpdateResponse: MessageCodec<MemberUpdateResponse> = messageC
   writeMemberUpdateResponse,
   createMemberUpdateResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "members", key: "members", type: "message", repeated: true, message: Member },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "members", number: 2, key: "members", type: "message", repeated: true, message: Member },
   ],
 );
 
@@ -2938,7 +2952,7 @@ export const MemberListRequest: MessageCodec<MemberListRequest> = messageCodec(
   readMemberListRequest,
   writeMemberListRequest,
   createMemberListRequest,
-  () => [{ name: "linearizable", key: "linearizable", type: "bool" }],
+  () => [{ name: "linearizable", number: 1, key: "linearizable", type: "bool" }],
 );
 
 function createMemberListRequest(partial: Partial<MemberListRequest> = {}): MemberListRequest {
@@ -2976,8 +2990,8 @@ export const MemberListResponse: MessageCodec<MemberListResponse> = messageCodec
   writeMemberListResponse,
   createMemberListResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "members", key: "members", type: "message", repeated: true, message: Member },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "members", number: 2, key: "members", type: "message", repeated: true, message: Member },
   ],
 );
 
@@ -3031,7 +3045,7 @@ export const MemberPromoteRequest: MessageCodec<MemberPromoteRequest> = messageC
   readMemberPromoteRequest,
   writeMemberPromoteRequest,
   createMemberPromoteRequest,
-  () => [{ name: "ID", key: "id", type: "uint64", big: true }],
+  () => [{ name: "ID", number: 1, key: "id", type: "uint64", big: true }],
 );
 
 function createMemberPromoteRequest(partial: Partial<MemberPromoteRequest> = {}): MemberPromoteRequest {
@@ -3069,8 +3083,8 @@ export const MemberPromoteResponse: MessageCodec<MemberPromoteResponse> = messag
   writeMemberPromoteResponse,
   createMemberPromoteResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "members", key: "members", type: "message", repeated: true, message: Member },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "members", number: 2, key: "members", type: "message", repeated: true, message: Member },
   ],
 );
 
@@ -3144,7 +3158,7 @@ export const DefragmentResponse: MessageCodec<DefragmentResponse> = messageCodec
   readDefragmentResponse,
   writeDefragmentResponse,
   createDefragmentResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createDefragmentResponse(partial: Partial<DefragmentResponse> = {}): DefragmentResponse {
@@ -3185,7 +3199,7 @@ export const MoveLeaderRequest: MessageCodec<MoveLeaderRequest> = messageCodec(
   readMoveLeaderRequest,
   writeMoveLeaderRequest,
   createMoveLeaderRequest,
-  () => [{ name: "targetID", key: "targetId", type: "uint64", big: true }],
+  () => [{ name: "targetID", number: 1, key: "targetId", type: "uint64", big: true }],
 );
 
 function createMoveLeaderRequest(partial: Partial<MoveLeaderRequest> = {}): MoveLeaderRequest {
@@ -3221,7 +3235,7 @@ export const MoveLeaderResponse: MessageCodec<MoveLeaderResponse> = messageCodec
   readMoveLeaderResponse,
   writeMoveLeaderResponse,
   createMoveLeaderResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createMoveLeaderResponse(partial: Partial<MoveLeaderResponse> = {}): MoveLeaderResponse {
@@ -3265,9 +3279,9 @@ export const AlarmRequest: MessageCodec<AlarmRequest> = messageCodec(
   writeAlarmRequest,
   createAlarmRequest,
   () => [
-    { name: "action", key: "action", type: "enum", values: AlarmAction },
-    { name: "memberID", key: "memberId", type: "uint64", big: true },
-    { name: "alarm", key: "alarm", type: "enum", values: AlarmType },
+    { name: "action", number: 1, key: "action", type: "enum", values: AlarmAction },
+    { name: "memberID", number: 2, key: "memberId", type: "uint64", big: true },
+    { name: "alarm", number: 3, key: "alarm", type: "enum", values: AlarmType },
   ],
 );
 
@@ -3320,8 +3334,8 @@ export const AlarmMember: MessageCodec<AlarmMember> = messageCodec(
   writeAlarmMember,
   createAlarmMember,
   () => [
-    { name: "memberID", key: "memberId", type: "uint64", big: true },
-    { name: "alarm", key: "alarm", type: "enum", values: AlarmType },
+    { name: "memberID", number: 1, key: "memberId", type: "uint64", big: true },
+    { name: "alarm", number: 2, key: "alarm", type: "enum", values: AlarmType },
   ],
 );
 
@@ -3367,8 +3381,8 @@ export const AlarmResponse: MessageCodec<AlarmResponse> = messageCodec(
   writeAlarmResponse,
   createAlarmResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "alarms", key: "alarms", type: "message", repeated: true, message: AlarmMember },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "alarms", number: 2, key: "alarms", type: "message", repeated: true, message: AlarmMember },
   ],
 );
 
@@ -3424,8 +3438,8 @@ export const DowngradeRequest: MessageCodec<DowngradeRequest> = messageCodec(
   writeDowngradeRequest,
   createDowngradeRequest,
   () => [
-    { name: "action", key: "action", type: "enum", values: DowngradeAction },
-    { name: "version", key: "version", type: "string" },
+    { name: "action", number: 1, key: "action", type: "enum", values: DowngradeAction },
+    { name: "version", number: 2, key: "version", type: "string" },
   ],
 );
 
@@ -3471,8 +3485,8 @@ export const DowngradeResponse: MessageCodec<DowngradeResponse> = messageCodec(
   writeDowngradeResponse,
   createDowngradeResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "version", key: "version", type: "string" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "version", number: 2, key: "version", type: "string" },
   ],
 );
 
@@ -3521,7 +3535,7 @@ export const DowngradeVersionTestRequest: MessageCodec<DowngradeVersionTestReque
   readDowngradeVersionTestRequest,
   writeDowngradeVersionTestRequest,
   createDowngradeVersionTestRequest,
-  () => [{ name: "ver", key: "ver", type: "string" }],
+  () => [{ name: "ver", number: 1, key: "ver", type: "string" }],
 );
 
 function createDowngradeVersionTestRequest(
@@ -3592,19 +3606,19 @@ export const StatusResponse: MessageCodec<StatusResponse> = messageCodec(
   writeStatusResponse,
   createStatusResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "version", key: "version", type: "string" },
-    { name: "dbSize", key: "dbSize", type: "int64" },
-    { name: "leader", key: "leader", type: "uint64", big: true },
-    { name: "raftIndex", key: "raftIndex", type: "uint64" },
-    { name: "raftTerm", key: "raftTerm", type: "uint64" },
-    { name: "raftAppliedIndex", key: "raftAppliedIndex", type: "uint64" },
-    { name: "errors", key: "errors", type: "string", repeated: true },
-    { name: "dbSizeInUse", key: "dbSizeInUse", type: "int64" },
-    { name: "isLearner", key: "isLearner", type: "bool" },
-    { name: "storageVersion", key: "storageVersion", type: "string" },
-    { name: "dbSizeQuota", key: "dbSizeQuota", type: "int64" },
-    { name: "downgradeInfo", key: "downgradeInfo", type: "message", message: DowngradeInfo },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "version", number: 2, key: "version", type: "string" },
+    { name: "dbSize", number: 3, key: "dbSize", type: "int64" },
+    { name: "leader", number: 4, key: "leader", type: "uint64", big: true },
+    { name: "raftIndex", number: 5, key: "raftIndex", type: "uint64" },
+    { name: "raftTerm", number: 6, key: "raftTerm", type: "uint64" },
+    { name: "raftAppliedIndex", number: 7, key: "raftAppliedIndex", type: "uint64" },
+    { name: "errors", number: 8, key: "errors", type: "string", repeated: true },
+    { name: "dbSizeInUse", number: 9, key: "dbSizeInUse", type: "int64" },
+    { name: "isLearner", number: 10, key: "isLearner", type: "bool" },
+    { name: "storageVersion", number: 11, key: "storageVersion", type: "string" },
+    { name: "dbSizeQuota", number: 12, key: "dbSizeQuota", type: "int64" },
+    { name: "downgradeInfo", number: 13, key: "downgradeInfo", type: "message", message: DowngradeInfo },
   ],
 );
 
@@ -3765,8 +3779,8 @@ export const DowngradeInfo: MessageCodec<DowngradeInfo> = messageCodec(
   writeDowngradeInfo,
   createDowngradeInfo,
   () => [
-    { name: "enabled", key: "enabled", type: "bool" },
-    { name: "targetVersion", key: "targetVersion", type: "string" },
+    { name: "enabled", number: 1, key: "enabled", type: "bool" },
+    { name: "targetVersion", number: 2, key: "targetVersion", type: "string" },
   ],
 );
 
@@ -3872,8 +3886,8 @@ export const AuthenticateRequest: MessageCodec<AuthenticateRequest> = messageCod
   writeAuthenticateRequest,
   createAuthenticateRequest,
   () => [
-    { name: "name", key: "name", type: "string" },
-    { name: "password", key: "password", type: "string" },
+    { name: "name", number: 1, key: "name", type: "string" },
+    { name: "password", number: 2, key: "password", type: "string" },
   ],
 );
 
@@ -3921,10 +3935,10 @@ export const AuthUserAddRequest: MessageCodec<AuthUserAddRequest> = messageCodec
   writeAuthUserAddRequest,
   createAuthUserAddRequest,
   () => [
-    { name: "name", key: "name", type: "string" },
-    { name: "password", key: "password", type: "string" },
-    { name: "options", key: "options", type: "message", message: UserAddOptions },
-    { name: "hashedPassword", key: "hashedPassword", type: "string" },
+    { name: "name", number: 1, key: "name", type: "string" },
+    { name: "password", number: 2, key: "password", type: "string" },
+    { name: "options", number: 3, key: "options", type: "message", message: UserAddOptions },
+    { name: "hashedPassword", number: 4, key: "hashedPassword", type: "string" },
   ],
 );
 
@@ -3992,7 +4006,7 @@ export const AuthUserGetRequest: MessageCodec<AuthUserGetRequest> = messageCodec
   readAuthUserGetRequest,
   writeAuthUserGetRequest,
   createAuthUserGetRequest,
-  () => [{ name: "name", key: "name", type: "string" }],
+  () => [{ name: "name", number: 1, key: "name", type: "string" }],
 );
 
 function createAuthUserGetRequest(partial: Partial<AuthUserGetRequest> = {}): AuthUserGetRequest {
@@ -4028,7 +4042,7 @@ export const AuthUserDeleteRequest: MessageCodec<AuthUserDeleteRequest> = messag
   readAuthUserDeleteRequest,
   writeAuthUserDeleteRequest,
   createAuthUserDeleteRequest,
-  () => [{ name: "name", key: "name", type: "string" }],
+  () => [{ name: "name", number: 1, key: "name", type: "string" }],
 );
 
 function createAuthUserDeleteRequest(partial: Partial<AuthUserDeleteRequest> = {}): AuthUserDeleteRequest {
@@ -4067,9 +4081,9 @@ export const AuthUserChangePasswordRequest: MessageCodec<AuthUserChangePasswordR
   writeAuthUserChangePasswordRequest,
   createAuthUserChangePasswordRequest,
   () => [
-    { name: "name", key: "name", type: "string" },
-    { name: "password", key: "password", type: "string" },
-    { name: "hashedPassword", key: "hashedPassword", type: "string" },
+    { name: "name", number: 1, key: "name", type: "string" },
+    { name: "password", number: 2, key: "password", type: "string" },
+    { name: "hashedPassword", number: 3, key: "hashedPassword", type: "string" },
   ],
 );
 
@@ -4124,8 +4138,8 @@ export const AuthUserGrantRoleRequest: MessageCodec<AuthUserGrantRoleRequest> = 
   writeAuthUserGrantRoleRequest,
   createAuthUserGrantRoleRequest,
   () => [
-    { name: "user", key: "user", type: "string" },
-    { name: "role", key: "role", type: "string" },
+    { name: "user", number: 1, key: "user", type: "string" },
+    { name: "role", number: 2, key: "role", type: "string" },
   ],
 );
 
@@ -4171,8 +4185,8 @@ export const AuthUserRevokeRoleRequest: MessageCodec<AuthUserRevokeRoleRequest> 
   writeAuthUserRevokeRoleRequest,
   createAuthUserRevokeRoleRequest,
   () => [
-    { name: "name", key: "name", type: "string" },
-    { name: "role", key: "role", type: "string" },
+    { name: "name", number: 1, key: "name", type: "string" },
+    { name: "role", number: 2, key: "role", type: "string" },
   ],
 );
 
@@ -4216,7 +4230,7 @@ export const AuthRoleAddRequest: MessageCodec<AuthRoleAddRequest> = messageCodec
   readAuthRoleAddRequest,
   writeAuthRoleAddRequest,
   createAuthRoleAddRequest,
-  () => [{ name: "name", key: "name", type: "string" }],
+  () => [{ name: "name", number: 1, key: "name", type: "string" }],
 );
 
 function createAuthRoleAddRequest(partial: Partial<AuthRoleAddRequest> = {}): AuthRoleAddRequest {
@@ -4252,7 +4266,7 @@ export const AuthRoleGetRequest: MessageCodec<AuthRoleGetRequest> = messageCodec
   readAuthRoleGetRequest,
   writeAuthRoleGetRequest,
   createAuthRoleGetRequest,
-  () => [{ name: "role", key: "role", type: "string" }],
+  () => [{ name: "role", number: 1, key: "role", type: "string" }],
 );
 
 function createAuthRoleGetRequest(partial: Partial<AuthRoleGetRequest> = {}): AuthRoleGetRequest {
@@ -4328,7 +4342,7 @@ export const AuthRoleDeleteRequest: MessageCodec<AuthRoleDeleteRequest> = messag
   readAuthRoleDeleteRequest,
   writeAuthRoleDeleteRequest,
   createAuthRoleDeleteRequest,
-  () => [{ name: "role", key: "role", type: "string" }],
+  () => [{ name: "role", number: 1, key: "role", type: "string" }],
 );
 
 function createAuthRoleDeleteRequest(partial: Partial<AuthRoleDeleteRequest> = {}): AuthRoleDeleteRequest {
@@ -4366,8 +4380,8 @@ export const AuthRoleGrantPermissionRequest: MessageCodec<AuthRoleGrantPermissio
   writeAuthRoleGrantPermissionRequest,
   createAuthRoleGrantPermissionRequest,
   () => [
-    { name: "name", key: "name", type: "string" },
-    { name: "perm", key: "perm", type: "message", message: Permission },
+    { name: "name", number: 1, key: "name", type: "string" },
+    { name: "perm", number: 2, key: "perm", type: "message", message: Permission },
   ],
 );
 
@@ -4421,9 +4435,9 @@ export const AuthRoleRevokePermissionRequest: MessageCodec<AuthRoleRevokePermiss
   writeAuthRoleRevokePermissionRequest,
   createAuthRoleRevokePermissionRequest,
   () => [
-    { name: "role", key: "role", type: "string" },
-    { name: "key", key: "key", type: "bytes" },
-    { name: "range_end", key: "rangeEnd", type: "bytes" },
+    { name: "role", number: 1, key: "role", type: "string" },
+    { name: "key", number: 2, key: "key", type: "bytes" },
+    { name: "range_end", number: 3, key: "rangeEnd", type: "bytes" },
   ],
 );
 
@@ -4476,7 +4490,7 @@ export const AuthEnableResponse: MessageCodec<AuthEnableResponse> = messageCodec
   readAuthEnableResponse,
   writeAuthEnableResponse,
   createAuthEnableResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthEnableResponse(partial: Partial<AuthEnableResponse> = {}): AuthEnableResponse {
@@ -4517,7 +4531,7 @@ export const AuthDisableResponse: MessageCodec<AuthDisableResponse> = messageCod
   readAuthDisableResponse,
   writeAuthDisableResponse,
   createAuthDisableResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthDisableResponse(partial: Partial<AuthDisableResponse> = {}): AuthDisableResponse {
@@ -4561,9 +4575,9 @@ export const AuthStatusResponse: MessageCodec<AuthStatusResponse> = messageCodec
   writeAuthStatusResponse,
   createAuthStatusResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "enabled", key: "enabled", type: "bool" },
-    { name: "authRevision", key: "authRevision", type: "uint64" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "enabled", number: 2, key: "enabled", type: "bool" },
+    { name: "authRevision", number: 3, key: "authRevision", type: "uint64" },
   ],
 );
 
@@ -4621,8 +4635,8 @@ export const AuthenticateResponse: MessageCodec<AuthenticateResponse> = messageC
   writeAuthenticateResponse,
   createAuthenticateResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "token", key: "token", type: "string" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "token", number: 2, key: "token", type: "string" },
   ],
 );
 
@@ -4671,7 +4685,7 @@ export const AuthUserAddResponse: MessageCodec<AuthUserAddResponse> = messageCod
   readAuthUserAddResponse,
   writeAuthUserAddResponse,
   createAuthUserAddResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthUserAddResponse(partial: Partial<AuthUserAddResponse> = {}): AuthUserAddResponse {
@@ -4714,8 +4728,8 @@ export const AuthUserGetResponse: MessageCodec<AuthUserGetResponse> = messageCod
   writeAuthUserGetResponse,
   createAuthUserGetResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "roles", key: "roles", type: "string", repeated: true },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "roles", number: 2, key: "roles", type: "string", repeated: true },
   ],
 );
 
@@ -4764,7 +4778,7 @@ export const AuthUserDeleteResponse: MessageCodec<AuthUserDeleteResponse> = mess
   readAuthUserDeleteResponse,
   writeAuthUserDeleteResponse,
   createAuthUserDeleteResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthUserDeleteResponse(partial: Partial<AuthUserDeleteResponse> = {}): AuthUserDeleteResponse {
@@ -4805,7 +4819,7 @@ export const AuthUserChangePasswordResponse: MessageCodec<AuthUserChangePassword
   readAuthUserChangePasswordResponse,
   writeAuthUserChangePasswordResponse,
   createAuthUserChangePasswordResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthUserChangePasswordResponse(
@@ -4848,7 +4862,7 @@ export const AuthUserGrantRoleResponse: MessageCodec<AuthUserGrantRoleResponse> 
   readAuthUserGrantRoleResponse,
   writeAuthUserGrantRoleResponse,
   createAuthUserGrantRoleResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthUserGrantRoleResponse(partial: Partial<AuthUserGrantRoleResponse> = {}): AuthUserGrantRoleResponse {
@@ -4889,7 +4903,7 @@ export const AuthUserRevokeRoleResponse: MessageCodec<AuthUserRevokeRoleResponse
   readAuthUserRevokeRoleResponse,
   writeAuthUserRevokeRoleResponse,
   createAuthUserRevokeRoleResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthUserRevokeRoleResponse(
@@ -4932,7 +4946,7 @@ export const AuthRoleAddResponse: MessageCodec<AuthRoleAddResponse> = messageCod
   readAuthRoleAddResponse,
   writeAuthRoleAddResponse,
   createAuthRoleAddResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthRoleAddResponse(partial: Partial<AuthRoleAddResponse> = {}): AuthRoleAddResponse {
@@ -4975,8 +4989,8 @@ export const AuthRoleGetResponse: MessageCodec<AuthRoleGetResponse> = messageCod
   writeAuthRoleGetResponse,
   createAuthRoleGetResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "perm", key: "perm", type: "message", repeated: true, message: Permission },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "perm", number: 2, key: "perm", type: "message", repeated: true, message: Permission },
   ],
 );
 
@@ -5032,8 +5046,8 @@ export const AuthRoleListResponse: MessageCodec<AuthRoleListResponse> = messageC
   writeAuthRoleListResponse,
   createAuthRoleListResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "roles", key: "roles", type: "string", repeated: true },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "roles", number: 2, key: "roles", type: "string", repeated: true },
   ],
 );
 
@@ -5084,8 +5098,8 @@ export const AuthUserListResponse: MessageCodec<AuthUserListResponse> = messageC
   writeAuthUserListResponse,
   createAuthUserListResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "users", key: "users", type: "string", repeated: true },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "users", number: 2, key: "users", type: "string", repeated: true },
   ],
 );
 
@@ -5134,7 +5148,7 @@ export const AuthRoleDeleteResponse: MessageCodec<AuthRoleDeleteResponse> = mess
   readAuthRoleDeleteResponse,
   writeAuthRoleDeleteResponse,
   createAuthRoleDeleteResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthRoleDeleteResponse(partial: Partial<AuthRoleDeleteResponse> = {}): AuthRoleDeleteResponse {
@@ -5175,7 +5189,7 @@ export const AuthRoleGrantPermissionResponse: MessageCodec<AuthRoleGrantPermissi
   readAuthRoleGrantPermissionResponse,
   writeAuthRoleGrantPermissionResponse,
   createAuthRoleGrantPermissionResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthRoleGrantPermissionResponse(
@@ -5218,7 +5232,7 @@ export const AuthRoleRevokePermissionResponse: MessageCodec<AuthRoleRevokePermis
   readAuthRoleRevokePermissionResponse,
   writeAuthRoleRevokePermissionResponse,
   createAuthRoleRevokePermissionResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createAuthRoleRevokePermissionResponse(
@@ -5261,7 +5275,7 @@ export const RangeStreamResponse: MessageCodec<RangeStreamResponse> = messageCod
   readRangeStreamResponse,
   writeRangeStreamResponse,
   createRangeStreamResponse,
-  () => [{ name: "range_response", key: "rangeResponse", type: "message", message: RangeResponse }],
+  () => [{ name: "range_response", number: 1, key: "rangeResponse", type: "message", message: RangeResponse }],
 );
 
 function createRangeStreamResponse(partial: Partial<RangeStreamResponse> = {}): RangeStreamResponse {
@@ -5305,9 +5319,9 @@ export const RequestHeader: MessageCodec<RequestHeader> = messageCodec(
   writeRequestHeader,
   createRequestHeader,
   () => [
-    { name: "ID", key: "id", type: "uint64", big: true },
-    { name: "username", key: "username", type: "string" },
-    { name: "auth_revision", key: "authRevision", type: "uint64" },
+    { name: "ID", number: 1, key: "id", type: "uint64", big: true },
+    { name: "username", number: 2, key: "username", type: "string" },
+    { name: "auth_revision", number: 3, key: "authRevision", type: "uint64" },
   ],
 );
 
@@ -5390,59 +5404,88 @@ export const InternalRaftRequest: MessageCodec<InternalRaftRequest> = messageCod
   writeInternalRaftRequest,
   createInternalRaftRequest,
   () => [
-    { name: "ID", key: "id", type: "uint64", big: true },
-    { name: "range", key: "range", type: "message", message: RangeRequest },
-    { name: "put", key: "put", type: "message", message: PutRequest },
-    { name: "delete_range", key: "deleteRange", type: "message", message: DeleteRangeRequest },
-    { name: "txn", key: "txn", type: "message", message: TxnRequest },
-    { name: "compaction", key: "compaction", type: "message", message: CompactionRequest },
-    { name: "lease_grant", key: "leaseGrant", type: "message", message: LeaseGrantRequest },
-    { name: "lease_revoke", key: "leaseRevoke", type: "message", message: LeaseRevokeRequest },
-    { name: "alarm", key: "alarm", type: "message", message: AlarmRequest },
-    { name: "lease_checkpoint", key: "leaseCheckpoint", type: "message", message: LeaseCheckpointRequest },
-    { name: "header", key: "header", type: "message", message: RequestHeader },
-    { name: "auth_enable", key: "authEnable", type: "message", message: AuthEnableRequest },
-    { name: "auth_disable", key: "authDisable", type: "message", message: AuthDisableRequest },
-    { name: "authenticate", key: "authenticate", type: "message", message: InternalAuthenticateRequest },
-    { name: "auth_status", key: "authStatus", type: "message", message: AuthStatusRequest },
-    { name: "auth_user_add", key: "authUserAdd", type: "message", message: AuthUserAddRequest },
-    { name: "auth_user_delete", key: "authUserDelete", type: "message", message: AuthUserDeleteRequest },
-    { name: "auth_user_get", key: "authUserGet", type: "message", message: AuthUserGetRequest },
+    { name: "ID", number: 1, key: "id", type: "uint64", big: true },
+    { name: "range", number: 3, key: "range", type: "message", message: RangeRequest },
+    { name: "put", number: 4, key: "put", type: "message", message: PutRequest },
+    { name: "delete_range", number: 5, key: "deleteRange", type: "message", message: DeleteRangeRequest },
+    { name: "txn", number: 6, key: "txn", type: "message", message: TxnRequest },
+    { name: "compaction", number: 7, key: "compaction", type: "message", message: CompactionRequest },
+    { name: "lease_grant", number: 8, key: "leaseGrant", type: "message", message: LeaseGrantRequest },
+    { name: "lease_revoke", number: 9, key: "leaseRevoke", type: "message", message: LeaseRevokeRequest },
+    { name: "alarm", number: 10, key: "alarm", type: "message", message: AlarmRequest },
+    { name: "lease_checkpoint", number: 11, key: "leaseCheckpoint", type: "message", message: LeaseCheckpointRequest },
+    { name: "header", number: 100, key: "header", type: "message", message: RequestHeader },
+    { name: "auth_enable", number: 1000, key: "authEnable", type: "message", message: AuthEnableRequest },
+    { name: "auth_disable", number: 1011, key: "authDisable", type: "message", message: AuthDisableRequest },
+    { name: "authenticate", number: 1012, key: "authenticate", type: "message", message: InternalAuthenticateRequest },
+    { name: "auth_status", number: 1013, key: "authStatus", type: "message", message: AuthStatusRequest },
+    { name: "auth_user_add", number: 1100, key: "authUserAdd", type: "message", message: AuthUserAddRequest },
+    { name: "auth_user_delete", number: 1101, key: "authUserDelete", type: "message", message: AuthUserDeleteRequest },
+    { name: "auth_user_get", number: 1102, key: "authUserGet", type: "message", message: AuthUserGetRequest },
     {
       name: "auth_user_change_password",
+      number: 1103,
       key: "authUserChangePassword",
       type: "message",
       message: AuthUserChangePasswordRequest,
     },
-    { name: "auth_user_grant_role", key: "authUserGrantRole", type: "message", message: AuthUserGrantRoleRequest },
-    { name: "auth_user_revoke_role", key: "authUserRevokeRole", type: "message", message: AuthUserRevokeRoleRequest },
-    { name: "auth_user_list", key: "authUserList", type: "message", message: AuthUserListRequest },
-    { name: "auth_role_list", key: "authRoleList", type: "message", message: AuthRoleListRequest },
-    { name: "auth_role_add", key: "authRoleAdd", type: "message", message: AuthRoleAddRequest },
-    { name: "auth_role_delete", key: "authRoleDelete", type: "message", message: AuthRoleDeleteRequest },
-    { name: "auth_role_get", key: "authRoleGet", type: "message", message: AuthRoleGetRequest },
+    {
+      name: "auth_user_grant_role",
+      number: 1104,
+      key: "authUserGrantRole",
+      type: "message",
+      message: AuthUserGrantRoleRequest,
+    },
+    {
+      name: "auth_user_revoke_role",
+      number: 1105,
+      key: "authUserRevokeRole",
+      type: "message",
+      message: AuthUserRevokeRoleRequest,
+    },
+    { name: "auth_user_list", number: 1106, key: "authUserList", type: "message", message: AuthUserListRequest },
+    { name: "auth_role_list", number: 1107, key: "authRoleList", type: "message", message: AuthRoleListRequest },
+    { name: "auth_role_add", number: 1200, key: "authRoleAdd", type: "message", message: AuthRoleAddRequest },
+    { name: "auth_role_delete", number: 1201, key: "authRoleDelete", type: "message", message: AuthRoleDeleteRequest },
+    { name: "auth_role_get", number: 1202, key: "authRoleGet", type: "message", message: AuthRoleGetRequest },
     {
       name: "auth_role_grant_permission",
+      number: 1203,
       key: "authRoleGrantPermission",
       type: "message",
       message: AuthRoleGrantPermissionRequest,
     },
     {
       name: "auth_role_revoke_permission",
+      number: 1204,
       key: "authRoleRevokePermission",
       type: "message",
       message: AuthRoleRevokePermissionRequest,
     },
-    { name: "cluster_version_set", key: "clusterVersionSet", type: "message", message: ClusterVersionSetRequest },
+    {
+      name: "cluster_version_set",
+      number: 1300,
+      key: "clusterVersionSet",
+      type: "message",
+      message: ClusterVersionSetRequest,
+    },
     {
       name: "cluster_member_attr_set",
+      number: 1301,
       key: "clusterMemberAttrSet",
       type: "message",
       message: ClusterMemberAttrSetRequest,
     },
-    { name: "downgrade_info_set", key: "downgradeInfoSet", type: "message", message: DowngradeInfoSetRequest },
+    {
+      name: "downgrade_info_set",
+      number: 1302,
+      key: "downgradeInfoSet",
+      type: "message",
+      message: DowngradeInfoSetRequest,
+    },
     {
       name: "downgrade_version_test",
+      number: 9900,
       key: "downgradeVersionTest",
       type: "message",
       message: DowngradeVersionTestRequest,
@@ -5944,9 +5987,9 @@ export const InternalAuthenticateRequest: MessageCodec<InternalAuthenticateReque
   writeInternalAuthenticateRequest,
   createInternalAuthenticateRequest,
   () => [
-    { name: "name", key: "name", type: "string" },
-    { name: "password", key: "password", type: "string" },
-    { name: "simple_token", key: "simpleToken", type: "string" },
+    { name: "name", number: 1, key: "name", type: "string" },
+    { name: "password", number: 2, key: "password", type: "string" },
+    { name: "simple_token", number: 3, key: "simpleToken", type: "string" },
   ],
 );
 

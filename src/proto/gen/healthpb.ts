@@ -18,7 +18,7 @@ export const HealthCheckRequest: MessageCodec<HealthCheckRequest> = messageCodec
   readHealthCheckRequest,
   writeHealthCheckRequest,
   createHealthCheckRequest,
-  () => [{ name: "service", key: "service", type: "string" }],
+  () => [{ name: "service", number: 1, key: "service", type: "string" }],
 );
 
 function createHealthCheckRequest(partial: Partial<HealthCheckRequest> = {}): HealthCheckRequest {
@@ -54,7 +54,7 @@ export const HealthCheckResponse: MessageCodec<HealthCheckResponse> = messageCod
   readHealthCheckResponse,
   writeHealthCheckResponse,
   createHealthCheckResponse,
-  () => [{ name: "status", key: "status", type: "enum", values: ServingStatus }],
+  () => [{ name: "status", number: 1, key: "status", type: "enum", values: ServingStatus }],
 );
 
 function createHealthCheckResponse(partial: Partial<HealthCheckResponse> = {}): HealthCheckResponse {

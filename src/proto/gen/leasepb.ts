@@ -16,9 +16,9 @@ export interface Lease {
 }
 
 export const Lease: MessageCodec<Lease> = messageCodec(readLease, writeLease, createLease, () => [
-  { name: "ID", key: "id", type: "int64", big: true },
-  { name: "TTL", key: "ttl", type: "int64" },
-  { name: "RemainingTTL", key: "remainingTtl", type: "int64" },
+  { name: "ID", number: 1, key: "id", type: "int64", big: true },
+  { name: "TTL", number: 2, key: "ttl", type: "int64" },
+  { name: "RemainingTTL", number: 3, key: "remainingTtl", type: "int64" },
 ]);
 
 function createLease(partial: Partial<Lease> = {}): Lease {
@@ -65,7 +65,7 @@ export interface Questions {
 }
 
 export const Questions: MessageCodec<Questions> = messageCodec(readQuestions, writeQuestions, createQuestions, () => [
-  { name: "questions", key: "questions", type: "message", repeated: true, message: Question },
+  { name: "questions", number: 1, key: "questions", type: "message", repeated: true, message: Question },
 ]);
 
 function createQuestions(partial: Partial<Questions> = {}): Questions {
@@ -105,9 +105,9 @@ export interface Question {
 }
 
 export const Question: MessageCodec<Question> = messageCodec(readQuestion, writeQuestion, createQuestion, () => [
-  { name: "ID", key: "id", type: "int64", big: true },
-  { name: "renew", key: "renew", type: "bool" },
-  { name: "keys", key: "keys", type: "bool" },
+  { name: "ID", number: 1, key: "id", type: "int64", big: true },
+  { name: "renew", number: 2, key: "renew", type: "bool" },
+  { name: "keys", number: 3, key: "keys", type: "bool" },
 ]);
 
 function createQuestion(partial: Partial<Question> = {}): Question {
@@ -154,7 +154,7 @@ export interface Answers {
 }
 
 export const Answers: MessageCodec<Answers> = messageCodec(readAnswers, writeAnswers, createAnswers, () => [
-  { name: "answers", key: "answers", type: "message", repeated: true, message: Answer },
+  { name: "answers", number: 1, key: "answers", type: "message", repeated: true, message: Answer },
 ]);
 
 function createAnswers(partial: Partial<Answers> = {}): Answers {
@@ -195,10 +195,10 @@ export interface Answer {
 }
 
 export const Answer: MessageCodec<Answer> = messageCodec(readAnswer, writeAnswer, createAnswer, () => [
-  { name: "kind", key: "kind", type: "enum", values: AnswerKind },
-  { name: "TTL", key: "ttl", type: "int64" },
-  { name: "granted_TTL", key: "grantedTtl", type: "int64" },
-  { name: "keys", key: "keys", type: "bytes", repeated: true },
+  { name: "kind", number: 1, key: "kind", type: "enum", values: AnswerKind },
+  { name: "TTL", number: 2, key: "ttl", type: "int64" },
+  { name: "granted_TTL", number: 3, key: "grantedTtl", type: "int64" },
+  { name: "keys", number: 4, key: "keys", type: "bytes", repeated: true },
 ]);
 
 function createAnswer(partial: Partial<Answer> = {}): Answer {

@@ -12,8 +12,8 @@ export const RaftAttributes: MessageCodec<RaftAttributes> = messageCodec(
   writeRaftAttributes,
   createRaftAttributes,
   () => [
-    { name: "peer_urls", key: "peerUrls", type: "string", repeated: true },
-    { name: "is_learner", key: "isLearner", type: "bool" },
+    { name: "peer_urls", number: 1, key: "peerUrls", type: "string", repeated: true },
+    { name: "is_learner", number: 2, key: "isLearner", type: "bool" },
   ],
 );
 
@@ -59,8 +59,8 @@ export const Attributes: MessageCodec<Attributes> = messageCodec(
   writeAttributes,
   createAttributes,
   () => [
-    { name: "name", key: "name", type: "string" },
-    { name: "client_urls", key: "clientUrls", type: "string", repeated: true },
+    { name: "name", number: 1, key: "name", type: "string" },
+    { name: "client_urls", number: 2, key: "clientUrls", type: "string", repeated: true },
   ],
 );
 
@@ -103,9 +103,9 @@ export interface Member {
 }
 
 export const Member: MessageCodec<Member> = messageCodec(readMember, writeMember, createMember, () => [
-  { name: "ID", key: "id", type: "uint64", big: true },
-  { name: "raft_attributes", key: "raftAttributes", type: "message", message: RaftAttributes },
-  { name: "member_attributes", key: "memberAttributes", type: "message", message: Attributes },
+  { name: "ID", number: 1, key: "id", type: "uint64", big: true },
+  { name: "raft_attributes", number: 2, key: "raftAttributes", type: "message", message: RaftAttributes },
+  { name: "member_attributes", number: 3, key: "memberAttributes", type: "message", message: Attributes },
 ]);
 
 function createMember(partial: Partial<Member> = {}): Member {
@@ -169,7 +169,7 @@ export const ClusterVersionSetRequest: MessageCodec<ClusterVersionSetRequest> = 
   readClusterVersionSetRequest,
   writeClusterVersionSetRequest,
   createClusterVersionSetRequest,
-  () => [{ name: "ver", key: "ver", type: "string" }],
+  () => [{ name: "ver", number: 1, key: "ver", type: "string" }],
 );
 
 function createClusterVersionSetRequest(partial: Partial<ClusterVersionSetRequest> = {}): ClusterVersionSetRequest {
@@ -207,8 +207,8 @@ export const ClusterMemberAttrSetRequest: MessageCodec<ClusterMemberAttrSetReque
   writeClusterMemberAttrSetRequest,
   createClusterMemberAttrSetRequest,
   () => [
-    { name: "member_ID", key: "memberId", type: "uint64", big: true },
-    { name: "member_attributes", key: "memberAttributes", type: "message", message: Attributes },
+    { name: "member_ID", number: 1, key: "memberId", type: "uint64", big: true },
+    { name: "member_attributes", number: 2, key: "memberAttributes", type: "message", message: Attributes },
   ],
 );
 
@@ -261,8 +261,8 @@ export const DowngradeInfoSetRequest: MessageCodec<DowngradeInfoSetRequest> = me
   writeDowngradeInfoSetRequest,
   createDowngradeInfoSetRequest,
   () => [
-    { name: "enabled", key: "enabled", type: "bool" },
-    { name: "ver", key: "ver", type: "string" },
+    { name: "enabled", number: 1, key: "enabled", type: "bool" },
+    { name: "ver", number: 2, key: "ver", type: "string" },
   ],
 );
 

@@ -15,12 +15,12 @@ export interface KeyValue {
 }
 
 export const KeyValue: MessageCodec<KeyValue> = messageCodec(readKeyValue, writeKeyValue, createKeyValue, () => [
-  { name: "key", key: "key", type: "bytes" },
-  { name: "create_revision", key: "createRevision", type: "int64" },
-  { name: "mod_revision", key: "modRevision", type: "int64" },
-  { name: "version", key: "version", type: "int64" },
-  { name: "value", key: "value", type: "bytes" },
-  { name: "lease", key: "lease", type: "int64", big: true },
+  { name: "key", number: 1, key: "key", type: "bytes" },
+  { name: "create_revision", number: 2, key: "createRevision", type: "int64" },
+  { name: "mod_revision", number: 3, key: "modRevision", type: "int64" },
+  { name: "version", number: 4, key: "version", type: "int64" },
+  { name: "value", number: 5, key: "value", type: "bytes" },
+  { name: "lease", number: 6, key: "lease", type: "int64", big: true },
 ]);
 
 function createKeyValue(partial: Partial<KeyValue> = {}): KeyValue {
@@ -97,9 +97,9 @@ export interface Event {
 }
 
 export const Event: MessageCodec<Event> = messageCodec(readEvent, writeEvent, createEvent, () => [
-  { name: "type", key: "type", type: "enum", values: EventType },
-  { name: "kv", key: "kv", type: "message", message: KeyValue },
-  { name: "prev_kv", key: "prevKv", type: "message", message: KeyValue },
+  { name: "type", number: 1, key: "type", type: "enum", values: EventType },
+  { name: "kv", number: 2, key: "kv", type: "message", message: KeyValue },
+  { name: "prev_kv", number: 3, key: "prevKv", type: "message", message: KeyValue },
 ]);
 
 function createEvent(partial: Partial<Event> = {}): Event {

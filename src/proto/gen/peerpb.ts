@@ -43,8 +43,8 @@ export interface Frame {
 }
 
 export const Frame: MessageCodec<Frame> = messageCodec(readFrame, writeFrame, createFrame, () => [
-  { name: "hello", key: "hello", type: "message", message: Hello },
-  { name: "messages", key: "messages", type: "message", repeated: true, message: Message },
+  { name: "hello", number: 1, key: "hello", type: "message", message: Hello },
+  { name: "messages", number: 2, key: "messages", type: "message", repeated: true, message: Message },
 ]);
 
 function createFrame(partial: Partial<Frame> = {}): Frame {
@@ -98,11 +98,11 @@ export interface Hello {
 }
 
 export const Hello: MessageCodec<Hello> = messageCodec(readHello, writeHello, createHello, () => [
-  { name: "protocol_version", key: "protocolVersion", type: "uint32" },
-  { name: "cluster_id", key: "clusterId", type: "uint64", big: true },
-  { name: "from", key: "from", type: "uint64", big: true },
-  { name: "to", key: "to", type: "uint64", big: true },
-  { name: "peer_urls", key: "peerUrls", type: "string", repeated: true },
+  { name: "protocol_version", number: 1, key: "protocolVersion", type: "uint32" },
+  { name: "cluster_id", number: 2, key: "clusterId", type: "uint64", big: true },
+  { name: "from", number: 3, key: "from", type: "uint64", big: true },
+  { name: "to", number: 4, key: "to", type: "uint64", big: true },
+  { name: "peer_urls", number: 5, key: "peerUrls", type: "string", repeated: true },
 ]);
 
 function createHello(partial: Partial<Hello> = {}): Hello {
@@ -192,9 +192,9 @@ export const SnapshotPart: MessageCodec<SnapshotPart> = messageCodec(
   writeSnapshotPart,
   createSnapshotPart,
   () => [
-    { name: "start", key: "start", type: "message", oneof: "part", message: SnapshotStart },
-    { name: "bytes", key: "bytes", type: "bytes", oneof: "part" },
-    { name: "end", key: "end", type: "message", oneof: "part", message: SnapshotEnd },
+    { name: "start", number: 1, key: "start", type: "message", oneof: "part", message: SnapshotStart },
+    { name: "bytes", number: 2, key: "bytes", type: "bytes", oneof: "part" },
+    { name: "end", number: 3, key: "end", type: "message", oneof: "part", message: SnapshotEnd },
   ],
 );
 
@@ -262,9 +262,9 @@ export const SnapshotStart: MessageCodec<SnapshotStart> = messageCodec(
   writeSnapshotStart,
   createSnapshotStart,
   () => [
-    { name: "hello", key: "hello", type: "message", message: Hello },
-    { name: "header", key: "header", type: "bytes" },
-    { name: "bytes", key: "bytes", type: "uint64" },
+    { name: "hello", number: 1, key: "hello", type: "message", message: Hello },
+    { name: "header", number: 2, key: "header", type: "bytes" },
+    { name: "bytes", number: 3, key: "bytes", type: "uint64" },
   ],
 );
 
@@ -320,7 +320,7 @@ export const SnapshotEnd: MessageCodec<SnapshotEnd> = messageCodec(
   readSnapshotEnd,
   writeSnapshotEnd,
   createSnapshotEnd,
-  () => [{ name: "checksum", key: "checksum", type: "uint32" }],
+  () => [{ name: "checksum", number: 1, key: "checksum", type: "uint32" }],
 );
 
 function createSnapshotEnd(partial: Partial<SnapshotEnd> = {}): SnapshotEnd {
@@ -356,7 +356,7 @@ export const SnapshotAnswer: MessageCodec<SnapshotAnswer> = messageCodec(
   readSnapshotAnswer,
   writeSnapshotAnswer,
   createSnapshotAnswer,
-  () => [{ name: "taken", key: "taken", type: "bool" }],
+  () => [{ name: "taken", number: 1, key: "taken", type: "bool" }],
 );
 
 function createSnapshotAnswer(partial: Partial<SnapshotAnswer> = {}): SnapshotAnswer {
@@ -390,8 +390,8 @@ export interface Question {
 }
 
 export const Question: MessageCodec<Question> = messageCodec(readQuestion, writeQuestion, createQuestion, () => [
-  { name: "hello", key: "hello", type: "message", message: Hello },
-  { name: "question", key: "question", type: "bytes" },
+  { name: "hello", number: 1, key: "hello", type: "message", message: Hello },
+  { name: "question", number: 2, key: "question", type: "bytes" },
 ]);
 
 function createQuestion(partial: Partial<Question> = {}): Question {
@@ -437,8 +437,8 @@ export interface Reply {
 }
 
 export const Reply: MessageCodec<Reply> = messageCodec(readReply, writeReply, createReply, () => [
-  { name: "answered", key: "answered", type: "bool" },
-  { name: "answer", key: "answer", type: "bytes" },
+  { name: "answered", number: 1, key: "answered", type: "bool" },
+  { name: "answer", number: 2, key: "answer", type: "bytes" },
 ]);
 
 function createReply(partial: Partial<Reply> = {}): Reply {
@@ -503,8 +503,8 @@ export const ClusterDescription: MessageCodec<ClusterDescription> = messageCodec
   writeClusterDescription,
   createClusterDescription,
   () => [
-    { name: "cluster_id", key: "clusterId", type: "uint64", big: true },
-    { name: "members", key: "members", type: "message", repeated: true, message: Member },
+    { name: "cluster_id", number: 1, key: "clusterId", type: "uint64", big: true },
+    { name: "members", number: 2, key: "members", type: "message", repeated: true, message: Member },
   ],
 );
 
@@ -567,22 +567,57 @@ export interface Message {
 }
 
 export const Message: MessageCodec<Message> = messageCodec(readMessage, writeMessage, createMessage, () => [
-  { name: "term", key: "term", type: "uint64" },
-  { name: "append", key: "append", type: "message", oneof: "body", message: Append },
-  { name: "append_response", key: "appendResponse", type: "message", oneof: "body", message: AppendResponse },
-  { name: "heartbeat", key: "heartbeat", type: "message", oneof: "body", message: Heartbeat },
-  { name: "heartbeat_response", key: "heartbeatResponse", type: "message", oneof: "body", message: HeartbeatResponse },
-  { name: "pre_vote", key: "preVote", type: "message", oneof: "body", message: VoteRequest },
-  { name: "pre_vote_response", key: "preVoteResponse", type: "message", oneof: "body", message: VoteResponse },
-  { name: "vote", key: "vote", type: "message", oneof: "body", message: VoteRequest },
-  { name: "vote_response", key: "voteResponse", type: "message", oneof: "body", message: VoteResponse },
-  { name: "propose", key: "propose", type: "message", oneof: "body", message: Propose },
-  { name: "read_index", key: "readIndex", type: "message", oneof: "body", message: ReadIndex },
-  { name: "read_index_response", key: "readIndexResponse", type: "message", oneof: "body", message: ReadIndexResponse },
-  { name: "propose_change", key: "proposeChange", type: "message", oneof: "body", message: ProposeChange },
-  { name: "change_refused", key: "changeRefused", type: "message", oneof: "body", message: ChangeRefused },
-  { name: "timeout_now", key: "timeoutNow", type: "message", oneof: "body", message: TimeoutNow },
-  { name: "propose_refused", key: "proposeRefused", type: "message", oneof: "body", message: ProposeRefused },
+  { name: "term", number: 1, key: "term", type: "uint64" },
+  { name: "append", number: 2, key: "append", type: "message", oneof: "body", message: Append },
+  {
+    name: "append_response",
+    number: 3,
+    key: "appendResponse",
+    type: "message",
+    oneof: "body",
+    message: AppendResponse,
+  },
+  { name: "heartbeat", number: 4, key: "heartbeat", type: "message", oneof: "body", message: Heartbeat },
+  {
+    name: "heartbeat_response",
+    number: 5,
+    key: "heartbeatResponse",
+    type: "message",
+    oneof: "body",
+    message: HeartbeatResponse,
+  },
+  { name: "pre_vote", number: 6, key: "preVote", type: "message", oneof: "body", message: VoteRequest },
+  {
+    name: "pre_vote_response",
+    number: 7,
+    key: "preVoteResponse",
+    type: "message",
+    oneof: "body",
+    message: VoteResponse,
+  },
+  { name: "vote", number: 8, key: "vote", type: "message", oneof: "body", message: VoteRequest },
+  { name: "vote_response", number: 9, key: "voteResponse", type: "message", oneof: "body", message: VoteResponse },
+  { name: "propose", number: 10, key: "propose", type: "message", oneof: "body", message: Propose },
+  { name: "read_index", number: 11, key: "readIndex", type: "message", oneof: "body", message: ReadIndex },
+  {
+    name: "read_index_response",
+    number: 12,
+    key: "readIndexResponse",
+    type: "message",
+    oneof: "body",
+    message: ReadIndexResponse,
+  },
+  { name: "propose_change", number: 13, key: "proposeChange", type: "message", oneof: "body", message: ProposeChange },
+  { name: "change_refused", number: 14, key: "changeRefused", type: "message", oneof: "body", message: ChangeRefused },
+  { name: "timeout_now", number: 15, key: "timeoutNow", type: "message", oneof: "body", message: TimeoutNow },
+  {
+    name: "propose_refused",
+    number: 16,
+    key: "proposeRefused",
+    type: "message",
+    oneof: "body",
+    message: ProposeRefused,
+  },
 ]);
 
 function createMessage(partial: Partial<Message> = {}): Message {
@@ -803,10 +838,10 @@ export interface Entry {
 }
 
 export const Entry: MessageCodec<Entry> = messageCodec(readEntry, writeEntry, createEntry, () => [
-  { name: "term", key: "term", type: "uint64" },
-  { name: "index", key: "index", type: "uint64" },
-  { name: "config", key: "config", type: "bool" },
-  { name: "data", key: "data", type: "bytes" },
+  { name: "term", number: 1, key: "term", type: "uint64" },
+  { name: "index", number: 2, key: "index", type: "uint64" },
+  { name: "config", number: 3, key: "config", type: "bool" },
+  { name: "data", number: 4, key: "data", type: "bytes" },
 ]);
 
 function createEntry(partial: Partial<Entry> = {}): Entry {
@@ -868,10 +903,10 @@ export interface Append {
 }
 
 export const Append: MessageCodec<Append> = messageCodec(readAppend, writeAppend, createAppend, () => [
-  { name: "previous_index", key: "previousIndex", type: "uint64" },
-  { name: "previous_term", key: "previousTerm", type: "uint64" },
-  { name: "commit", key: "commit", type: "uint64" },
-  { name: "entries", key: "entries", type: "message", repeated: true, message: Entry },
+  { name: "previous_index", number: 1, key: "previousIndex", type: "uint64" },
+  { name: "previous_term", number: 2, key: "previousTerm", type: "uint64" },
+  { name: "commit", number: 3, key: "commit", type: "uint64" },
+  { name: "entries", number: 4, key: "entries", type: "message", repeated: true, message: Entry },
 ]);
 
 function createAppend(partial: Partial<Append> = {}): Append {
@@ -940,8 +975,8 @@ export const AppendResponse: MessageCodec<AppendResponse> = messageCodec(
   writeAppendResponse,
   createAppendResponse,
   () => [
-    { name: "index", key: "index", type: "uint64" },
-    { name: "rejected", key: "rejected", type: "message", message: Rejection },
+    { name: "index", number: 1, key: "index", type: "uint64" },
+    { name: "rejected", number: 2, key: "rejected", type: "message", message: Rejection },
   ],
 );
 
@@ -988,8 +1023,8 @@ export interface Rejection {
 }
 
 export const Rejection: MessageCodec<Rejection> = messageCodec(readRejection, writeRejection, createRejection, () => [
-  { name: "hint_index", key: "hintIndex", type: "uint64" },
-  { name: "hint_term", key: "hintTerm", type: "uint64" },
+  { name: "hint_index", number: 1, key: "hintIndex", type: "uint64" },
+  { name: "hint_term", number: 2, key: "hintTerm", type: "uint64" },
 ]);
 
 function createRejection(partial: Partial<Rejection> = {}): Rejection {
@@ -1030,8 +1065,8 @@ export interface Heartbeat {
 }
 
 export const Heartbeat: MessageCodec<Heartbeat> = messageCodec(readHeartbeat, writeHeartbeat, createHeartbeat, () => [
-  { name: "commit", key: "commit", type: "uint64" },
-  { name: "read_round", key: "readRound", type: "uint64" },
+  { name: "commit", number: 1, key: "commit", type: "uint64" },
+  { name: "read_round", number: 2, key: "readRound", type: "uint64" },
 ]);
 
 function createHeartbeat(partial: Partial<Heartbeat> = {}): Heartbeat {
@@ -1074,7 +1109,7 @@ export const HeartbeatResponse: MessageCodec<HeartbeatResponse> = messageCodec(
   readHeartbeatResponse,
   writeHeartbeatResponse,
   createHeartbeatResponse,
-  () => [{ name: "read_round", key: "readRound", type: "uint64" }],
+  () => [{ name: "read_round", number: 1, key: "readRound", type: "uint64" }],
 );
 
 function createHeartbeatResponse(partial: Partial<HeartbeatResponse> = {}): HeartbeatResponse {
@@ -1113,9 +1148,9 @@ export const VoteRequest: MessageCodec<VoteRequest> = messageCodec(
   writeVoteRequest,
   createVoteRequest,
   () => [
-    { name: "last_index", key: "lastIndex", type: "uint64" },
-    { name: "last_term", key: "lastTerm", type: "uint64" },
-    { name: "transfer", key: "transfer", type: "bool" },
+    { name: "last_index", number: 1, key: "lastIndex", type: "uint64" },
+    { name: "last_term", number: 2, key: "lastTerm", type: "uint64" },
+    { name: "transfer", number: 3, key: "transfer", type: "bool" },
   ],
 );
 
@@ -1166,7 +1201,7 @@ export const VoteResponse: MessageCodec<VoteResponse> = messageCodec(
   readVoteResponse,
   writeVoteResponse,
   createVoteResponse,
-  () => [{ name: "granted", key: "granted", type: "bool" }],
+  () => [{ name: "granted", number: 1, key: "granted", type: "bool" }],
 );
 
 function createVoteResponse(partial: Partial<VoteResponse> = {}): VoteResponse {
@@ -1200,8 +1235,8 @@ export interface Propose {
 }
 
 export const Propose: MessageCodec<Propose> = messageCodec(readPropose, writePropose, createPropose, () => [
-  { name: "sequence", key: "sequence", type: "uint64" },
-  { name: "data", key: "data", type: "bytes", repeated: true },
+  { name: "sequence", number: 1, key: "sequence", type: "uint64" },
+  { name: "data", number: 2, key: "data", type: "bytes", repeated: true },
 ]);
 
 function createPropose(partial: Partial<Propose> = {}): Propose {
@@ -1246,8 +1281,8 @@ export const ProposeRefused: MessageCodec<ProposeRefused> = messageCodec(
   writeProposeRefused,
   createProposeRefused,
   () => [
-    { name: "sequence", key: "sequence", type: "uint64" },
-    { name: "taken", key: "taken", type: "uint64" },
+    { name: "sequence", number: 1, key: "sequence", type: "uint64" },
+    { name: "taken", number: 2, key: "taken", type: "uint64" },
   ],
 );
 
@@ -1288,7 +1323,7 @@ export interface ReadIndex {
 }
 
 export const ReadIndex: MessageCodec<ReadIndex> = messageCodec(readReadIndex, writeReadIndex, createReadIndex, () => [
-  { name: "id", key: "id", type: "uint64" },
+  { name: "id", number: 1, key: "id", type: "uint64" },
 ]);
 
 function createReadIndex(partial: Partial<ReadIndex> = {}): ReadIndex {
@@ -1327,9 +1362,9 @@ export const ReadIndexResponse: MessageCodec<ReadIndexResponse> = messageCodec(
   writeReadIndexResponse,
   createReadIndexResponse,
   () => [
-    { name: "id", key: "id", type: "uint64" },
-    { name: "confirmed", key: "confirmed", type: "bool" },
-    { name: "index", key: "index", type: "uint64" },
+    { name: "id", number: 1, key: "id", type: "uint64" },
+    { name: "confirmed", number: 2, key: "confirmed", type: "bool" },
+    { name: "index", number: 3, key: "index", type: "uint64" },
   ],
 );
 
@@ -1384,10 +1419,10 @@ export const ProposeChange: MessageCodec<ProposeChange> = messageCodec(
   writeProposeChange,
   createProposeChange,
   () => [
-    { name: "sequence", key: "sequence", type: "uint64" },
-    { name: "kind", key: "kind", type: "enum", values: ChangeKind },
-    { name: "member", key: "member", type: "uint64", big: true },
-    { name: "context", key: "context", type: "bytes" },
+    { name: "sequence", number: 1, key: "sequence", type: "uint64" },
+    { name: "kind", number: 2, key: "kind", type: "enum", values: ChangeKind },
+    { name: "member", number: 3, key: "member", type: "uint64", big: true },
+    { name: "context", number: 4, key: "context", type: "bytes" },
   ],
 );
 
@@ -1452,8 +1487,8 @@ export const ChangeRefused: MessageCodec<ChangeRefused> = messageCodec(
   writeChangeRefused,
   createChangeRefused,
   () => [
-    { name: "sequence", key: "sequence", type: "uint64" },
-    { name: "reason", key: "reason", type: "enum", values: ChangeRefusal },
+    { name: "sequence", number: 1, key: "sequence", type: "uint64" },
+    { name: "reason", number: 2, key: "reason", type: "enum", values: ChangeRefusal },
   ],
 );
 

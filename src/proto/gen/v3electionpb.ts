@@ -15,9 +15,9 @@ export const CampaignRequest: MessageCodec<CampaignRequest> = messageCodec(
   writeCampaignRequest,
   createCampaignRequest,
   () => [
-    { name: "name", key: "name", type: "bytes" },
-    { name: "lease", key: "lease", type: "int64", big: true },
-    { name: "value", key: "value", type: "bytes" },
+    { name: "name", number: 1, key: "name", type: "bytes" },
+    { name: "lease", number: 2, key: "lease", type: "int64", big: true },
+    { name: "value", number: 3, key: "value", type: "bytes" },
   ],
 );
 
@@ -70,8 +70,8 @@ export const CampaignResponse: MessageCodec<CampaignResponse> = messageCodec(
   writeCampaignResponse,
   createCampaignResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "leader", key: "leader", type: "message", message: LeaderKey },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "leader", number: 2, key: "leader", type: "message", message: LeaderKey },
   ],
 );
 
@@ -125,10 +125,10 @@ export interface LeaderKey {
 }
 
 export const LeaderKey: MessageCodec<LeaderKey> = messageCodec(readLeaderKey, writeLeaderKey, createLeaderKey, () => [
-  { name: "name", key: "name", type: "bytes" },
-  { name: "key", key: "key", type: "bytes" },
-  { name: "rev", key: "rev", type: "int64" },
-  { name: "lease", key: "lease", type: "int64", big: true },
+  { name: "name", number: 1, key: "name", type: "bytes" },
+  { name: "key", number: 2, key: "key", type: "bytes" },
+  { name: "rev", number: 3, key: "rev", type: "int64" },
+  { name: "lease", number: 4, key: "lease", type: "int64", big: true },
 ]);
 
 function createLeaderKey(partial: Partial<LeaderKey> = {}): LeaderKey {
@@ -190,7 +190,7 @@ export const LeaderRequest: MessageCodec<LeaderRequest> = messageCodec(
   readLeaderRequest,
   writeLeaderRequest,
   createLeaderRequest,
-  () => [{ name: "name", key: "name", type: "bytes" }],
+  () => [{ name: "name", number: 1, key: "name", type: "bytes" }],
 );
 
 function createLeaderRequest(partial: Partial<LeaderRequest> = {}): LeaderRequest {
@@ -228,8 +228,8 @@ export const LeaderResponse: MessageCodec<LeaderResponse> = messageCodec(
   writeLeaderResponse,
   createLeaderResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "kv", key: "kv", type: "message", message: KeyValue },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "kv", number: 2, key: "kv", type: "message", message: KeyValue },
   ],
 );
 
@@ -283,7 +283,7 @@ export const ResignRequest: MessageCodec<ResignRequest> = messageCodec(
   readResignRequest,
   writeResignRequest,
   createResignRequest,
-  () => [{ name: "leader", key: "leader", type: "message", message: LeaderKey }],
+  () => [{ name: "leader", number: 1, key: "leader", type: "message", message: LeaderKey }],
 );
 
 function createResignRequest(partial: Partial<ResignRequest> = {}): ResignRequest {
@@ -324,7 +324,7 @@ export const ResignResponse: MessageCodec<ResignResponse> = messageCodec(
   readResignResponse,
   writeResignResponse,
   createResignResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createResignResponse(partial: Partial<ResignResponse> = {}): ResignResponse {
@@ -367,8 +367,8 @@ export const ProclaimRequest: MessageCodec<ProclaimRequest> = messageCodec(
   writeProclaimRequest,
   createProclaimRequest,
   () => [
-    { name: "leader", key: "leader", type: "message", message: LeaderKey },
-    { name: "value", key: "value", type: "bytes" },
+    { name: "leader", number: 1, key: "leader", type: "message", message: LeaderKey },
+    { name: "value", number: 2, key: "value", type: "bytes" },
   ],
 );
 
@@ -417,7 +417,7 @@ export const ProclaimResponse: MessageCodec<ProclaimResponse> = messageCodec(
   readProclaimResponse,
   writeProclaimResponse,
   createProclaimResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createProclaimResponse(partial: Partial<ProclaimResponse> = {}): ProclaimResponse {

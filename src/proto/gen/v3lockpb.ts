@@ -13,8 +13,8 @@ export const LockRequest: MessageCodec<LockRequest> = messageCodec(
   writeLockRequest,
   createLockRequest,
   () => [
-    { name: "name", key: "name", type: "bytes" },
-    { name: "lease", key: "lease", type: "int64", big: true },
+    { name: "name", number: 1, key: "name", type: "bytes" },
+    { name: "lease", number: 2, key: "lease", type: "int64", big: true },
   ],
 );
 
@@ -60,8 +60,8 @@ export const LockResponse: MessageCodec<LockResponse> = messageCodec(
   writeLockResponse,
   createLockResponse,
   () => [
-    { name: "header", key: "header", type: "message", message: ResponseHeader },
-    { name: "key", key: "key", type: "bytes" },
+    { name: "header", number: 1, key: "header", type: "message", message: ResponseHeader },
+    { name: "key", number: 2, key: "key", type: "bytes" },
   ],
 );
 
@@ -110,7 +110,7 @@ export const UnlockRequest: MessageCodec<UnlockRequest> = messageCodec(
   readUnlockRequest,
   writeUnlockRequest,
   createUnlockRequest,
-  () => [{ name: "key", key: "key", type: "bytes" }],
+  () => [{ name: "key", number: 1, key: "key", type: "bytes" }],
 );
 
 function createUnlockRequest(partial: Partial<UnlockRequest> = {}): UnlockRequest {
@@ -146,7 +146,7 @@ export const UnlockResponse: MessageCodec<UnlockResponse> = messageCodec(
   readUnlockResponse,
   writeUnlockResponse,
   createUnlockResponse,
-  () => [{ name: "header", key: "header", type: "message", message: ResponseHeader }],
+  () => [{ name: "header", number: 1, key: "header", type: "message", message: ResponseHeader }],
 );
 
 function createUnlockResponse(partial: Partial<UnlockResponse> = {}): UnlockResponse {

@@ -1,0 +1,205 @@
+/**
+ * One call through the JSON gateway, with the responses of etcd's (grpc-gateway v2). Requests are parsed and responses
+ * are converted in short steps, and only as fast as the handler and the client take them.
+ */
+import type { Method } from "../../base/codec.ts";
+import type { BodySink, Http1Response } from "../../grpc/http1.ts";
+import type { LocalCall, LocalCallOptions, LocalConnection } from "../../grpc/local-connection.ts";
+import { GrpcError, StatusCode } from "../../grpc/status.ts";
+import type { MessageCodec } from "../../proto/wire.ts";
+import { jsonParts, SLICE_BYTES } from "./json-parts.ts";
+import { JsonError } from "./json-scanner.ts";
+
+export interface JsonCall extends Omit<LocalCallOptions, "step"> {
+  readonly method: Method<unknown, unknown>;
+  /** Throws `JsonError`. */
+  readonly requests: Iterator<unknown>;
+  whenCancelled(action: () => void): void;
+}
+
+const REQUESTS_PER_STEP = 64;
+const JSON_TYPE = { "content-type": "application/json" };
+const HEADERS = { ...JSON_TYPE, "grpc-metadata-content-type": "application/grpc" };
+/** By gRPC's code; what is not here is 500 (grpc-gateway's runtime/errors.go). */
+const HTTP_STATUS: Readonly<Record<number, number>> = {
+  [StatusCode.CANCELLED]: 499,
+  [StatusCode.INVALID_ARGUMENT]: 400,
+  [StatusCode.DEADLINE_EXCEEDED]: 504,
+  [StatusCode.NOT_FOUND]: 404,
+  [StatusCode.ALREADY_EXISTS]: 409,
+  [StatusCode.PERMISSION_DENIED]: 403,
+  [StatusCode.UNAUTHENTICATED]: 401,
+  [StatusCode.RESOURCE_EXHAUSTED]: 429,
+  [StatusCode.FAILED_PRECONDITION]: 400,
+  [StatusCode.ABORTED]: 409,
+  [StatusCode.OUT_OF_RANGE]: 400,
+  [StatusCode.UNIMPLEMENTED]: 501,
+  [StatusCode.UNAVAILABLE]: 503,
+};
+
+/** Resolves when the HTTP status is known, and never if the client leaves before. Rejects only for a bug. */
+export function callInJson(connection: LocalConnection, call: JsonCall): Promise<Http1Response> {
+  return new Promise((resolve, reject) => {
+    try {
+      // Parsed before the call starts, so that a malformed body of ordinary length has no effect at all.
+      const first = nextRequests(call);
+      new GatewayCall(connection, call, resolve, reject).start(first);
+    } catch (error) {
+      if (!(error instanceof GrpcError)) throw error;
+      resolve(errorResponse(error));
+    }
+  });
+}
+
+export function errorResponse(error: GrpcError): Http1Response {
+  return { status: HTTP_STATUS[error.code] ?? 500, headers: JSON_TYPE, body: statusText(error) };
+}
+
+/** Encoded; fewer than `REQUESTS_PER_STEP` are the last. Throws INVALID_ARGUMENT. */
+function nextRequests({ method, requests }: JsonCall): Uint8Array[] {
+  const batch: Uint8Array[] = [];
+  try {
+    while (batch.length < REQUESTS_PER_STEP) {
+      const { done, value } = requests.next();
+      if (done) break;
+      batch.push(method.request.encode(value));
+    }
+  } catch (error) {
+    throw error instanceof JsonError ? new GrpcError(StatusCode.INVALID_ARGUMENT, error.message) : error;
+  }
+  return batch;
+}
+
+class GatewayCall {
+  readonly #json: JsonCall;
+  readonly #call: LocalCall;
+  readonly #isStream: boolean;
+  readonly #resolve: (response: Http1Response) => void;
+  readonly #reject: (error: unknown) => void;
+  #hasStatus = false;
+  #sink: BodySink | null = null;
+  /** The client has not taken what was written. */
+  #isFull = false;
+  /** The rest of the response that is being written. */
+  #parts: Iterator<string> | null = null;
+
+  constructor(
+    connection: LocalConnection,
+    json: JsonCall,
+    resolve: (response: Http1Response) => void,
+    reject: (error: unknown) => void,
+  ) {
+    const { method, metadata, timeoutMs } = json;
+    this.#json = json;
+    this.#isStream = method.requestStream || method.responseStream;
+    this.#resolve = resolve;
+    this.#reject = reject;
+    this.#call = connection.open(method, { metadata, timeoutMs, step: () => this.#step() });
+  }
+
+  start(first: readonly Uint8Array[]): void {
+    // A call may wait long, as for a lock: a client that has left must not keep its place in the queue.
+    this.#json.whenCancelled(() => this.#call.close());
+    this.#send(first);
+    this.#call.wake();
+  }
+
+  #step(): boolean {
+    try {
+      const hasSent = this.#call.takesRequests;
+      if (hasSent) this.#sendMore();
+      if (!this.#hasStatus) this.#respond();
+      const hasWritten = this.#sink !== null && !this.#isFull && this.#write(this.#sink);
+      return hasSent || hasWritten;
+    } catch (error) {
+      this.#call.close();
+      if (this.#sink === null) this.#reject(error);
+      else this.#sink.fail(error);
+      return false;
+    }
+  }
+
+  #send(batch: readonly Uint8Array[]): void {
+    for (const request of batch) this.#call.send(request);
+    if (batch.length < REQUESTS_PER_STEP) this.#call.end();
+  }
+
+  #sendMore(): void {
+    try {
+      this.#send(nextRequests(this.#json));
+    } catch (error) {
+      if (!(error instanceof GrpcError)) throw error;
+      this.#call.abort(error);
+    }
+  }
+
+  /** Settles the HTTP status: by the first response, or by the call's end if it has none. */
+  #respond(): void {
+    const { response, finished, error } = this.#call;
+    if (response === undefined && !finished) return;
+    this.#hasStatus = true;
+    if (response === undefined && error !== null) {
+      this.#call.close();
+      this.#resolve({ ...errorResponse(error), ...(this.#isStream && { body: errorLine(error) }) });
+    } else if (!this.#isStream && response !== undefined && response.length <= SLICE_BYTES) {
+      const body = this.#nextText();
+      this.#call.close();
+      this.#resolve({ status: 200, headers: HEADERS, body });
+    } else this.#resolve({ status: 200, headers: HEADERS, body: { begin: (sink) => this.#begin(sink) } });
+  }
+
+  #begin(sink: BodySink): { drained(): void } {
+    this.#sink = sink;
+    this.#call.wake();
+    return {
+      drained: () => {
+        this.#isFull = false;
+        this.#call.wake();
+      },
+    };
+  }
+
+  /** Writes one part of the body, or ends it. False: there is nothing to do until something changes. */
+  #write(sink: BodySink): boolean {
+    const call = this.#call;
+    if (call.response !== undefined) {
+      this.#isFull = !sink.write(Buffer.from(this.#nextText()));
+      return true;
+    }
+    if (!call.finished) return false;
+    if (call.error !== null) sink.write(Buffer.from(errorLine(call.error)));
+    call.close();
+    sink.end();
+    return false;
+  }
+
+  /** About `SLICE_BYTES` of JSON, or all there is. A response of at most that size is never split. */
+  #nextText(): string {
+    let text = "";
+    for (let response = this.#call.response; response !== undefined; response = this.#call.response) {
+      if (text.length >= SLICE_BYTES && (this.#parts === null || response.length > SLICE_BYTES)) break;
+      if (this.#parts === null) {
+        this.#parts = jsonParts(this.#json.method.response as MessageCodec<unknown>, response);
+        if (this.#isStream) text += '{"result":';
+      }
+      const { done, value } = this.#parts.next();
+      if (!done) {
+        text += value;
+        continue;
+      }
+      if (this.#isStream) text += "}\n";
+      this.#parts = null;
+      this.#call.consume();
+    }
+    return text;
+  }
+}
+
+/** How a stream fails, before its first response too. */
+function errorLine(error: GrpcError): string {
+  return `{"error":${statusText(error)}}\n`;
+}
+
+function statusText({ code, message }: GrpcError): string {
+  return JSON.stringify({ code, message });
+}

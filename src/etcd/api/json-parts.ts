@@ -1,0 +1,164 @@
+/**
+ * Turns an encoded protobuf message of any size into JSON a part at a time. Neither the decoded message nor its JSON
+ * ever exists whole, and the message's memory is given back as it is read.
+ */
+import { assert } from "../../base/assert.ts";
+import type { Pieces } from "../../base/codec.ts";
+import { type FieldInfo, type MessageCodec, valueIn } from "../../proto/wire.ts";
+import { base64Of, isOmitted, toJson, valueText } from "./json.ts";
+
+/** So many encoded bytes are converted at once. A multiple of 3, so that the base64 of consecutive slices joins up. */
+export const SLICE_BYTES: number = 48 * 1024;
+const WIRE_VARINT = 0;
+const WIRE_LENGTH = 2;
+
+/**
+ * Joined, the parts equal `toJson` of the decoded message, with fields in the order they were encoded. The message
+ * must be this server's own: each field once, and the items of a repeated one in a row.
+ */
+export function* jsonParts(codec: MessageCodec<unknown>, message: Pieces): Generator<string, void> {
+  const converter = new Converter(message);
+  yield* converter.message(codec, message.length);
+  yield converter.finish();
+}
+
+class Converter {
+  readonly #input: PieceReader;
+  /** JSON that has not been yielded yet. */
+  #text = "";
+
+  constructor(message: Pieces) {
+    this.#input = new PieceReader(message);
+  }
+
+  *message(codec: MessageCodec<unknown>, length: number): Generator<string, void> {
+    const input = this.#input;
+    if (length <= SLICE_BYTES) {
+      this.#text += toJson(codec, codec.decode(input.take(length)));
+      return;
+    }
+    const fields = codec.fields();
+    const end = input.position + length;
+    let previous: FieldInfo | null = null;
+    this.#text += "{";
+    while (input.position < end) {
+      const head: number[] = [];
+      const tag = input.varint(head);
+      const field = fields.find(({ number }) => number === tag >>> 3);
+      assert(field !== undefined && [WIRE_VARINT, WIRE_LENGTH].includes(tag & 7), "a response has known fields", {
+        tag,
+      });
+      const second = input.varint(head);
+      const size = (tag & 7) === WIRE_LENGTH ? second : 0;
+      if (field.type === "message" || (field.type === "bytes" && size > 0)) {
+        this.#text += separator(previous, field);
+        if (field.type === "bytes") yield* this.#bytes(size);
+        else yield* this.message(field.message as MessageCodec<unknown>, size);
+        previous = field;
+      } else {
+        // A message of this one field, so that the generated code reads the value.
+        const value = valueIn(field, codec.decode(Buffer.concat([Uint8Array.from(head), input.take(size)])));
+        if (isOmitted(field, value)) continue;
+        for (const item of field.repeated ? (value as readonly unknown[]) : [value]) {
+          this.#text += separator(previous, field) + valueText(field, item);
+          previous = field;
+        }
+      }
+      if (this.#text.length >= SLICE_BYTES) yield this.#takeText();
+    }
+    this.#text += previous?.repeated ? "]}" : "}";
+  }
+
+  /** Returns the last part. */
+  finish(): string {
+    this.#input.passReadPieces();
+    return this.#takeText();
+  }
+
+  *#bytes(length: number): Generator<string, void> {
+    this.#text += '"';
+    for (let left = length; left > 0; left -= SLICE_BYTES) {
+      this.#text += base64Of(this.#input.take(Math.min(left, SLICE_BYTES)));
+      if (left > SLICE_BYTES) yield this.#takeText();
+    }
+    this.#text += '"';
+  }
+
+  #takeText(): string {
+    const text = this.#text;
+    this.#text = "";
+    return text;
+  }
+}
+
+/** What stands between a value of `previous` (null: the opening brace) and one of `field`. */
+function separator(previous: FieldInfo | null, field: FieldInfo): string {
+  if (previous === field) return ",";
+  const close = previous === null ? "" : previous.repeated ? "]," : ",";
+  return `${close}"${field.name}":${field.repeated ? "[" : ""}`;
+}
+
+/** Reads across the pieces of a message, and reports each as done once it has been passed. */
+class PieceReader {
+  readonly #message: Pieces;
+  #index = 0;
+  #offset = 0;
+  /** Bytes read so far. */
+  position = 0;
+
+  constructor(message: Pieces) {
+    this.#message = message;
+  }
+
+  /** Exact up to 2^53. Its bytes are appended to `raw`. */
+  varint(raw: number[]): number {
+    let value = 0;
+    for (let scale = 1; ; scale *= 0x80) {
+      const byte = this.#piece()[this.#offset++] as number;
+      this.position++;
+      raw.push(byte);
+      value += (byte & 0x7f) * scale;
+      if (byte < 0x80) return value;
+    }
+  }
+
+  /** Valid until the next read. */
+  take(length: number): Uint8Array {
+    if (length === 0) return new Uint8Array(0);
+    const first = this.#takeOfPiece(length);
+    if (first.length === length) return first;
+    const joined = Buffer.allocUnsafe(length);
+    joined.set(first);
+    for (let filled = first.length; filled < length; ) {
+      const part = this.#takeOfPiece(length - filled);
+      joined.set(part, filled);
+      filled += part.length;
+    }
+    return joined;
+  }
+
+  passReadPieces(): void {
+    const { pieces, done } = this.#message;
+    for (let piece = pieces[this.#index]; piece?.length === this.#offset; piece = pieces[this.#index]) {
+      this.#index++;
+      this.#offset = 0;
+      done?.(piece);
+    }
+  }
+
+  #takeOfPiece(maxLength: number): Uint8Array {
+    const piece = this.#piece();
+    const part = piece.subarray(this.#offset, Math.min(piece.length, this.#offset + maxLength));
+    this.#offset += part.length;
+    this.position += part.length;
+    return part;
+  }
+
+  /** The piece that holds the next byte. */
+  #piece(): Uint8Array {
+    this.passReadPieces();
+    const piece = this.#message.pieces[this.#index];
+    assert(piece !== undefined, "a response is as long as its fields say");
+    return piece;
+  }
+}

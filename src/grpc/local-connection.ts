@@ -1,0 +1,188 @@
+/**
+ * gRPC calls from inside the server's process, on behalf of one client connection of another protocol. They pass the
+ * same handlers, metrics, deadlines and per-connection limits as calls over HTTP/2, but responses are not copied: the
+ * caller pulls them, still encoded, at the pace of its own client.
+ */
+import type { Method, Pieces } from "../base/codec.ts";
+import { Queue } from "../base/queue.ts";
+import { CallRunner, type CallRunnerOptions } from "./call-runner.ts";
+import { type RequestHead, readRequestHead } from "./heads.ts";
+import type { AnswerTime, Steps } from "./late-answers.ts";
+import { messageTooLarge } from "./messages.ts";
+import { MESSAGE_PREFIX_BYTES } from "./output.ts";
+import { ServerRpc } from "./server-call.ts";
+import { GrpcError, StatusCode } from "./status.ts";
+
+/** Above this much unread, a stream's `send` says to wait. Small, because there is no round trip to cover. */
+const STREAM_QUEUE_BYTES = 64 * 1024;
+const HEAD: RequestHead = readRequestHead([":method", "POST", ":scheme", "http", ":path", "/"], false);
+
+export interface LocalCallOptions {
+  /** Lower-case names. */
+  readonly metadata: ReadonlyMap<string, string>;
+  readonly timeoutMs: number | null;
+  /**
+   * Does a short piece of the caller's work and returns whether there is more. It runs in a later turn after each
+   * change of the call's state and after `wake`, within the time that all late answers share. It must not throw.
+   */
+  step(): boolean;
+}
+
+export class LocalConnection extends CallRunner {
+  readonly #calls = new Map<ServerRpc, LocalCall>();
+  #queuedBytes = 0;
+
+  /** `remote` is the client's "host:port". Its certificate does not count as a login here. */
+  constructor(remote: string, options: CallRunnerOptions) {
+    super(remote, null, options);
+  }
+
+  /** Starts a call, which its caller must `close`. Throws UNAVAILABLE when the connection is at one of its limits. */
+  open({ path }: Method<unknown, unknown>, { metadata, timeoutMs, step }: LocalCallOptions): LocalCall {
+    if (!this.hasRoom || this.#calls.size >= this.options.maxConcurrentStreams)
+      throw new GrpcError(StatusCode.UNAVAILABLE, "too many calls or unread responses on this connection", false);
+    const rpc = new ServerRpc(this, 0, 0, 0);
+    const call = new LocalCall(this, rpc, this.options.answerTime, step);
+    this.#calls.set(rpc, call);
+    rpc.head = { ...HEAD, path, metadata, timeoutMs };
+    this.start(rpc, rpc.head);
+    return call;
+  }
+
+  get hasRoom(): boolean {
+    return this.#queuedBytes <= this.options.connectionQueueBytes;
+  }
+
+  resumeCredit(rpc: ServerRpc): void {
+    if (!rpc.creditPaused) return;
+    rpc.creditPaused = false;
+    this.#calls.get(rpc)?.wake();
+  }
+
+  /** Hands one encoded request to the call's handler. */
+  request(rpc: ServerRpc, bytes: Uint8Array): void {
+    const { maxRequestBytes } = this.options;
+    rpc.bodyBytes += MESSAGE_PREFIX_BYTES + bytes.length;
+    if (bytes.length > maxRequestBytes) this.abort(rpc, messageTooLarge(bytes.length, maxRequestBytes));
+    else this.run(rpc, () => this.received(rpc, bytes));
+  }
+
+  /** `bytes` of the call's responses have been read. */
+  consumed(rpc: ServerRpc, bytes: number): void {
+    rpc.queuedBytes -= bytes;
+    this.#queuedBytes -= bytes;
+    this.relieved();
+    if (rpc.queuedBytes > 0 || !rpc.blocked || rpc.finished) return;
+    rpc.blocked = false;
+    this.drained(rpc);
+  }
+
+  release(rpc: ServerRpc): void {
+    if (!this.#calls.delete(rpc)) return;
+    rpc.detached = true;
+    // As over HTTP/2, a handler that has ended its call is not told of a cancellation unless responses were lost.
+    if (!rpc.finished || rpc.queuedBytes > 0) this.cancel(rpc);
+    this.consumed(rpc, rpc.queuedBytes);
+  }
+
+  protected transmit(rpc: ServerRpc, bytes: Uint8Array): boolean {
+    return this.transmitPieces(rpc, { pieces: [bytes], length: bytes.length, done: null });
+  }
+
+  protected transmitPieces(rpc: ServerRpc, message: Pieces): boolean {
+    rpc.queuedBytes += MESSAGE_PREFIX_BYTES + message.length;
+    this.#queuedBytes += MESSAGE_PREFIX_BYTES + message.length;
+    this.#calls.get(rpc)?.enqueue(message);
+    rpc.blocked ||= rpc.queuedBytes > STREAM_QUEUE_BYTES;
+    return !rpc.blocked;
+  }
+
+  protected transmitStatus(rpc: ServerRpc): void {
+    this.#calls.get(rpc)?.wake();
+  }
+
+  protected overflowed(rpc: ServerRpc): void {
+    this.finish(rpc, new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "too many unread responses"));
+  }
+}
+
+/** The caller's end of one local call. */
+export class LocalCall implements Steps {
+  readonly #connection: LocalConnection;
+  readonly #rpc: ServerRpc;
+  readonly #time: AnswerTime;
+  readonly #step: () => boolean;
+  #responses = new Queue<Pieces>();
+
+  constructor(connection: LocalConnection, rpc: ServerRpc, time: AnswerTime, step: () => boolean) {
+    this.#connection = connection;
+    this.#rpc = rpc;
+    this.#time = time;
+    this.#step = step;
+  }
+
+  /** False after the last request, and while the handler pushes back or its responses are not read. */
+  get takesRequests(): boolean {
+    const { finished, remoteClosed, creditPaused, blocked } = this.#rpc;
+    return !finished && !remoteClosed && !creditPaused && !blocked;
+  }
+
+  /** No response follows those that are queued. */
+  get finished(): boolean {
+    return this.#rpc.finished;
+  }
+
+  /** The status of a finished call; null is OK. */
+  get error(): GrpcError | null {
+    return this.#rpc.error;
+  }
+
+  /** The oldest response. It counts against the limits until `consume`. */
+  get response(): Pieces | undefined {
+    return this.#responses.first;
+  }
+
+  send(request: Uint8Array): void {
+    this.#connection.request(this.#rpc, request);
+  }
+
+  /** No request follows. */
+  end(): void {
+    this.#rpc.remoteClosed = true;
+    this.#connection.requestsEnded(this.#rpc);
+  }
+
+  /** Ends the call with `error` and cancels its handler. Queued responses can still be read. */
+  abort(error: GrpcError): void {
+    this.#rpc.abort(error);
+  }
+
+  consume(): void {
+    const response = this.#responses.shift();
+    if (response !== undefined) this.#connection.consumed(this.#rpc, MESSAGE_PREFIX_BYTES + response.length);
+  }
+
+  /** Cancels the call if it still runs, and drops unread responses. */
+  close(): void {
+    this.#responses = new Queue();
+    this.#connection.release(this.#rpc);
+  }
+
+  /** Has `step` called soon. */
+  wake(): void {
+    this.#time.wait(this);
+  }
+
+  enqueue(response: Pieces): void {
+    this.#responses.push(response);
+    this.wake();
+  }
+
+  makeNext(): boolean {
+    if (this.#rpc.detached) return false;
+    const startMs = this.#time.nowMs();
+    const hasMore = this.#step();
+    this.#time.charge(startMs);
+    return hasMore;
+  }
+}
