@@ -6,7 +6,17 @@ export interface DerValue {
   readonly content: Uint8Array;
 }
 
-export const DerTag = { INTEGER: 0x02, UTC_TIME: 0x17, GENERALIZED_TIME: 0x18, SEQUENCE: 0x30 } as const;
+export const DerTag = {
+  INTEGER: 0x02,
+  BIT_STRING: 0x03,
+  OBJECT: 0x06,
+  UTC_TIME: 0x17,
+  GENERALIZED_TIME: 0x18,
+  SEQUENCE: 0x30,
+} as const;
+
+/** A value takes 2 bytes of input and about 100 of memory. The largest CRL that is accepted has fewer entries than this. */
+const VALUES_MAX = 1_000_000;
 
 /** One value, of its parts put together. */
 export function writeDer(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
@@ -17,19 +27,21 @@ export function writeDer(tag: number, ...parts: readonly Uint8Array[]): Uint8Arr
   return Buffer.concat([Buffer.of(tag, 0x80 + digits.length), digits, content]);
 }
 
-/** The values that lie there one behind the other. Throws `CodecError` when the last is cut. */
+/** The consecutive values in `bytes`. Throws `CodecError` when the last is truncated, or there are more than a million. */
 export function readDer(bytes: Uint8Array): readonly DerValue[] {
   const values: DerValue[] = [];
   for (let at = 0; at < bytes.length; ) {
     const tag = bytes[at++] as number;
     let length = bytes[at++] ?? Number.NaN;
-    if (length >= 0x80) {
+    if (length === 0x80) throw new CodecError("a DER value has an indefinite length");
+    if (length > 0x80) {
       const end = at + length - 0x80;
       for (length = 0; at < end; at++) length = length * 256 + (bytes[at] ?? Number.NaN);
     }
     const end = at + length;
     // Also false for what is no number.
-    if (!(end <= bytes.length)) throw new CodecError("a value in DER ends before its time");
+    if (!(end <= bytes.length)) throw new CodecError("a DER value is truncated");
+    if (values.length === VALUES_MAX) throw new CodecError(`a DER sequence has more than ${VALUES_MAX} values`);
     values.push({ tag, content: bytes.subarray(at, end) });
     at = end;
   }

@@ -1,3 +1,4 @@
+/** Client endpoints as users write them. */
 import type { StreamAddress } from "../env/streams.ts";
 
 /** One member's client address. */
@@ -15,10 +16,19 @@ export class EndpointError extends Error {
 
 const DEFAULT_PORT = 2379;
 
+/**
+ * The endpoint with `scheme` if it names none. A client with TLS settings passes "https", so that `host:port` is never dialled in
+ * plain text; an explicit `http://` stays plain, as in Go's clientv3.
+ */
+export function withDefaultScheme(text: string, scheme: "http" | "https"): string {
+  const trimmed = text.trim();
+  return trimmed === "" || /^[a-z]+:\/\//i.test(trimmed) ? trimmed : `${scheme}://${trimmed}`;
+}
+
 /** Reads `host:port`, `:port` (this machine), `http://host:port` or `https://host:port` (2379 when no port is given); throws EndpointError. */
 export function parseEndpoint(text: string): Endpoint {
   const trimmed = text.trim();
-  const withScheme = (/^[a-z]+:\/\//i.test(trimmed) ? trimmed : `http://${trimmed}`).replace("://:", "://127.0.0.1:");
+  const withScheme = withDefaultScheme(trimmed, "http").replace("://:", "://127.0.0.1:");
   if (trimmed === "" || !URL.canParse(withScheme)) throw new EndpointError(`"${text}" is not an endpoint`);
   const url = new URL(withScheme);
   const secure = url.protocol === "https:";

@@ -1,9 +1,10 @@
-import { readFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import type { Credentials } from "../client/credentials.ts";
+import { readCaFile, readPemFile } from "../env/node/pem.ts";
 import { tlsStreams } from "../env/node/streams-tls.ts";
 import { ABILITIES } from "../harness/model/abilities.ts";
-import type { Plan } from "../harness/model/plan.ts";
+import type { Plan, Target } from "../harness/model/plan.ts";
+import { parseTarget } from "../harness/plan/target.ts";
 import type { Access } from "../harness/run/launch.ts";
 import { needing } from "../harness/run/needs.ts";
 import { CommandError } from "./exit.ts";
@@ -21,6 +22,13 @@ export interface AccessOptions {
   /** Not for endpoints: these say how members are launched. */
   readonly runtime?: string;
   readonly proxy?: string;
+}
+
+/** The target that `--target` names. With a TLS option, an endpoint without a scheme is https. Throws `CommandError`. */
+export function targetOf(text: string, { cacert, cert, key }: AccessOptions): Target {
+  const target = parseTarget(text, (cacert ?? cert ?? key) === undefined ? "http" : "https");
+  if (target !== null) return target;
+  throw new CommandError("--cacert, --cert and --key are for https endpoints: write https://HOST:PORT");
 }
 
 /**
@@ -85,16 +93,13 @@ export function accessArguments(options: AccessOptions): readonly string[] {
   return [...files, ...user, ...(options.yes === true ? ["--yes"] : [])];
 }
 
-function read(option: string, file: string): string {
-  let text: string;
+function read(option: "cacert" | "cert" | "key", file: string): string {
   try {
-    text = readFileSync(file, "utf8");
+    return option === "cacert" ? readCaFile(file) : readPemFile(file);
   } catch (error) {
-    throw new CommandError(`--${option} ${file}: ${(error as Error).message}`);
+    const { message } = error as Error;
+    throw new CommandError(`--${option} ${message.startsWith(`${file}: `) ? "" : `${file}: `}${message}`);
   }
-  // Node passes over an authority that it cannot read.
-  if (!text.includes("-----BEGIN ")) throw new CommandError(`--${option} ${file}: nothing in it is in PEM`);
-  return text;
 }
 
 /** Of a URL's host: IPv6 in brackets and in its shortest form. A name other than localhost may lead anywhere. */

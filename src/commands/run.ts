@@ -7,7 +7,7 @@ import { interruptEvidence } from "../harness/model/outcome.ts";
 import type { ProxyChoice, Runtime } from "../harness/model/plan.ts";
 import { RUN_SUBJECT } from "../harness/model/verdict.ts";
 import { planText } from "../harness/plan/plan.ts";
-import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { TARGET_FORMS } from "../harness/plan/target.ts";
 import { detailedOutcome, metricsMarkdown } from "../harness/report/run-result.ts";
 import { type RunResult, runPlan } from "../harness/run/run.ts";
 import { Interrupt } from "./interrupt.ts";
@@ -19,7 +19,7 @@ import { print } from "./print.ts";
 import { commandText } from "./program-text.ts";
 import { Progress } from "./progress.ts";
 import { type RepeatableRun, repeatRuns } from "./repeat.ts";
-import { type AccessOptions, accessArguments, accessOf } from "./run-endpoints.ts";
+import { type AccessOptions, accessArguments, accessOf, targetOf } from "./run-endpoints.ts";
 import { proxyOption, runtimeOption } from "./runtime-options.ts";
 import { addScaleOptions, type ScaleOptions, scaleArguments, scaleOf } from "./scale-options.ts";
 import { summaryText } from "./summary.ts";
@@ -70,7 +70,7 @@ export function addRun(program: Command, exit: (code: number) => void): void {
 }
 
 async function run(planArgument: string, options: RunOptions): Promise<number> {
-  const target = options.target === undefined ? null : parseTarget(options.target);
+  const target = options.target === undefined ? null : targetOf(options.target, options);
   const plan = await loadPlan(planArgument, {
     target,
     upgradeTo: options.upgradeTo,

@@ -1,6 +1,7 @@
 import type { Prng } from "../base/prng.ts";
 import { EtcdClient } from "../client/client.ts";
 import type { Credentials } from "../client/credentials.ts";
+import { withDefaultScheme } from "../client/endpoints.ts";
 import type { Clock } from "../env/clock.ts";
 import type { StreamNetwork } from "../env/streams.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
@@ -81,8 +82,8 @@ export class Context {
   client(endpoints: readonly string[] = this.flags.endpoints): EtcdClient {
     const { network, clock, prng } = this.world;
     const { commandTimeoutMs: timeoutMs, dialTimeoutMs, tls } = this.flags;
-    const urls = endpoints.map((text) => (tls === null || text.includes("://") ? text : `https://${text}`));
-    const secure = urls.some((url) => url.startsWith("https:")) && { secureNetwork: this.#secureNetwork() };
+    const urls = endpoints.map((text) => (tls === null ? text : withDefaultScheme(text, "https")));
+    const secure = urls.some((url) => /^https:/i.test(url)) && { secureNetwork: this.#secureNetwork() };
     const limits = { timeoutMs, dialTimeoutMs };
     const client = new EtcdClient({ endpoints: urls, network, ...secure, clock, prng, ...limits, ...this.#user });
     this.#clients.push(client);

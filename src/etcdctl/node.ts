@@ -1,11 +1,11 @@
 /** One command line of etcdctl's on this machine, for its own program and for `etcd-ts snapshot`. */
 
 import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { makePrng } from "../env/node/chance.ts";
 import { nodeClock } from "../env/node/clock.ts";
+import { readClientFiles } from "../env/node/pem.ts";
 import { nodeStreams } from "../env/node/streams.ts";
 import { tlsStreams } from "../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../env/streams.ts";
@@ -41,9 +41,7 @@ export async function runHere(name: string, argv: readonly string[]): Promise<vo
 }
 
 export function secureNetwork({ cacert, cert, key, isUnchecked }: TlsFlags): StreamNetwork {
-  const files = Object.entries({ ca: cacert, cert, key }).filter(([, path]) => path !== "");
-  const secrets = Object.fromEntries(files.map(([name, path]) => [name, readFileSync(path, "utf8")]));
-  return tlsStreams({ ...secrets, verifyServer: !isUnchecked });
+  return tlsStreams({ ...readClientFiles(cacert, cert, key), verifyServer: !isUnchecked });
 }
 
 export function runProgram(

@@ -185,22 +185,21 @@ function pem(name: string, text: string): string {
 
 const CERTIFICATES = ["--cacert", pem("ca", CA), "--cert", pem("cert", CLIENT.cert), "--key", pem("key", CLIENT.key)];
 
-async function runSecurely(port: number): Promise<void> {
+async function runSecurely(endpoint: string): Promise<void> {
   const before = place.runs().length;
-  const { code, stdout, stderr } = await place.run("--target", `endpoints=https://127.0.0.1:${port}`, ...CERTIFICATES)
-    .ended;
+  const { code, stdout, stderr } = await place.run("--target", `endpoints=${endpoint}`, ...CERTIFICATES).ended;
   assert.equal(code, 0, stderr + stdout);
   const { capacity } = readSamples(place.runs()[before] as string);
   assert.notEqual(capacity[0]?.serverCpuMicrosPerOperation ?? null, null, "metrics over TLS, too");
 }
 
-test("https endpoints: the client shows its certificate and believes no stranger", async (t) => {
+test("with certificates an endpoint without a scheme is https: the client shows its certificate and believes no stranger", async (t) => {
   const [clientPort] = (await freePorts(t, 1)) as [number];
   const server = new ServerProcess(t, { clientPort });
   server.start();
   await server.ready();
   const port = await secured(t, clientPort);
-  await runSecurely(port);
+  await runSecurely(`127.0.0.1:${port}`);
   assert.deepEqual(await keysLeft(t, server), []);
   const believer = (trusted: TlsOptions) =>
     connectEndpoints({
@@ -229,7 +228,7 @@ test("Go etcd behind its own TLS", async (t) => {
   });
   server.start();
   await server.ready();
-  await runSecurely(clientPort);
+  await runSecurely(url);
 });
 
 test("what does not go together is one line and exit code 64, before anything is touched", async () => {

@@ -76,7 +76,7 @@ test("what has no effect is said, and what would guard the store is refused, und
     "--enable-pprof has no effect: Node's --cpu-prof and --inspect show where time goes",
   ]);
   assert.match(refusal("peer-transport-security:\n  auto-tls: true"), /^etcd.yaml: --peer-auto-tls asks for TLS/);
-  assert.match(refusal("client-transport-security:\n  allowed-cn: [x]"), /"allowed-cn" is none of cert-file,/);
+  assert.match(refusal("client-transport-security:\n  alowed-cn: [x]"), /"alowed-cn" is none of cert-file,/);
   assert.match(
     refusal("discovery-config:\n  client: { nonsense: x }"),
     /"client.nonsense" is none of token, client.end/,

@@ -91,11 +91,11 @@ describe("a TLS port that is particular", () => {
   it("takes only certificates of the names it was told", async (context) => {
     const demanding = { ...SERVER, ca: CA, requireClientCert: true };
     assert.equal(
-      await (await askPort(context, { ...demanding, clientNames: ["x", "faultline test client"] }))(),
+      await (await askPort(context, { ...demanding, allowedNames: ["x", "faultline test client"] }))(),
       "hello",
     );
-    await assert.rejects(await askPort(context, { ...demanding, clientNames: ["x"] }), GrpcError);
-    await assert.rejects(await askPort(context, { ...demanding, clientHosts: ["localhost"] }), GrpcError);
+    await assert.rejects(await askPort(context, { ...demanding, allowedNames: ["x"] }), GrpcError);
+    await assert.rejects(await askPort(context, { ...demanding, allowedHosts: ["localhost"] }), GrpcError);
   });
 
   it("goes on with new certificates, without a new start", async (context) => {

@@ -1,8 +1,12 @@
+/** TLS over TCP as a `StreamNetwork`: listeners with client authentication, and dialling. */
+import { constants } from "node:crypto";
 import net from "node:net";
 import tls from "node:tls";
 import { assert } from "../../base/assert.ts";
 import type { ByteStream, StreamAddress, StreamListener, StreamNetwork } from "../streams.ts";
-import { type ClientRules, handshakeError, whyRefused } from "./client-certificates.ts";
+import { commonNameOf, handshakeError, type PeerRules, whyRejected } from "./peer-certificates.ts";
+import { trustOnly } from "./pem.ts";
+import { PendingHandshakes } from "./pending-handshakes.ts";
 import {
   dialledOf,
   HIGH_WATER_MARK_BYTES,
@@ -12,20 +16,19 @@ import {
   SocketStream,
 } from "./socket-stream.ts";
 
-/** Keys, certificates and authorities are texts in PEM. */
+/** PEM texts. */
 export interface TlsSecrets {
-  /** Listeners must have both; a client has them for servers that ask for its certificate. */
+  /** Required for listeners; a client has them for servers that ask for its certificate. */
   readonly key?: string;
-  /** With the authorities in between, if any, behind it. */
+  /** Followed by its intermediate CAs, if any. */
   readonly cert?: string;
-  /** Whose certificates to believe. Default: the list that Node brings along. */
+  /** The CA bundle: at least one certificate, root or intermediate. Default: Node's public CAs. */
   readonly ca?: string;
-  /** Listeners: serial numbers of clients' certificates that count no more. */
-  readonly revoked?: ReadonlySet<string>;
 }
 
-export interface TlsOptions extends TlsSecrets, Omit<ClientRules, "revoked"> {
-  /** Asked before each connection: another object than the last time has new secrets. Default: they stay as they are. */
+/** The `PeerRules` apply to the clients of a listener and to dialled servers alike. */
+export interface TlsOptions extends TlsSecrets, PeerRules {
+  /** Called before each connection; a different object than last time holds new secrets. Default: they never change. */
   readonly secrets?: () => TlsSecrets;
   /** Default TLSv1.2 and the newest. */
   readonly minVersion?: tls.SecureVersion;
@@ -34,18 +37,29 @@ export interface TlsOptions extends TlsSecrets, Omit<ClientRules, "revoked"> {
   readonly ciphers?: readonly string[];
   /** Clients: the name that the server's certificate must carry, and that is announced (SNI). Default: the host that is dialled. */
   readonly serverName?: string;
-  /** Clients: false believes any certificate, so that anybody can be the server. Default true. */
+  /** Clients: false skips all verification of the server. Default true. */
   readonly verifyServer?: boolean;
+  /** Clients: a server's certificate failed the `PeerRules`. */
+  readonly serverRejected?: (remote: string, error: Error) => void;
   /** How long a peer may take from the connection to the end of the handshake. Default 10 s. */
   readonly handshakeTimeoutMs?: number;
-  /** Listeners: handshakes at a time; connections above that are closed at once. Default 1,000. */
+  /** Listeners: accept only clients with a certificate that chains to `ca`. */
+  readonly requireClientCert?: boolean;
+  /**
+   * Listeners: a last check of an accepted certificate (DER) and the IP address it came from. Resolves to why the client is
+   * rejected, or null; counts as part of the handshake.
+   */
+  readonly checkAddress?: (certificate: Uint8Array, address: string) => Promise<string | null>;
+  /** Listeners: pending handshakes per TCP port; beyond that, older ones are evicted. Default 1,000. */
   readonly maxHandshakes?: number;
+  /** Listeners: a pending handshake was closed to make room for a new connection. */
+  readonly handshakeEvicted?: (remote: string, limit: number) => void;
   /** Listeners: a connection ended before it was a stream. `remote` is "" when the peer had left already. */
   readonly handshakeFailed?: (remote: string, error: Error) => void;
 }
 
 const VERSION_MIN = "TLSv1.2";
-const HANDSHAKE_MS = 10_000;
+const HANDSHAKE_TIMEOUT_MS = 10_000;
 const HANDSHAKES_MAX = 1_000;
 
 /** An address at which connections may also come without TLS: their first byte tells. */
@@ -64,68 +78,100 @@ const HANDSHAKE_RECORD = 22;
  * TLS over TCP, for servers and clients of HTTP/2. A listener agrees to "h2" and "http/1.1" (ALPN, RFC 7301), serves clients that
  * name no protocol and refuses those that name only others; what is spoken is told by the first bytes, not by that agreement. It
  * hands out a stream when its handshake is done. A dialled stream is `connected` when the server has proved who it is, and
- * reports a failed handshake by `closed(error)`. Throws when a key or certificate is malformed.
+ * reports a failed handshake by `closed(error)`. Throws when a key or certificate is malformed, or `ca` holds no certificate.
  */
 export function tlsStreams(options: TlsOptions): TlsNetwork {
-  const { key, cert, ca, ciphers = [] } = options;
-  const rules = {
-    minVersion: options.minVersion ?? VERSION_MIN,
-    ...(options.maxVersion && { maxVersion: options.maxVersion }),
-    ...(ciphers.length > 0 && { ciphers: ciphers.join(":") }),
-  };
-  /** One for all dialled connections: reading the authorities again for each would cost more than the handshake. */
-  let context = tls.createSecureContext({ key, cert, ca, ...rules });
+  /** Shared by all dialled connections: parsing the CA bundle for each would cost more than the handshake. */
+  let context: tls.SecureContext;
   const renew = renewal(options, (secrets) => {
-    context = tls.createSecureContext({ ...secrets, ...rules });
+    context = tls.createSecureContext(contextOptions(options, secrets));
   });
   return {
     listen(address, accept) {
+      const { key, cert, ca } = options.secrets?.() ?? options;
       assert(key !== undefined && cert !== undefined, "a TLS listener has a key and a certificate");
       const requestCert = options.requireClientCert ?? false;
       assert(!requestCert || ca !== undefined, "client certificates are held against an authority of ours");
       const server = tls.createServer({
-        ...{ key, cert, ca, ...rules },
         requestCert,
         rejectUnauthorized: requestCert,
         ALPNProtocols: ["h2", "http/1.1"],
-        handshakeTimeout: options.handshakeTimeoutMs ?? HANDSHAKE_MS,
+        handshakeTimeout: options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS,
       });
-      const renew = renewal(options, (secrets) => server.setSecureContext({ ...secrets, ...rules }));
+      const renew = renewal(options, (secrets) => setContext(server, options, secrets));
       return listen(server, address, accept, options, renew);
     },
 
     connect(address) {
       renew();
+      const remote = `${address.host}:${address.port}`;
       // An address is no name to announce; the certificate is held against it all the same.
       const announced = net.isIP(address.host) === 0 ? address.host : "";
-      const socket = tls.connect({
+      const socket: tls.TLSSocket = tls.connect({
         ...dialledOf(address),
         secureContext: context,
         servername: options.serverName ?? announced,
         rejectUnauthorized: options.verifyServer ?? true,
+        checkServerIdentity(host, certificate) {
+          const mismatch = tls.checkServerIdentity(host, certificate);
+          if (mismatch !== undefined || options.verifyServer === false) return mismatch;
+          const reason = whyRejected(socket, certificate as tls.DetailedPeerCertificate, options);
+          if (reason === null) return undefined;
+          const error = new Error(reason);
+          options.serverRejected?.(remote, error);
+          return error;
+        },
         ...DIALLING,
       });
-      whenDialled(socket, options.handshakeTimeoutMs ?? HANDSHAKE_MS);
-      return new SocketStream(socket, `${address.host}:${address.port}`, "secureConnect");
+      whenDialled(socket, options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS);
+      return new SocketStream(socket, remote, "secureConnect");
     },
   };
 }
 
-/** The secrets as they are now; `take` is called when they are others than before. */
-function renewal(options: TlsOptions, take: (secrets: TlsSecrets) => void): () => TlsSecrets {
-  let taken = options.secrets?.() ?? options;
-  return () => {
-    const found = options.secrets?.() ?? taken;
-    if (found !== taken) take(found);
-    taken = found;
-    return taken;
+/** Node's options for a secure context, also for its HTTPS client. Throws when `ca` holds no certificate, or a malformed one. */
+export function contextOptions(options: TlsOptions, { key, cert, ca }: TlsSecrets = options): tls.SecureContextOptions {
+  const { minVersion = VERSION_MIN, maxVersion, ciphers = [] } = options;
+  return {
+    key,
+    cert,
+    ...(ca !== undefined && ca !== null && trustOnly(ca)),
+    minVersion,
+    ...(maxVersion && { maxVersion }),
+    ...(ciphers.length > 0 && { ciphers: ciphers.join(":") }),
   };
 }
 
-/** Its common name; the last, where it has several. */
-function nameOf(socket: tls.TLSSocket): string | undefined {
-  const { subject } = socket.getPeerCertificate();
-  return subject === undefined ? undefined : [subject.CN as string | string[] | undefined].flat().at(-1);
+function setContext(server: tls.Server, options: TlsOptions, secrets: TlsSecrets): void {
+  const context = {
+    ...contextOptions(options, secrets),
+    honorCipherOrder: true,
+    sessionIdContext: "faultline",
+    // A resumed session skips chain verification, so it would outlive the certificate's expiry. Without tickets nothing is
+    // resumed: Node keeps no session cache.
+    secureOptions: options.requireClientCert ? constants.SSL_OP_NO_TICKET : 0,
+  };
+  server.setSecureContext(context);
+  // `setSecureContext` drops `allowPartialTrustChain` (Node 20 to 26), and a server has no public way to take a ready context.
+  // Should this field go away, the context above remains, which is stricter: it needs the root CA.
+  Object.assign(server, { _sharedCreds: tls.createSecureContext(context) });
+}
+
+/** Calls `take` with the secrets now, and returns a function that calls it again if they have changed. */
+function renewal(options: TlsOptions, take: (secrets: TlsSecrets) => void): () => void {
+  let taken: TlsSecrets | null = null;
+  const renew = (): void => {
+    const found = options.secrets?.() ?? options;
+    if (found !== taken) take(found);
+    taken = found;
+  };
+  renew();
+  return renew;
+}
+
+/** A connection's remote host, and a key that is the same for its TCP socket and for the TLS socket around it. */
+function placeOf(socket: net.Socket): readonly [host: string, key: string] {
+  return [socket.remoteAddress ?? "", `${socket.remotePort} ${socket.localAddress}`];
 }
 
 /** `server` never listens itself: it gets its connections from a TCP port, as `nodeStreams` has it. Handshakes belong to the listener. */
@@ -134,51 +180,80 @@ async function listen(
   address: TlsAddress,
   accept: (stream: ByteStream) => void,
   options: TlsOptions,
-  renew: () => TlsSecrets,
+  renew: () => void,
 ): Promise<StreamListener> {
-  /** By remote address, which is unique among a listener's open connections; those of Unix sockets have none. */
-  const handshakes = new Map<string, net.Socket>();
+  const { maxHandshakes = HANDSHAKES_MAX, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
+  /** Connections of a Unix socket have no address to be told apart by; only the timeout bounds them. */
+  const pending = new PendingHandshakes<net.Socket>(maxHandshakes);
   server.on("secureConnection", (socket) => {
-    const remote = remoteOf(socket);
-    handshakes.delete(remote);
-    const refusal = whyRefused(socket, { ...options, revoked: renew().revoked });
-    if (refusal === null) {
-      accept(new SocketStream(socket, remote, "secureConnect", options.requireClientCert ? nameOf(socket) : undefined));
-      return;
-    }
-    options.handshakeFailed?.(remote, new Error(refusal));
-    socket.destroy();
+    const [remote, place] = [remoteOf(socket), placeOf(socket)];
+    // Until a stream owns the socket, an error on it must not be an uncaught exception.
+    socket.on("error", () => {});
+    void authenticate(socket, options).then(([reason, commonName]) => {
+      pending.delete(...place);
+      if (reason === null) accept(new SocketStream(socket, remote, "secureConnect", commonName));
+      else {
+        options.handshakeFailed?.(remote, new Error(reason));
+        socket.destroy();
+      }
+    });
   });
   server.on("tlsClientError", (error, socket) => {
     options.handshakeFailed?.(socket.remotePort === undefined ? "" : remoteOf(socket), handshakeError(error, socket));
     socket.destroy();
   });
-  const begin = (socket: net.Socket): void => {
-    if (handshakes.size >= (options.maxHandshakes ?? HANDSHAKES_MAX)) {
-      socket.destroy();
-      return;
-    }
-    renew();
-    const remote = remoteOf(socket);
-    if (address.path === undefined) handshakes.set(remote, socket);
+  const track = (socket: net.Socket): void => {
+    const place = placeOf(socket);
+    const evicted = pending.add(...place, socket);
     socket.once("close", () => {
-      if (handshakes.get(remote) === socket) handshakes.delete(remote);
+      if (pending.get(...place) === socket) pending.delete(...place);
     });
+    if (evicted === null) return;
+    options.handshakeEvicted?.(remoteOf(evicted), maxHandshakes);
+    evicted.destroy();
+  };
+  const begin = (socket: net.Socket): void => {
+    renew();
     server.emit("connection", socket);
   };
-  const tell = (socket: net.Socket): void =>
-    whenSpoken(socket, options.handshakeTimeoutMs ?? HANDSHAKE_MS, (first) => {
-      if (first === HANDSHAKE_RECORD) begin(socket);
-      else accept(new SocketStream(socket, remoteOf(socket), "connect"));
+  const port = await listenSockets(address, (socket) => {
+    if (address.path === undefined) track(socket);
+    if (!address.alsoPlain) return begin(socket);
+    whenSpoken(socket, handshakeTimeoutMs, (first) => {
+      if (first === HANDSHAKE_RECORD) return begin(socket);
+      pending.delete(...placeOf(socket));
+      accept(new SocketStream(socket, remoteOf(socket), "connect"));
     });
-  const port = await listenSockets(address, address.alsoPlain ? tell : begin);
+  });
   return {
     address: port.address,
     async close() {
       await port.close();
-      for (const socket of handshakes.values()) socket.destroy();
+      for (const socket of pending.all()) socket.destroy();
     },
   };
+}
+
+/** Why the client is rejected (null: it is accepted), and its certificate's common name. */
+async function authenticate(
+  socket: tls.TLSSocket,
+  options: TlsOptions,
+): Promise<readonly [reason: string | null, commonName?: string | undefined]> {
+  if (!options.requireClientCert) return [null];
+  const certificate = socket.getPeerCertificate(true);
+  if (certificate?.raw === undefined) return ["the client presented no certificate"];
+  const reason = whyRejected(socket, certificate, options);
+  const commonName = commonNameOf(certificate);
+  const { checkAddress, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
+  if (reason !== null || checkAddress === undefined || socket.remoteAddress === undefined) return [reason, commonName];
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<string>((resolve) => {
+    timer = setTimeout(resolve, handshakeTimeoutMs, "the check of the client's address timed out").unref();
+  });
+  const checked = checkAddress(certificate.raw, socket.remoteAddress).catch((error: Error) => error.message);
+  const mismatch = await Promise.race([checked, timeout]);
+  clearTimeout(timer);
+  return [mismatch ?? (socket.destroyed ? "the connection was closed during the handshake" : null), commonName];
 }
 
 /** `told` gets the first byte, which is still to be read, as is all that follows. Who says nothing in time is cut off. */

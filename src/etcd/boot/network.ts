@@ -1,13 +1,16 @@
-import { readFileSync, statSync } from "node:fs";
-import { createSecureContext, getCiphers } from "node:tls";
+/** A member's network for one side, clients or peers: TCP, and TLS as the flags configure it. */
+import { getCiphers } from "node:tls";
+import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
-import { type TlsAddress, type TlsNetwork, type TlsSecrets, tlsStreams } from "../../env/node/streams-tls.ts";
+import { type TlsAddress, type TlsNetwork, type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
+import { rateLimited } from "../../env/rate-limited-trace.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { TlsConfig } from "../config/tls.ts";
 import { EnvironmentError, messageOf } from "./environment.ts";
-import { revokedSerials } from "./revocations.ts";
+import { peerAddressCheck } from "./peer-address.ts";
 import { makeSelfSigned } from "./self-signed.ts";
+import { watchTlsFiles } from "./tls-files.ts";
 
 /** An address as the flags have it: `secure` ones speak TLS. */
 type Address = TlsAddress & { readonly secure?: boolean };
@@ -15,16 +18,20 @@ type Address = TlsAddress & { readonly secure?: boolean };
 /** TLS 1.3 has its own suites, which Go lets nobody choose: those named are for what is older. */
 const NEWEST_SUITES = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
 
+const REJECTIONS_PER_SECOND = 10;
+const NOTICE_INTERVAL_MS = 10_000;
+
 export interface Network extends StreamNetwork {
   listen(address: Address, accept: Parameters<StreamNetwork["listen"]>[1]): ReturnType<StreamNetwork["listen"]>;
   connect(address: Address): ReturnType<StreamNetwork["connect"]>;
 }
 
-/** TCP, and TLS where an address asks for it. Null: this member proves nothing, and believes the authorities that Node brings along. */
+/** TCP, and TLS where an address asks for it. With a null `config` it has no certificate and trusts Node's public CAs. Throws `EnvironmentError`. */
 export function networkOf(config: TlsConfig | null, trace: Trace): Network {
   if (config !== null) prepare(config, trace);
-  const listening = config === null ? null : secured(config, config.certFile, config.keyFile, trace);
-  const dialling = config === null ? tlsStreams({}) : secured(config, config.dialCertFile, config.dialKeyFile, trace);
+  const options = config === null ? null : tlsOptions(config, trace);
+  const listening = options === null ? null : secured(options.listening);
+  const dialling = secured(options?.dialling ?? {});
   return {
     listen: (address, accept) =>
       (address.secure && listening !== null ? listening : nodeStreams).listen(address, accept),
@@ -46,86 +53,56 @@ function prepare({ certFile, keyFile, selfSigned, ciphers }: TlsConfig, trace: T
   trace.warn("nobody vouches for this member's certificate: anybody could be in its place", { "cert-file": certFile });
 }
 
-function secured(config: TlsConfig, certFile: string, keyFile: string, trace: Trace): TlsNetwork {
-  const { side, minVersion, maxVersion, requireClientCert, allowedNames, allowedHosts, caFile, revokedFile } = config;
-  const ciphers = config.ciphers.length === 0 ? [] : [...new Set([...config.ciphers, ...NEWEST_SUITES])];
-  const paths = {
-    cert: certFile,
-    key: keyFile,
-    ...(caFile && { ca: caFile }),
-    ...(revokedFile && { revoked: revokedFile }),
+/** The options of a side's listeners and of its dialled connections. Throws `EnvironmentError`. */
+function tlsOptions(
+  config: TlsConfig,
+  trace: Trace,
+): { readonly listening: TlsOptions; readonly dialling: TlsOptions } {
+  const { side, minVersion, maxVersion, requireClientCert, allowedNames, allowedHosts } = config;
+  const { listening, dialling, revoked } = watchTlsFiles(config, trace);
+  // Any host can cause these lines, so each kind is rate-limited, and on its own: a flood of one must not hide the others.
+  const rejectedClient = rateLimited(trace, nodeClock, REJECTIONS_PER_SECOND, 1000);
+  const rejectedServer = rateLimited(trace, nodeClock, 1, NOTICE_INTERVAL_MS);
+  const evicted = rateLimited(trace, nodeClock, 1, NOTICE_INTERVAL_MS);
+  const common: TlsOptions = {
+    minVersion,
+    maxVersion,
+    ciphers: config.ciphers.length === 0 ? [] : [...new Set([...config.ciphers, ...NEWEST_SUITES])],
+    allowedNames,
+    allowedHosts,
+    ...(revoked !== null && { revoked }),
   };
-  const files = new SecretFiles(paths, trace);
-  try {
-    return tlsStreams({
-      ...files.secrets(),
-      secrets: () => files.secrets(),
-      ...{ minVersion, maxVersion, ciphers, requireClientCert, verifyServer: config.selfSigned === null },
-      ...{ clientNames: allowedNames, clientHosts: allowedHosts },
+  return {
+    listening: {
+      ...common,
+      secrets: listening,
+      requireClientCert,
+      ...(config.addressCheck !== "skip" && { checkAddress: peerAddressCheck(config.addressCheck, trace, nodeClock) }),
       handshakeFailed: (remote, error) => {
         // OpenSSL's own reason is the end of a long text.
         const { reason = error.message } = error as { readonly reason?: string };
-        trace.warn(`rejected connection on ${side} endpoint`, { "remote-addr": remote, error: reason });
+        rejectedClient.warn(`rejected connection on ${side} endpoint`, { "remote-addr": remote, error: reason });
       },
-    });
-  } catch (error) {
-    throw new EnvironmentError(`${certFile}, ${keyFile}: ${messageOf(error)}`);
-  }
+      handshakeEvicted: (remote, limit) =>
+        evicted.warn(`too many pending TLS handshakes on ${side} endpoint: closing the oldest of the busiest host`, {
+          "remote-addr": remote,
+          limit,
+        }),
+    },
+    dialling: {
+      ...common,
+      secrets: dialling,
+      verifyServer: config.selfSigned === null,
+      serverRejected: (remote, { message }) =>
+        rejectedServer.warn("rejected the certificate of a dialled peer", { "remote-addr": remote, error: message }),
+    },
+  };
 }
 
-/** Certificates run out and are replaced while a member runs: their files are looked at again for each connection. */
-class SecretFiles {
-  readonly #files: Readonly<Record<string, string>>;
-  readonly #trace: Trace;
-  #state: string;
-  #secrets: TlsSecrets;
-
-  /** Throws `EnvironmentError`. */
-  constructor(files: Readonly<Record<string, string>>, trace: Trace) {
-    this.#files = files;
-    this.#trace = trace;
-    try {
-      this.#state = this.#look();
-      this.#secrets = this.#read();
-    } catch (error) {
-      throw new EnvironmentError(messageOf(error));
-    }
-  }
-
-  /** Another object when the files have changed. */
-  secrets(): TlsSecrets {
-    try {
-      const state = this.#look();
-      if (state === this.#state) return this.#secrets;
-      this.#state = state;
-      this.#secrets = this.#read();
-      this.#trace.info("took new certificates", { files: Object.values(this.#files) });
-    } catch (error) {
-      // Half of a change, perhaps: the ones before are still good, and the other half is another change.
-      this.#trace.warn("new certificates cannot be used", { error: messageOf(error) });
-    }
-    return this.#secrets;
-  }
-
-  #look(): string {
-    const stats = Object.values(this.#files).map((path) => statSync(path));
-    return stats.map(({ ino, mtimeMs }) => `${ino} ${mtimeMs}`).join();
-  }
-
-  /** Throws when they do not belong together. */
-  #read(): TlsSecrets {
-    const { revoked, ...others } = this.#files;
-    const texts = Object.entries(others).map(([name, path]) => [name, readFileSync(path, "utf8")]);
-    const secrets: TlsSecrets = Object.fromEntries(texts);
-    createSecureContext(secrets);
-    return revoked === undefined ? secrets : { ...secrets, revoked: this.#readRevoked(revoked) };
-  }
-
-  #readRevoked(path: string): ReadonlySet<string> {
-    try {
-      return revokedSerials(readFileSync(path));
-    } catch (error) {
-      throw new Error(`${path}: ${messageOf(error)}`);
-    }
+function secured(options: TlsOptions): TlsNetwork {
+  try {
+    return tlsStreams(options);
+  } catch (error) {
+    throw new EnvironmentError(`TLS cannot be set up: ${messageOf(error)}`);
   }
 }

@@ -4,11 +4,12 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname } from "node:path";
 import { DerTag, writeDer } from "../../base/der.ts";
+import { AltNameTag, ipBytes, SUBJECT_ALT_NAME } from "../../env/node/certificate-names.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { SelfSigned } from "../config/tls.ts";
 
-const { SEQUENCE, INTEGER, UTC_TIME, GENERALIZED_TIME } = DerTag;
-const [BOOLEAN, BIT_STRING, OCTET_STRING, OBJECT, UTF8, SET] = [0x01, 0x03, 0x04, 0x06, 0x0c, 0x31];
+const { SEQUENCE, INTEGER, BIT_STRING, OBJECT, UTC_TIME, GENERALIZED_TIME } = DerTag;
+const [BOOLEAN, OCTET_STRING, UTF8, SET] = [0x01, 0x04, 0x0c, 0x31];
 /** With their numbers in the standards' tree, encoded. */
 const OBJECTS = {
   ecdsaWithSha256: "2a8648ce3d040302",
@@ -16,7 +17,7 @@ const OBJECTS = {
   basicConstraints: "551d13",
   keyUsage: "551d0f",
   extendedKeyUsage: "551d25",
-  subjectAltName: "551d11",
+  subjectAltName: SUBJECT_ALT_NAME,
   serverAuth: "2b06010505070301",
   clientAuth: "2b06010505070302",
 } as const;
@@ -57,7 +58,7 @@ function extensionsFor(hosts: readonly string[]): readonly Uint8Array[] {
   const extension = (name: keyof typeof OBJECTS, value: Uint8Array, ...flags: readonly Uint8Array[]): Uint8Array =>
     writeDer(SEQUENCE, object(name), ...flags, writeDer(OCTET_STRING, value));
   const names = hosts.map((host) =>
-    isIP(host) === 0 ? writeDer(0x82, Buffer.from(host)) : writeDer(0x87, ipBytes(host)),
+    isIP(host) === 0 ? writeDer(AltNameTag.DNS, Buffer.from(host)) : writeDer(AltNameTag.IP, ipBytes(host)),
   );
   return [
     extension("basicConstraints", writeDer(SEQUENCE, writeDer(BOOLEAN, Buffer.of(0xff))), critical),
@@ -77,14 +78,4 @@ function time(ms: number): Uint8Array {
   const text = new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, "");
   const isLate = text >= "2050";
   return writeDer(isLate ? GENERALIZED_TIME : UTC_TIME, Buffer.from(isLate ? text : text.slice(2)));
-}
-
-function ipBytes(host: string): Uint8Array {
-  if (isIP(host) === 4) return Buffer.from(host.split(".").map(Number));
-  // The parser of URLs writes an address with dots in it as one without.
-  const [before = "", after] = new URL(`http://[${host}]`).hostname.slice(1, -1).split("::");
-  const groups = (text = ""): string[] => (text === "" ? [] : text.split(":"));
-  const [head, tail] = [groups(before), groups(after)];
-  const zeros = Array.from({ length: 8 - head.length - tail.length }, () => "0");
-  return Buffer.from([...head, ...zeros, ...tail].map((group) => group.padStart(4, "0")).join(""), "hex");
 }

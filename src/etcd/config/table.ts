@@ -1,5 +1,5 @@
 /**
- * Every flag that etcd 3.4 to 3.7 has, and one of our own: what it does here, why it does nothing, or why a server that is asked for it
+ * Every flag that etcd 3.4 to 3.7 has, and a few of our own: what it does here, why it does nothing, or why a server that is asked for it
  * does not start. A flag that guards the store, or says who belongs to the cluster, is never overlooked.
  */
 
@@ -144,6 +144,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "trusted-ca-file": works("FILE", "clients must have a certificate of this authority's"),
   "client-cert-auth": switched(works("BOOL", "the same: it needs --trusted-ca-file (false)")),
   "client-cert-allowed-hostname": works("HOST,...", "and one that is valid for one of these (any)"),
+  "client-cert-allowed-cn": works("NAME,...", "or one with one of these common names (any)"),
   "peer-cert-file": works("FILE", "the same for members: --listen-peer-urls with https:// need it"),
   "peer-key-file": works("FILE", "the key of that"),
   "peer-client-cert-file": works("FILE", "its certificate where it dials members (--peer-cert-file)"),
@@ -157,12 +158,17 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "tls-max-version": works("TLS1.2|TLS1.3", "the newest that is spoken (TLS1.3)"),
   "client-cert-file": idle(NO_DIALLING, ""),
   "client-key-file": idle(NO_DIALLING, ""),
-  "client-crl-file": works("FILE", "and none that this list names as revoked, in DER"),
+  "client-crl-file": works("FILE", "and none that this list names as revoked, in DER or PEM"),
   "peer-crl-file": works("FILE", "the same for members"),
   "auto-tls": switched(works("BOOL", "make a certificate for clients that nobody vouches for (false)")),
   "peer-auto-tls": switched(works("BOOL", "the same for members, who believe any (false)")),
   "self-signed-cert-validity": works("YEARS", "how long these are good (1)"),
-  "peer-skip-client-san-verification": idleIfOn("a certificate is not held against the address it comes from"),
+  "peer-skip-client-san-verification": switched(
+    works("BOOL", "do not check a peer's certificate against its IP address (false)"),
+  ),
+  "peer-enforce-client-san-verification": switched(
+    works("BOOL", "reject a peer that fails that check, as etcd does; otherwise log a warning (false)"),
+  ),
   cors: works("ORIGIN,...", "whose pages may read what it answers over HTTP (*)"),
   "host-whitelist": works("HOST,...", "under which names it answers over HTTP (*)"),
   "auth-token": works(
@@ -287,6 +293,7 @@ export const SECTIONS: ReadonlyMap<string, ReadonlyMap<string, string>> = new Ma
     new Map([
       ...SECURITY.map((key): [string, string] => [key, key]),
       ["auto-tls", "auto-tls"],
+      ["allowed-cn", "client-cert-allowed-cn"],
       ["allowed-hostname", "client-cert-allowed-hostname"],
     ]),
   ],
@@ -298,6 +305,7 @@ export const SECTIONS: ReadonlyMap<string, ReadonlyMap<string, string>> = new Ma
       ["allowed-cn", "peer-cert-allowed-cn"],
       ["allowed-hostname", "peer-cert-allowed-hostname"],
       ["skip-client-san-verification", "peer-skip-client-san-verification"],
+      ["enforce-client-san-verification", "peer-enforce-client-san-verification"],
     ]),
   ],
   [

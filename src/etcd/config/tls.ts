@@ -19,6 +19,8 @@ export interface TlsConfig {
   /** That certificate must be of one of these common names, or hosts. Empty: of any. */
   readonly allowedNames: readonly string[];
   readonly allowedHosts: readonly string[];
+  /** What follows when a certificate does not name the address that it comes from. */
+  readonly addressCheck: "skip" | "warn" | "enforce";
   /** Null: nobody's certificate was revoked. */
   readonly revokedFile: string | null;
   readonly minVersion: TlsVersion;
@@ -41,7 +43,14 @@ const VERSION_NAMES = Object.keys(VERSIONS) as VersionName[];
 
 /** Each of these asks for TLS at that side. */
 const ASKING = {
-  client: ["cert-file", "key-file", "trusted-ca-file", "client-cert-allowed-hostname", "client-crl-file"],
+  client: [
+    "cert-file",
+    "key-file",
+    "trusted-ca-file",
+    "client-cert-allowed-cn",
+    "client-cert-allowed-hostname",
+    "client-crl-file",
+  ],
   peer: [
     ...["peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-client-cert-file", "peer-client-key-file"],
     ...["peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-crl-file"],
@@ -60,6 +69,7 @@ export function tlsConfig(
   const secure = urls.find((url) => url.secure);
   const wantsCert = values.bool(`${prefix}client-cert-auth`, false);
   const switches = ["client-cert-auth", "auto-tls"].map((flag) => `${prefix}${flag}`);
+  if (side === "peer") switches.push("peer-enforce-client-san-verification");
   const asking = [...switches.filter((flag) => values.bool(flag, false)), ...ASKING[side]].find((flag) =>
     values.text(flag, ""),
   );
@@ -75,13 +85,20 @@ export function tlsConfig(
     throw new ConfigError(
       `"${secure.text}" needs --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls`,
     );
-  const allowedNames = side === "peer" ? values.list("peer-cert-allowed-cn") : [];
-  const allowedHosts = values.list(side === "peer" ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname");
+  const allowedNames = values.list(`${side}-cert-allowed-cn`);
+  const allowedHosts = values.list(`${side}-cert-allowed-hostname`);
+  const addressCheck = side === "peer" ? peerAddressCheck(values) : "skip";
   const revokedFile = values.text(`${side}-crl-file`, "") || null;
-  if (caFile === "" && (wantsCert || revokedFile !== null || allowedNames.length > 0 || allowedHosts.length > 0))
+  const hasRules = revokedFile !== null || allowedNames.length + allowedHosts.length > 0 || addressCheck === "enforce";
+  if (caFile === "" && (wantsCert || hasRules))
     throw new ConfigError(`only --${prefix}trusted-ca-file says whose certificates count`);
   return {
-    ...{ side, selfSigned, revokedFile, certFile, keyFile },
+    side,
+    selfSigned,
+    revokedFile,
+    certFile,
+    keyFile,
+    addressCheck,
     ...dialling(values, side, { certFile, keyFile }),
     caFile: caFile || null,
     // As in etcd: whoever names an authority wants certificates.
@@ -91,6 +108,13 @@ export function tlsConfig(
     ...versions(values),
     ciphers: values.list("cipher-suites").map(opensslName),
   };
+}
+
+function peerAddressCheck(values: Values): TlsConfig["addressCheck"] {
+  const [skip, enforce] = ["peer-skip-client-san-verification", "peer-enforce-client-san-verification"] as const;
+  if (!values.bool(enforce, false)) return values.bool(skip, false) ? "skip" : "warn";
+  if (values.bool(skip, false)) throw new ConfigError(`--${skip} and --${enforce} exclude each other: choose one`);
+  return "enforce";
 }
 
 /** Null: files are named, or nobody asks for it. */

@@ -5,7 +5,7 @@ import { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
-import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
+import { contextOptions, type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 import type { MemberUsage } from "./cluster.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
@@ -139,10 +139,10 @@ export class MemberProbe {
 }
 
 /** Null on any failure. */
-function httpGet(url: string, { ca, cert, key }: TlsOptions): Promise<string | null> {
+function httpGet(url: string, tls: TlsOptions): Promise<string | null> {
   return new Promise((resolve) => {
     const failed = (): void => resolve(null);
-    const options: RequestOptions = { agent: false, timeout: METRICS_TIMEOUT_MS, ca, cert, key };
+    const options: RequestOptions = { agent: false, timeout: METRICS_TIMEOUT_MS, ...contextOptions(tls) };
     const outgoing = (url.startsWith("https:") ? requestHttps : requestHttp)(url, options, (incoming) => {
       let text = "";
       incoming.setEncoding("utf8");

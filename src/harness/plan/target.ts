@@ -18,10 +18,10 @@ const DIRECTORY = "ts=";
 
 /**
  * "ts", "ts=DIR" (another package's), "mutant:NAME" (this one's, broken on purpose), "etcd" (the one on the PATH), "etcd=BINARY" (a
- * path, or a name on the PATH), "etcd@VERSION", or "endpoints=A,B,C" with an address for each member as etcdctl takes them (http
- * without a scheme, 2379 without a port) as a target; null when it is none of these.
+ * path, or a name on the PATH), "etcd@VERSION", or "endpoints=A,B,C" with an address for each member as etcdctl takes them (`scheme`
+ * without one, 2379 without a port) as a target; null when it is none of these.
  */
-export function parseTarget(text: string): Target | null {
+export function parseTarget(text: string, scheme: "http" | "https" = "http"): Target | null {
   if (text === "ts") return { kind: "ts" };
   if (text.startsWith(DIRECTORY))
     return text === DIRECTORY ? null : { kind: "ts", directory: text.slice(DIRECTORY.length) };
@@ -29,7 +29,7 @@ export function parseTarget(text: string): Target | null {
     const name = MUTANT_NAMES.find((each) => each === text.slice(MUTANT.length));
     return name === undefined ? null : { kind: "mutant", name };
   }
-  if (text.startsWith("endpoints=")) return parseEndpoints(text.slice("endpoints=".length));
+  if (text.startsWith("endpoints=")) return parseEndpoints(text.slice("endpoints=".length), scheme);
   const source = text === "etcd" ? binary("etcd") : parseSource(text);
   return source === null ? null : { kind: "etcd", source };
 }
@@ -55,17 +55,17 @@ function binary(name: string): EtcdSource {
 }
 
 /** Each address once, and all of them with the same scheme. */
-function parseEndpoints(text: string): Target | null {
-  const endpoints = text.split(",").map(normalized);
+function parseEndpoints(text: string, defaultScheme: string): Target | null {
+  const endpoints = text.split(",").map((endpoint) => normalized(endpoint, defaultScheme));
   const schemes = new Set(endpoints.map((endpoint) => endpoint?.split(":", 1)[0]));
   if (endpoints.length > ENDPOINTS_MAX || new Set(endpoints).size < endpoints.length || schemes.size > 1) return null;
   return endpoints.includes(null) ? null : { kind: "endpoints", endpoints: endpoints as string[] };
 }
 
-function normalized(text: string): string | null {
+function normalized(text: string, defaultScheme: string): string | null {
   const match = ENDPOINT.exec(text);
   if (match === null) return null;
-  const [, scheme = "http", host, port = DEFAULT_PORT] = match;
+  const [, scheme = defaultScheme, host, port = DEFAULT_PORT] = match;
   if (Number(port) < 1 || Number(port) > PORT_MAX) return null;
   return `${scheme}://${(host as string).toLowerCase()}:${Number(port)}`;
 }

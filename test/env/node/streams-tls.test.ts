@@ -210,16 +210,21 @@ describe("a TLS listener", () => {
     assert.deepEqual([accepted(), left.accepted(), patient.accepted()], [1, 0, 0]);
   });
 
-  it("closes connections above its limit of handshakes, and only those", async () => {
-    const { address } = await serve({ ...SERVER, maxHandshakes: 1 });
+  it("evicts the oldest pending handshake at its limit, and leaves established streams alone", async () => {
+    const evicted: string[] = [];
+    const { address } = await serve({
+      ...SERVER,
+      maxHandshakes: 1,
+      handshakeEvicted: (remote) => evicted.push(remote),
+    });
     assert.deepEqual(await hello(tlsStreams({ ca: CA }).connect(address)), GREETED);
-    // The first connection never says a word, so the second finds no room; when the first is gone there is room again.
-    const mute = net.connect(address.port, address.host);
+    const mute = net.connect(address.port, address.host).on("error", () => {});
+    const closed = new Promise((resolve) => mute.on("close", resolve));
     await new Promise((resolve) => mute.on("connect", resolve));
-    const { connected } = await hello(tlsStreams({ ca: CA }).connect(address));
-    assert.equal(connected, false);
-    mute.destroy();
-    while (!(await hello(tlsStreams({ ca: CA }).connect(address))).connected);
+    const remote = `127.0.0.1:${mute.localPort}`;
+    assert.deepEqual(await hello(tlsStreams({ ca: CA }).connect(address)), GREETED);
+    await closed;
+    assert.deepEqual(evicted, [remote]);
   });
 
   it("ends unfinished handshakes when it closes, and leaves streams to their owners", async () => {
@@ -257,11 +262,11 @@ describe("a TLS listener", () => {
       return (await failed).message;
     };
     assert.match(await reasonFor({}), /peer did not return a certificate/);
-    assert.match(await reasonFor(STRANGER), /does not count: DEPTH_ZERO_SELF_SIGNED_CERT/);
-    assert.match(await reasonFor(EXPIRED), /does not count: CERT_HAS_EXPIRED/);
+    assert.match(await reasonFor(STRANGER), /failed verification: DEPTH_ZERO_SELF_SIGNED_CERT/);
+    assert.match(await reasonFor(EXPIRED), /failed verification: CERT_HAS_EXPIRED/);
     const serial = new X509Certificate(CLIENT.cert).serialNumber.toLowerCase();
-    assert.match(await reasonFor(CLIENT, { revoked: new Set([serial]) }), new RegExp(`${serial} was revoked`));
-    assert.match(await reasonFor(CLIENT, { clientNames: ["somebody else"] }), /none of the allowed names/);
+    assert.match(await reasonFor(CLIENT, { revoked: () => new Set([serial]) }), new RegExp(`${serial} was revoked`));
+    assert.match(await reasonFor(CLIENT, { allowedNames: ["somebody else"] }), /none of the allowed names/);
   });
 
   it("leaves clients with an idea of why they are not let in", async () => {

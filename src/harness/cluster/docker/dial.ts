@@ -5,6 +5,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
+import { trustOnly } from "../../../env/node/pem.ts";
 import type { EnginePlace, Tls } from "./engine-place.ts";
 
 const SYSTEM_SOCKET = "/var/run/docker.sock";
@@ -57,7 +58,8 @@ export function dialEngine(place: EnginePlace): Duplex {
     const path = join(place.certificates, name);
     return existsSync(path) ? readFileSync(path) : undefined;
   };
-  const files = { ca: read("ca.pem"), cert: read("cert.pem"), key: read("key.pem") };
+  const ca = tls === "verified" ? read("ca.pem") : undefined;
+  const files = { ...(ca !== undefined && trustOnly(ca.toString())), cert: read("cert.pem"), key: read("key.pem") };
   return connectTls({ host, port, ...files, rejectUnauthorized: tls === "verified" });
 }
 
