@@ -108,7 +108,7 @@ async function avoidedOn(target: LaunchedTarget, progress: Progress, { signal }:
     locks: minor < 5,
     // Only the look back is fixed, in 3.7.0.
     operations: minor < 7 ? ["look-back", "rewrite"] : ["rewrite"],
-    faults: ["grow"],
+    faults: ["grow", "corrupt"],
     builds,
   };
 }

@@ -1,5 +1,21 @@
+import type { Prng } from "../../base/prng.ts";
+
 /** What can be the matter with the disk of a member. */
-export type DiskTrouble = "full" | "slow" | "forgetful" | "power-loss";
+export type DiskTrouble = "full" | "slow" | "forgetful" | "power-loss" | "corrupt";
+
+export const CORRUPTIBLE_FILES = ["database", "wal", "snapshot"] as const;
+export const DAMAGES = ["bit-flip", "zero-page", "truncate"] as const;
+
+export interface Corruption {
+  readonly file: (typeof CORRUPTIBLE_FILES)[number];
+  readonly damage: (typeof DAMAGES)[number];
+}
+
+/** Where damage was done: a path inside the data directory, and a byte offset. */
+export interface Corrupted {
+  readonly path: string;
+  readonly offset: number;
+}
 
 /** What members' disks have to be from their start on, for something to be the matter with them later. */
 export interface DiskNeeds {
@@ -29,4 +45,6 @@ export interface MemberDisks {
    * that was, in whole pages; null: the system does not say. Rejects when a disk has kept what it should have lost.
    */
   cutPower(members: readonly string[]): Promise<number | null>;
+  /** Damages a file of a member that is down, at a place that `prng` picks. */
+  corrupt(member: string, corruption: Corruption, prng: Prng): Promise<Corrupted>;
 }

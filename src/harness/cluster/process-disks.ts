@@ -1,6 +1,8 @@
 import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { DiskTrouble, MemberDisks } from "./disks.ts";
+import type { Prng } from "../../base/prng.ts";
+import { corruptFile } from "./corrupt-file.ts";
+import type { Corrupted, Corruption, DiskTrouble, MemberDisks } from "./disks.ts";
 import { fillUp } from "./fill-up.ts";
 import { type OwnDisks, whyNoOwnDisks } from "./own-disks.ts";
 import { CANARY, whyNoPowerCut } from "./power-cut.ts";
@@ -78,6 +80,10 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
     return await this.#own.cutPower(folders, () => Promise.all(members.map(kill)));
   }
 
+  async corrupt(member: string, corruption: Corruption, prng: Prng): Promise<Corrupted> {
+    return await this.use(member, (folder) => corruptFile(folder, corruption, prng));
+  }
+
   /** Ends what holds members up. */
   close(): void {
     for (const end of this.#throttles.values()) end();
@@ -103,6 +109,7 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
 
 /** Why members of this program cannot have it as processes on this machine; null: they can. */
 export function whyNoTrouble(program: Program, trouble: DiskTrouble): string | null {
+  if (trouble === "corrupt") return null;
   if (trouble === "full") return ofMachine(whyNoOwnDisks);
   if (trouble === "power-loss")
     return ofMachine(whyNoPowerCut) ?? (ofMachine(whyNoOwnDisks) && "this root may not mount file systems");

@@ -2,6 +2,7 @@ import type { FaultKind } from "./fault.ts";
 import { BRIDGE } from "./kinds/bridge.ts";
 import { CHANGE_USERS } from "./kinds/change-users.ts";
 import { COMPACT } from "./kinds/compact.ts";
+import { CORRUPT } from "./kinds/corrupt.ts";
 import { CUT_CLIENTS } from "./kinds/cut-clients.ts";
 import { DEFRAGMENT } from "./kinds/defragment.ts";
 import { DISK } from "./kinds/disk.ts";
@@ -36,6 +37,7 @@ const KINDS: readonly FaultKind[] = [
   FALL_BEHIND,
   LATENCY,
   DISK,
+  CORRUPT,
   COMPACT,
   DEFRAGMENT,
   SAVE_SNAPSHOTS,

@@ -60,6 +60,8 @@ export interface FaultContext {
   also(fault: Pick<PlannedFault, "name" | "fault" | "durationMs">, ended: AbortSignal): Promise<void>;
   /** A line for people among the run's events. */
   say(text: string): void;
+  /** The member exited rather than serve data that this fault damaged; `reason` is its crash signature. */
+  refused(member: string, reason: string | null): void;
   /** Members were seen to hold different data: what each of them said, and the same for people. The check of hashes judges it. */
   differ(members: SaidHashes, text: string): void;
   /** Writes down how long answers take, as the run's events keep it. */

@@ -115,6 +115,14 @@ export class Injection {
         figure: (figure) => this.#figures.set(figure.name, figure),
         also: (planned, ended) => this.#also(planned, ended),
         say: (text) => record({ atNs: nowNs(), kind: "note", text }),
+        refused: (member, reason) =>
+          record({
+            atNs: nowNs(),
+            kind: "member-refused",
+            member,
+            fault: name,
+            ...(reason === null ? {} : { reason }),
+          }),
         differ: (members, text) => record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
         measured: (when, membersNs) => record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),
       });

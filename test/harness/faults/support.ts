@@ -106,6 +106,8 @@ export interface Begun {
   readonly figures: ReadonlyMap<string, number>;
   /** What was said of members that hold different data. */
   readonly differences: readonly string[];
+  /** Members that exited rather than serve damaged data. */
+  readonly refusals: readonly string[];
   /** Takes back what was done so far, as the controller does. */
   heal(): Promise<void>;
 }
@@ -128,6 +130,7 @@ export function begin(
   const measured = (when: string, each: RoundTrips): unknown => trips.set(when, each);
   const figures = new Map<string, number>();
   const differences: string[] = [];
+  const refusals: string[] = [];
   const { signal } = new AbortController();
   const context: FaultContext = {
     ...{
@@ -143,6 +146,7 @@ export function begin(
     figure: ({ name, value }) => figures.set(name, value),
     putLarge,
     say: () => undefined,
+    refused: (member) => refusals.push(member),
     differ: (_, text) => differences.push(text),
     also: async () => undefined,
   };
@@ -159,6 +163,7 @@ export function begin(
     trips,
     figures,
     differences,
+    refusals,
     async heal() {
       const made = await effect.catch(() => null);
       assert.deepEqual(await done.run(), []);

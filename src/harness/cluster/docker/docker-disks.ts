@@ -52,6 +52,10 @@ export class DockerDisks extends ToldDisks implements MemberDisks {
   async cutPower(): Promise<never> {
     throw new Error(NO_POWER_LOSS);
   }
+
+  async corrupt(): Promise<never> {
+    throw new Error(NO_CORRUPTION);
+  }
 }
 
 function runIn({ client, dockerode }: Engine, holder: string): Run {
@@ -74,10 +78,12 @@ export function heldAt(member: string): string {
 }
 
 const NO_POWER_LOSS = "an engine's volumes cannot be taken from under it: leave --runtime docker out";
+const NO_CORRUPTION = "a stopped container's files are out of reach: leave --runtime docker out";
 
 /** Why members of this build cannot have it as containers; null: they can. */
 export function whyNoTrouble({ kind }: Build, trouble: DiskTrouble): string | null {
   if (trouble === "power-loss") return NO_POWER_LOSS;
+  if (trouble === "corrupt") return NO_CORRUPTION;
   if (trouble === "full" || kind === "ts") return null;
   const instead = trouble === "forgetful" ? ", and take the fault power-loss" : "";
   return `in containers only etcd-ts can have one: leave --runtime docker out${instead}`;

@@ -9,8 +9,8 @@ import type { FaultKind } from "../fault.ts";
 import { allNeeds, leastOf } from "../member-needs.ts";
 
 const TRIES = 100;
-const BY_ITSELF =
-  "All alike by itself, but for those for which members have to be started in another way (`quota`, `disk`, `power-loss`, `fall-behind`, `grow`): these come only where they are named.";
+const DEFAULT_WEIGHTS =
+  "By default all kinds are equally likely, except those that change how members are started (`quota`, `disk`, `power-loss`, `corrupt`, `fall-behind`, `grow`): these are drawn only when named.";
 
 interface Nemesis {
   /** Relative weights by the kind's name; absent: all alike. */
@@ -30,7 +30,7 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
           (weights) => Object.values(weights).some((weight) => (weight ?? 0) > 0),
           "at least one weight is above 0",
         )
-        .meta({ title: "weights by kind", examples: [{ kill: 2, partition: 1 }], description: BY_ITSELF })
+        .meta({ title: "weights by kind", examples: [{ kill: 2, partition: 1 }], description: DEFAULT_WEIGHTS })
         .optional(),
       each: duration.prefault("1s").describe("So long each of them lasts."),
       rest: moment.prefault("1s").describe("So long the cluster is left alone after each."),

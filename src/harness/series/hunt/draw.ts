@@ -3,6 +3,7 @@ import type { Builds } from "../../cluster/cluster.ts";
 import { FAULT_KINDS } from "../../faults/catalogue.ts";
 import { drawSettings } from "../../faults/draw-settings.ts";
 import type { FaultKind } from "../../faults/fault.ts";
+import { CORRUPT } from "../../faults/kinds/corrupt.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../model/operations.ts";
 
 type Mix = Partial<Record<OperationClass, number>>;
@@ -29,7 +30,10 @@ export interface Avoided {
    * one is lost when just that revision is compacted (22376).
    */
   readonly operations: readonly OperationClass[];
-  /** Kinds of faults: a member that `grow` removes panics when it is asked for its status (21966). Absent: none. */
+  /**
+   * Kinds of faults: a member that `grow` removes panics when it is asked for its status (21966), and a database
+   * without checksums serves what `corrupt` has damaged. Absent: none.
+   */
   readonly faults?: readonly string[];
   /** What is hunted on: faults that it cannot have are left out. Absent: it can have all. */
   readonly builds?: Builds;
@@ -143,7 +147,7 @@ export const DRAWN_FAULTS: readonly FaultKind[] = FAULT_KINDS.filter(({ programs
 
 /** One or two, one after the other or at once. */
 function drawFaults(prng: Prng, members: number, { builds, faults = [] }: Avoided): object[] {
-  return Array.from({ length: 1 + prng.below(2) }, () => {
+  const drawn = Array.from({ length: 1 + prng.below(2) }, () => {
     const kind = prng.pick(DRAWN_FAULTS);
     const written = drawSettings(prng, kind);
     if (members < kind.fewestMembers(kind.settings.parse(written))) return [];
@@ -154,6 +158,9 @@ function drawFaults(prng: Prng, members: number, { builds, faults = [] }: Avoide
     if (builds !== undefined && (kind.refuse?.(kind.settings.parse(written), builds) ?? null) !== null) return [];
     return [{ [kind.name]: written, phase: "steady", ...times }];
   }).flat();
+  // A corrupted member may stay down for good, and a second fault could not tell that from a stuck cluster.
+  const corruption = drawn.find((fault) => CORRUPT.name in fault);
+  return corruption === undefined ? drawn : [corruption];
 }
 
 function asks(phases: readonly DrawnPhase[], ...classes: readonly OperationClass[]): boolean {

@@ -1,0 +1,96 @@
+/** The fault `corrupt`: damages a stopped member's files. The member may then refuse to serve, but not serve wrong data. */
+import { setTimeout as delay } from "node:timers/promises";
+import { z } from "zod";
+import { belongs } from "../../cluster/cluster.ts";
+import { reasonIn } from "../../cluster/crash-reason.ts";
+import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disks.ts";
+import { endOfLog } from "../../cluster/process.ts";
+import { isCrash } from "../../cluster/supervisor.ts";
+import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import { chooseMember } from "../choose.ts";
+import { isDown, keepDown } from "../down.ts";
+import type { FaultContext, FaultKind } from "../fault.ts";
+
+/** Go etcd writes its first `.snap` file after 10,000 entries by default, which a short run never reaches. */
+const SNAPSHOT_COUNT = 100;
+const SERVES_TIMEOUT_MS = 1000;
+const WAIT_TIMEOUT_MS = 30_000;
+const POLL_MS = 50;
+
+interface Corrupt extends Corruption {
+  readonly member: MemberChoice;
+}
+
+const settings: z.ZodType<Corrupt> = z.strictObject({
+  member: z.enum(MEMBER_CHOICES),
+  file: z
+    .enum(CORRUPTIBLE_FILES)
+    .describe(
+      "`member/snap/db`, the newest WAL segment, or the newest `.snap` file. A member without such files, as etcd-ts is, has its database as its snapshot.",
+    ),
+  damage: z.enum(DAMAGES).describe("Applied at a random byte that holds data; a page is 4,096 bytes."),
+});
+
+const DONE = { "bit-flip": "a bit flipped", "zero-page": "a page zeroed", truncate: "truncated" } as const;
+
+export const CORRUPT: FaultKind<Corrupt> = {
+  name: "corrupt",
+  about: "Stops a member, damages one of its files, and starts it when the fault is over. It may refuse to start.",
+  settings,
+  needs: ["own-cluster"],
+  // The others keep a quorum if this one refuses, and hold the entries that it loses.
+  fewestMembers: () => 3,
+  memberFlags: ({ file = "snapshot" }) => (file === "snapshot" ? { "--snapshot-count": SNAPSHOT_COUNT } : {}),
+  refuse(_, { whyNoTrouble }) {
+    const why = whyNoTrouble?.("corrupt") ?? null;
+    return why === null ? null : `no corruption: ${why}`;
+  },
+  async inject({ member: choice, file, damage }, context) {
+    const { cluster, chance, undo } = context;
+    const member = await chooseMember(choice, context);
+    const start = await keepDown(cluster, [member]);
+    undo(async () => {
+      await start();
+      const hasLeft = (): boolean => isDown(cluster, member) || !belongs(cluster, member);
+      // A member that neither serves nor exits is left to the liveness check.
+      await waitFor(context, async () => hasLeft() || (await cluster.servesLinearizable(member, SERVES_TIMEOUT_MS)));
+    });
+    await cluster.terminate(member);
+    // No server can tell a lost WAL tail from a crash, so the entries in it must be safe elsewhere first.
+    if (file === "wal" && !(await waitFor(context, () => othersAreCurrent(member, context))))
+      throw new Error(`the other members do not all hold the entries in the WAL of ${member}`);
+    if (!isDown(cluster, member)) throw new Error(`${member} is running`);
+    const { path, offset } = await cluster.disks.corrupt(member, { file, damage }, chance);
+    allowRefusal(member, context);
+    return {
+      members: [member],
+      description: `${choice} ${member} stopped, ${path}: ${DONE[damage]} at byte ${offset}`,
+    };
+  },
+};
+
+/** A linearizable read proves that a member has applied everything that was committed before it. */
+async function othersAreCurrent(member: string, { cluster }: FaultContext): Promise<boolean> {
+  const others = cluster.members.filter(({ name }) => name !== member);
+  const serving = await Promise.all(others.map(({ name }) => cluster.servesLinearizable(name, SERVES_TIMEOUT_MS)));
+  return serving.every((serves) => serves);
+}
+
+/** For the rest of the run, since a server may find the damage only when it reads that page. */
+function allowRefusal(member: string, { cluster, refused }: FaultContext): void {
+  cluster.mayEnd(member, true);
+  cluster.onExit((exit) => {
+    if (exit.member === member && exit.planned && isCrash(exit))
+      refused(member, reasonIn(endOfLog(cluster.logFile(member))));
+  });
+}
+
+/** False after `WAIT_TIMEOUT_MS`, or when the run is interrupted. */
+async function waitFor({ interrupted }: FaultContext, condition: () => Promise<boolean>): Promise<boolean> {
+  const untilMs = performance.now() + WAIT_TIMEOUT_MS;
+  while (!(await condition())) {
+    if (interrupted.aborted || performance.now() > untilMs) return false;
+    await delay(POLL_MS);
+  }
+  return true;
+}
