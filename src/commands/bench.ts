@@ -1,36 +1,37 @@
 import { writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { EXIT } from "../harness/model/exit.ts";
+import { headlineOf } from "../harness/model/outcome.ts";
 import { MEMBERS_MAX } from "../harness/model/plan.ts";
 import { parsePlan, planText } from "../harness/plan/plan.ts";
 import { parseTarget } from "../harness/plan/target.ts";
+import { plain, table } from "../harness/report/markdown.ts";
 import { checkReportsDir, makeRunFolder } from "../harness/run/folder.ts";
 import { type RunResult, runPlan } from "../harness/run/run.ts";
 import { answers } from "../harness/series/read-modes/answer.ts";
 import { pageOf } from "../harness/series/read-modes/page.ts";
 import type { PlanWords } from "../harness/series/read-modes/plan.ts";
 import { clusterText, type Question, type Setting, settingsOf } from "../harness/series/read-modes/question.ts";
-import { exitCodeOfSeries, measureReadModes, type SeriesResult } from "../harness/series/read-modes/series.ts";
+import { measureReadModes, type SeriesResult } from "../harness/series/read-modes/series.ts";
 import { PAIRS, tableOf } from "../harness/series/read-modes/table.ts";
 import { paceWithin, totalMs } from "../harness/series/read-modes/time.ts";
 import { CommandError } from "./exit.ts";
-import { Interrupt, stoppedBy } from "./interrupt.ts";
+import { Interrupt } from "./interrupt.ts";
 import { drawSeed, parseTime } from "./option-values.ts";
+import { evidenceLines, statusLine } from "./outcome-text.ts";
+import { addOutputOptions, type OutputOptions, publishResult } from "./outputs.ts";
 import { faultlineVersion } from "./package.ts";
 import { PLAN_KINDS } from "./plan-file.ts";
-import { print } from "./print.ts";
 import { commandText } from "./program-text.ts";
 import { Progress } from "./progress.ts";
 import { formatTable, paint } from "./table.ts";
 
-interface ReadModesOptions {
+interface ReadModesOptions extends OutputOptions {
   readonly targets: readonly string[];
   readonly members: readonly number[];
   readonly delays: readonly number[];
   readonly budget?: number;
   readonly out: string;
-  readonly json?: true;
 }
 
 /** Members elect a leader again when they have not heard of one for a second. */
@@ -43,8 +44,7 @@ const BUDGET_MAX_MS = 24 * 3_600_000;
 /** `faultline bench read-modes`: what each read mode costs, in one table and one chart. */
 export function addBench(program: Command, exit: (code: number) => void): void {
   const bench = program.command("bench");
-  bench
-    .command("read-modes")
+  addOutputOptions(bench.command("read-modes"))
     .description("serializable against linearizable reads: rate, latency, CPU and staleness, in contact and cut off")
     .addOption(list("--targets", "stores to compare", readTargets, "ts,etcd@3.7.3"))
     .addOption(list("--members", "sizes of the cluster", readSizes, "1,3,5"))
@@ -87,11 +87,17 @@ async function readModes(options: ReadModesOptions): Promise<number> {
     const command = commandLine(options);
     const path = join(folder, "read-modes.html");
     writeFileSync(path, await pageOf(result, command, (report) => relative(folder, report)));
-    const json = JSON.stringify({ command, ...result }, null, 2);
-    writeFileSync(join(folder, "read-modes.json"), `${json}\n`);
-    await print(options.json ? json : textOf(result, path, command));
-    const code = exitCodeOfSeries(result);
-    return interrupt.by !== null && code !== EXIT.safety ? stoppedBy(interrupt.by) : code;
+    const json = { command, ...result };
+    writeFileSync(join(folder, "read-modes.json"), `${JSON.stringify(json, null, 2)}\n`);
+    const { outcome } = result;
+    const headline = headlineOf(outcome, `All ${runs} runs passed`);
+    const text = [statusLine(outcome, headline), ...evidenceLines(outcome.reasons), textOf(result, path, command)].join(
+      "\n",
+    );
+    const markdown = tableOf(result.figures)
+      .map(({ title, columns, rows }) => `${plain(title)}\n\n${table(columns, rows)}`)
+      .join("\n\n");
+    return await publishResult({ name: "bench read-modes", outcome, headline, markdown, text, json }, options);
   } finally {
     interrupt.close();
   }
@@ -131,14 +137,12 @@ function runOne(
 
 function textOf(result: SeriesResult, page: string, command: string): string {
   const parts = tableOf(result.figures).flatMap(({ title, columns, rows }) => [[""], [title], columns, ...rows]);
-  const trouble = result.runs.filter(({ exitCode }) => exitCode !== EXIT.pass);
   return [
     ...answers(result.figures),
     formatTable(parts),
     "",
     ...(parts.length > 0 ? [`each pair is ${PAIRS}; ≥: the load driver had no time for more`] : []),
     ...(result.indicativeOnly === null ? [] : [paint(`indicative only: ${result.indicativeOnly}`, "yellow")]),
-    ...trouble.map((run) => paint(`${clusterText(run)}: ${run.said}`, "yellow")),
     `page     ${page}`,
     `repeat   ${command}`,
   ].join("\n");

@@ -7,29 +7,32 @@ import { shellWord } from "../base/shell-word.ts";
 import type { DiskTrouble } from "../harness/cluster/disks.ts";
 import { whyNoTrouble } from "../harness/cluster/process-disks.ts";
 import { findProgram } from "../harness/cluster/programs.ts";
-import { EXIT } from "../harness/model/exit.ts";
+import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import type { LaunchedTarget } from "../harness/model/plan.ts";
 import { parsePlan } from "../harness/plan/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { RunError } from "../harness/run/error.ts";
+import { isEnvironmental } from "../harness/run/runtime.ts";
 import { type Avoided, drawPlan } from "../harness/series/hunt/draw.ts";
-import { type Catch, type Hunted, hunt, type Kind } from "../harness/series/hunt/hunt.ts";
+import { type Catch, hunt, type Kind } from "../harness/series/hunt/hunt.ts";
+import { outcomeOfHunt } from "../harness/series/hunt/outcome.ts";
 import type { Shrunk } from "../harness/series/shrink/shrink.ts";
-import { type Failure, isCrashFailure, TOO_QUIET } from "../harness/series/trials/failure.ts";
-import { Interrupt, stoppedBy } from "./interrupt.ts";
+import type { Failure } from "../harness/series/trials/failure.ts";
+import { Interrupt } from "./interrupt.ts";
 import { checkLaunched, drawSeed, parseCount, parseSeed, parseTime } from "./option-values.ts";
+import { evidenceLines, statusLine } from "./outcome-text.ts";
+import { addOutputOptions, type OutputOptions, publishResult } from "./outputs.ts";
 import { PLAN_KINDS } from "./plan-file.ts";
-import { print } from "./print.ts";
 import { Progress } from "./progress.ts";
 import { shrinkWith, shrunkText } from "./shrink.ts";
 import { TrialRuns } from "./trial-runs.ts";
 
-interface HuntCommandOptions {
+interface HuntCommandOptions extends OutputOptions {
   readonly target: string;
   readonly budget: number;
   readonly plans?: number;
   readonly seed?: number;
   readonly out: string;
-  readonly json?: true;
 }
 
 /** And its number. */
@@ -41,8 +44,7 @@ const SHRINK_RUNS_MAX = 200;
 
 /** `faultline hunt`: drawn plans, until something breaks or the time is over. */
 export function addHunt(program: Command, exit: (code: number) => void): void {
-  program
-    .command("hunt")
+  addOutputOptions(program.command("hunt"))
     .option("--target <target>", TARGET_FORMS, checkLaunched, "ts")
     .option("--budget <time>", "how long, shrinking included: 30m, 3h", parseBudget, 3_600_000)
     .option("--plans <n>", "at most so many plans", (text: string) => parseCount(text, PLANS_MAX, "plans"))
@@ -81,19 +83,24 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
       say: (text) => progress.say(text),
     });
     progress.end();
-    await print(options.json ? JSON.stringify({ seed, ...hunted }, null, 2) : huntText(hunted, options.target, seed));
-    if (hunted.kinds.some(({ first }) => first.broken.some((failure) => !isCrashFailure(failure)))) return EXIT.safety;
-    if (interrupt.by !== null) return stoppedBy(interrupt.by);
-    if (hunted.kinds.some(({ failure }) => failure !== TOO_QUIET)) return EXIT.gate;
-    return hunted.kinds.length + hunted.idle.length > 0 || hunted.passed === 0 ? EXIT.inconclusive : EXIT.pass;
+    const detailsOf = (kind: Kind): readonly string[] => reproductionLines(kind, options.target);
+    const outcome = outcomeOfHunt(hunted, { interruptedBy: interrupt.by, durationMs: performance.now(), detailsOf });
+    const tally = `${hunted.plans} plans on ${options.target} from seed ${seed}, ${hunted.passed} of them passed`;
+    const headline = headlineOf(outcome, `Nothing found: ${tally}`);
+    const text = huntText(outcome, headline, tally);
+    return await publishResult({ name: "hunt", outcome, headline, text, json: { seed, ...hunted } }, options);
   } finally {
     interrupt.close();
   }
 }
 
 /** The bugs that the target is known to have, and that would be found all the time. */
-async function avoidedOn(target: LaunchedTarget, progress: Progress, { signal }: Interrupt): Promise<Avoided> {
-  const program = await findProgram(target, { environment: process.env, say: (text) => progress.say(text), signal });
+async function avoidedOn(target: LaunchedTarget, progress: Progress, interrupt: Interrupt): Promise<Avoided> {
+  const options = { environment: process.env, say: (text: string) => progress.say(text), signal: interrupt.signal };
+  const program = await findProgram(target, options).catch((error: unknown) => {
+    if (interrupt.by !== null) throw new RunError("interrupted before the first run", interrupt.by);
+    throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
+  });
   const builds = {
     ...{ own: program, others: new Map() },
     whyNoTrouble: (trouble: DiskTrouble) => whyNoTrouble(program, trouble),
@@ -135,19 +142,20 @@ async function shrinkFound(
   return shrunk;
 }
 
-function huntText({ plans, passed, kinds, idle }: Hunted, target: string, seed: number): string {
-  const end = `${plans} plans on ${target} from seed ${seed}, ${passed} of them passed: ${kinds.length === 0 ? "nothing found" : `${kinds.length} kind${kinds.length === 1 ? "" : "s"} of failure`}`;
-  const idleLines = idle.map((check) => `${check} had nothing to judge in most of its runs`);
-  return [...kinds.flatMap((kind) => kindLines(kind, target)), ...idleLines, end].join("\n");
+function huntText(outcome: Outcome, headline: string, tally: string): string {
+  const reasons = outcome.reasons.flatMap((reason) => [
+    ...evidenceLines([reason]),
+    ...(reason.details ?? []).map((line) => `    ${line}`),
+  ]);
+  return [statusLine(outcome, headline), ...reasons, ...(reasons.length > 0 ? [tally] : [])].join("\n");
 }
 
-function kindLines({ failure, count, first: { plan, folder }, shrunk }: Kind, target: string): readonly string[] {
+function reproductionLines({ first: { plan, folder }, shrunk }: Kind, target: string): readonly string[] {
   const number = plan.name.slice(PLAN_NAME.length);
   return [
-    `${failure}: ${count} time${count === 1 ? "" : "s"}`,
-    `  again    faultline hunt --target ${shellWord(target)} --seed ${number} --plans 1`,
-    ...(folder === "" ? [] : [`  first    ${folder}`]),
-    ...(shrunk === null ? [] : [`  smaller  ${join(folder, "shrunk.yaml")}`]),
+    `again    faultline hunt --target ${shellWord(target)} --seed ${number} --plans 1`,
+    ...(folder === "" ? [] : [`first    ${folder}`]),
+    ...(shrunk === null ? [] : [`smaller  ${join(folder, "shrunk.yaml")}`]),
   ];
 }
 

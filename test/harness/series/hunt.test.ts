@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { type Catch, type Hunted, hunt } from "../../../src/harness/series/hunt/hunt.ts";
+import { outcomeOfHunt } from "../../../src/harness/series/hunt/outcome.ts";
+import { odditiesOf } from "../../../src/harness/series/trials/failure.ts";
 
 const plan = parsePlan(
   "{ name: p, phases: [{ name: p, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }], checks: [watch] }",
@@ -100,4 +103,20 @@ test("ten runs of a kind keep their files, and all are counted", async () => {
     told.filter((text) => text.endsWith("removed")),
     ["run 10 is removed", "run 11 is removed"],
   );
+});
+
+test("a hunt passes only if most of its runs decided something, and none failed", async () => {
+  const exitCodeOf = async (ends: Ends, interruptedBy: "SIGINT" | null = null) =>
+    outcomeOfHunt(await hunted(10_000, ends), { interruptedBy, durationMs: 0, detailsOf: () => [] }).exitCode;
+  const undecided = (count: number): Ends => Object.fromEntries(Array.from({ length: count }, (_, i) => [i, {}]));
+  const outcome = decideOutcome(["run"], [{ subject: "liveness", kind: "liveness", summary: "every put failed" }]);
+  const stuck = { odd: odditiesOf({ checks: [], outcome }) };
+  assert.equal(await exitCodeOf({}), 0);
+  assert.equal(await exitCodeOf(undecided(5)), 0);
+  assert.equal(await exitCodeOf(undecided(6)), 3);
+  assert.equal(await exitCodeOf({ 1: { odd: ["watch undecided"] } }), 3);
+  assert.equal(await exitCodeOf({ 1: stuck }), 1);
+  assert.equal(await exitCodeOf({ 1: { broken: ["crash (no room)"] } }), 1);
+  assert.equal(await exitCodeOf({}, "SIGINT"), 130);
+  assert.equal(await exitCodeOf({ 1: stuck, 2: { broken: ["lease", "crash"] } }, "SIGINT"), 2);
 });

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
 import { EXIT } from "../../../src/harness/model/exit.ts";
+import { decideOutcome, kindOfExitCode } from "../../../src/harness/model/outcome.ts";
 import type { ClassSummary, Samples, StretchSummary } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
@@ -14,11 +15,7 @@ import { answers } from "../../../src/harness/series/read-modes/answer.ts";
 import { pageOf } from "../../../src/harness/series/read-modes/page.ts";
 import { type PlanWords, planOf } from "../../../src/harness/series/read-modes/plan.ts";
 import { type Question, settingsOf } from "../../../src/harness/series/read-modes/question.ts";
-import {
-  exitCodeOfSeries,
-  measureReadModes,
-  type SeriesResult,
-} from "../../../src/harness/series/read-modes/series.ts";
+import { measureReadModes, type SeriesResult } from "../../../src/harness/series/read-modes/series.ts";
 import { tableOf } from "../../../src/harness/series/read-modes/table.ts";
 import { paceWithin, totalMs } from "../../../src/harness/series/read-modes/time.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../report/in-browser.ts";
@@ -83,7 +80,8 @@ function runOf(words: PlanWords, exitCode: number): RunResult {
   const environment = { ...machine, warnings: [] };
   const startLag = { p99Ns: 1e6 };
   const samples = { command: "faultline run x", stretches, series, bucketNs: BUCKET_NS, environment, startLag };
-  const verdict = { exitCode, headline: `ended with ${exitCode}`, stretchStaleness };
+  const outcome = decideOutcome(["run"], [{ subject: "run", kind: kindOfExitCode(exitCode), summary: "ended" }]);
+  const verdict = { outcome, exitCode, headline: `ended with ${exitCode}`, stretchStaleness };
   return { samples, verdict, leases: null, reportPath: "out/run/report.html" } as unknown as RunResult;
 }
 
@@ -97,7 +95,7 @@ async function measured(ends: readonly (number | Error)[], question = QUESTION):
       if (end instanceof Error) throw end;
       return runOf(plan, end);
     },
-    stoppedBy: () => (place >= ends.length ? "SIGINT" : null),
+    stoppedBy: () => (place >= ends.length && place < settingsOf(question).length ? "SIGINT" : null),
     onRun: () => undefined,
     nowMs: () => 0,
   });
@@ -120,10 +118,12 @@ test("targets take turns, and one run that fails does not end the others", async
 
 test("the exit code is the worst that happened, and something missing proves nothing", async () => {
   const codeOf = async (...ends: readonly (number | Error)[]): Promise<number> =>
-    exitCodeOfSeries(await measured([...ends]));
+    (await measured([...ends])).outcome.exitCode;
   const environment = new RunError("no Go here", "environment");
   assert.equal(await codeOf(0, 0, 0, 0), EXIT.pass);
-  assert.equal(await codeOf(0, environment, 0, 3), EXIT.inconclusive);
+  assert.equal(await codeOf(0, environment, 0, 3), EXIT.environment);
+  assert.equal(await codeOf(0, 0, 0, 3), EXIT.inconclusive);
+  assert.equal(await codeOf(0, 1, 0, 3), EXIT.gate);
   assert.equal(await codeOf(0, new Error("a bug"), 0, 0), EXIT.bug);
   assert.equal(await codeOf(0, new Error("a bug"), 2, 0), EXIT.safety);
   assert.equal(await codeOf(environment, environment, environment, environment), EXIT.environment);

@@ -1,8 +1,10 @@
+import { statusOf } from "../../model/outcome.ts";
 import { chartFigure, chartScripts } from "../../report/chart-figures.ts";
 import { formatDuration } from "../../report/format.ts";
 import { type Html, html } from "../../report/html.ts";
 import { renderChart } from "../../report/render.ts";
 import { pageScripts } from "../../report/scripts.ts";
+import { statusBadge } from "../../report/sections.ts";
 import { STYLE } from "../../report/style.ts";
 import { wholePage } from "../../report/whole-page.ts";
 import { answers } from "./answer.ts";
@@ -12,7 +14,7 @@ import { PAIRS, type TablePart, tableOf } from "./table.ts";
 
 /** One file that needs no network: the answer, the table, the chart and the runs behind them. `linkTo` makes a report's path one from the page. */
 export async function pageOf(
-  { figures, runs, machine, indicativeOnly }: SeriesResult,
+  { outcome, figures, runs, machine, indicativeOnly }: SeriesResult,
   command: string,
   linkTo: (report: string) => string,
 ): Promise<string> {
@@ -20,6 +22,7 @@ export async function pageOf(
   const charts = figures.length === 0 ? [] : [await renderChart(chartOf(figures))];
   const body = html`<h1>Serializable against linearizable reads</h1>
 <main>
+${outcome.reasons.map(({ kind, summary }) => html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`)}
 ${answers(figures).map((text) => html`<p>${text}</p>`)}
 ${indicativeOnly === null ? null : html`<p class="warning">Indicative only: ${indicativeOnly}.</p>`}
 <p class="soft">A serializable read is answered by the member that is asked, a linearizable one after a quorum has confirmed who leads.</p>

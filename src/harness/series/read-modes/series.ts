@@ -1,11 +1,19 @@
 import type { StopSignal } from "../../model/events.ts";
 import { EXIT } from "../../model/exit.ts";
+import {
+  decideOutcome,
+  type Evidence,
+  evidenceOfPart,
+  interruptEvidence,
+  kindOfExitCode,
+  type Outcome,
+} from "../../model/outcome.ts";
 import { formatDuration } from "../../report/format.ts";
 import { RunError } from "../../run/error.ts";
 import type { RunResult } from "../../run/run.ts";
 import { figuresOfRun, type ModeFigures } from "./figures.ts";
 import { type PlanWords, planOf } from "./plan.ts";
-import { type Question, type Setting, settingsOf } from "./question.ts";
+import { clusterText, type Question, type Setting, settingsOf } from "./question.ts";
 import { totalMs } from "./time.ts";
 
 /** Of the driver's own starts: a tenth of most p99 would hide in it. */
@@ -33,6 +41,7 @@ export interface RunOutcome extends Pick<Setting, "target" | "members"> {
 }
 
 export interface SeriesResult {
+  readonly outcome: Outcome;
   readonly figures: readonly ModeFigures[];
   readonly runs: readonly RunOutcome[];
   readonly interrupted: boolean;
@@ -50,6 +59,7 @@ export async function measureReadModes(options: SeriesOptions): Promise<SeriesRe
   const settings = settingsOf(question);
   const figures: ModeFigures[] = [];
   const runs: RunOutcome[] = [];
+  const evidence: Evidence[] = [];
   let machine: SeriesResult["machine"] = null;
   let lagNs = 0;
   const beganMs = nowMs();
@@ -60,29 +70,36 @@ export async function measureReadModes(options: SeriesOptions): Promise<SeriesRe
     const pace = done === 0 ? 1 : (nowMs() - beganMs) / done;
     onRun({ setting, place, leftMs: totalMs(settings.slice(place)) * pace });
     const { target, members } = setting;
+    const [subject, startMs] = [clusterText(setting), nowMs()];
     try {
       const { samples, verdict, reportPath } = await run(planOf(setting));
       const { exitCode, headline } = verdict;
       runs.push({ target, members, exitCode, said: headline, report: reportPath, command: samples.command });
       machine ??= samples.environment;
       lagNs = Math.max(lagNs, samples.startLag.p99Ns ?? 0);
-      if (exitCode !== EXIT.safety) figures.push(...figuresOfRun(setting, samples, verdict));
+      const measured = exitCode === EXIT.safety ? [] : figuresOfRun(setting, samples, verdict);
+      figures.push(...measured);
+      const part = {
+        subject,
+        summary: headline,
+        details: [`repeat: ${samples.command}`],
+        durationMs: nowMs() - startMs,
+      };
+      evidence.push(...evidenceOfPart(part, verdict.outcome));
+      if (exitCode === EXIT.pass && measured.length === 0)
+        evidence.push({ subject, kind: "inconclusive", summary: `${subject}: nothing was measured` });
     } catch (error) {
-      runs.push({ target, members, ...explained(error), report: null, command: null });
+      const { exitCode, said } = explained(error);
+      runs.push({ target, members, exitCode, said, report: null, command: null });
+      const [cause, ...details] = said.split("\n");
+      const durationMs = nowMs() - startMs;
+      evidence.push({ subject, kind: kindOfExitCode(exitCode), summary: `${subject}: ${cause}`, details, durationMs });
     }
   }
+  const outcome = decideOutcome(settings.map(clusterText), [...evidence, ...interruptEvidence("bench", stoppedBy())]);
   const indicativeOnly =
     lagNs > LAG_MAX_NS ? `the machine was busy: reads were started up to ${formatDuration(lagNs)} late (p99)` : null;
-  return { figures, runs, interrupted: stoppedBy() !== null, machine, indicativeOnly };
-}
-
-/** The worst that happened: a broken promise, a bug of ours, a machine that lets nothing be measured, something missing. */
-export function exitCodeOfSeries({ figures, runs }: SeriesResult): number {
-  const codes = runs.map(({ exitCode }) => exitCode);
-  if (codes.includes(EXIT.safety)) return EXIT.safety;
-  if (codes.includes(EXIT.bug)) return EXIT.bug;
-  if (figures.length === 0) return codes.includes(EXIT.environment) ? EXIT.environment : EXIT.inconclusive;
-  return codes.every((code) => code === EXIT.pass) ? EXIT.pass : EXIT.inconclusive;
+  return { outcome, figures, runs, interrupted: stoppedBy() !== null, machine, indicativeOnly };
 }
 
 function explained(error: unknown): Pick<RunOutcome, "exitCode" | "said"> {

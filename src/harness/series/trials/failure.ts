@@ -46,14 +46,24 @@ export function checkOf(failure: Failure): string {
 /** That checks had nothing to judge for want of answers: the store hung, or the machine has no time for a cluster. */
 export const TOO_QUIET = "too little was answered";
 
-/** What else somebody has to look at: a cluster that is stuck, by why faults are `unproven`, and checks that did not decide. */
+const NOT_BACK = "a member did not come back";
+const NOT_CHANGED = "a change of members did not come about";
+const NOT_LIVE = "liveness failure";
+
+/** Whether an oddity shows that the cluster was stuck, rather than that the run decided nothing. */
+export function isLivenessFailure(oddity: string): boolean {
+  return [NOT_BACK, NOT_CHANGED, NOT_LIVE].includes(oddity);
+}
+
+/** What needs a look besides violations and crashes: a stuck cluster first, then checks that did not decide. */
 export function odditiesOf(
-  { checks, silentPhases = [] }: Pick<Verdict, "checks" | "silentPhases">,
+  { checks, silentPhases = [], outcome }: Pick<Verdict, "checks" | "silentPhases"> & Partial<Pick<Verdict, "outcome">>,
   unproven: readonly string[] = [],
 ): readonly string[] {
   const stuck = [
-    ...(unproven.some(saysNotBack) ? ["a member did not come back"] : []),
-    ...(unproven.some(saysNotChanged) ? ["a change of members did not come about"] : []),
+    ...(unproven.some(saysNotBack) ? [NOT_BACK] : []),
+    ...(unproven.some(saysNotChanged) ? [NOT_CHANGED] : []),
+    ...(outcome?.reasons.some(({ kind }) => kind === "liveness") ? [NOT_LIVE] : []),
   ];
   const unknown = checks.filter(({ verdict }) => verdict === "unknown");
   const undecided = unknown.filter(({ judged }) => judged !== 0).map(({ check }) => `${check} undecided`);

@@ -1,0 +1,56 @@
+/** The outcome of a hunt: each kind of failure is evidence, and a pass needs enough runs that decided something. */
+import type { StopSignal } from "../../model/events.ts";
+import {
+  decideOutcome,
+  type Evidence,
+  type EvidenceKind,
+  interruptEvidence,
+  type Outcome,
+} from "../../model/outcome.ts";
+import { isCrashFailure, isLivenessFailure } from "../trials/failure.ts";
+import type { Hunted, Kind } from "./hunt.ts";
+
+const SUBJECT = "hunt";
+
+export interface HuntFacts {
+  readonly interruptedBy: StopSignal | null;
+  readonly durationMs: number;
+  /** Lines that say how to reproduce a kind of failure. */
+  readonly detailsOf: (kind: Kind) => readonly string[];
+}
+
+export function outcomeOfHunt({ plans, passed, kinds, idle }: Hunted, facts: HuntFacts): Outcome {
+  const failures = kinds.map(
+    (kind): Evidence => ({
+      subject: kind.failure,
+      kind: evidenceKindOf(kind),
+      summary: `${kind.failure}: in ${kind.count} of ${plans} runs`,
+      details: facts.detailsOf(kind),
+    }),
+  );
+  const unexercised = idle.map(
+    (check): Evidence => ({
+      subject: `coverage of ${check}`,
+      kind: "inconclusive",
+      summary: `The check ${check} had nothing to check in most of its runs`,
+    }),
+  );
+  // Random faults can get in each other's way, so some undecided runs are normal; a majority of them is not.
+  const undecided = plans - passed - kinds.reduce((sum, { count }) => sum + count, 0);
+  const isCovered = plans > 0 && undecided * 2 <= plans;
+  const coverage: Evidence = {
+    subject: SUBJECT,
+    kind: isCovered ? "pass" : "inconclusive",
+    summary: isCovered ? `${passed} of ${plans} runs passed` : `${undecided} of ${plans} runs were inconclusive`,
+    durationMs: facts.durationMs,
+  };
+  return decideOutcome(
+    [SUBJECT],
+    [...failures, ...interruptEvidence(SUBJECT, facts.interruptedBy), coverage, ...unexercised],
+  );
+}
+
+function evidenceKindOf({ failure, first }: Kind): EvidenceKind {
+  if (first.broken.includes(failure)) return isCrashFailure(failure) ? "crash" : "violation";
+  return isLivenessFailure(failure) ? "liveness" : "inconclusive";
+}
