@@ -64,8 +64,9 @@ export class EtcdClient {
     this.cluster = new ClusterClient(caller);
     this.auth = new AuthClient(caller);
     this.maintenance = new MaintenanceClient(caller, balancer);
-    this.locks = new LockClient(caller);
-    this.elections = new ElectionClient(caller, balancer);
+    const queues = { caller, watch: this.watch, clock, mayRetry: () => !pinned && !balancer.closed };
+    this.locks = new LockClient(queues);
+    this.elections = new ElectionClient(queues);
   }
 
   close(): void {

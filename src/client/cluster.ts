@@ -1,19 +1,17 @@
-import {
+import type {
   MemberAddRequest,
-  type MemberAddResponse,
+  MemberAddResponse,
   MemberListRequest,
-  type MemberListResponse,
-  MemberPromoteRequest,
-  type MemberPromoteResponse,
-  MemberRemoveRequest,
-  type MemberRemoveResponse,
-  MemberUpdateRequest,
-  type MemberUpdateResponse,
+  MemberListResponse,
+  MemberPromoteResponse,
+  MemberRemoveResponse,
+  MemberUpdateResponse,
 } from "../proto/gen/etcdserverpb.ts";
 import { Cluster } from "../proto/gen/rpc.ts";
+import type { Input } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 
-/** Membership. Every method rejects with GrpcError. */
+/** Membership. Every method rejects with GrpcError, or with TypeError for a wrong argument. */
 export class ClusterClient {
   readonly #caller: Caller;
 
@@ -23,24 +21,23 @@ export class ClusterClient {
   }
 
   /** Linearizable unless the request says otherwise, as etcd's own client asks. */
-  memberList(request: Partial<MemberListRequest> = {}, options?: CallOptions): Promise<MemberListResponse> {
-    const full = MemberListRequest.create({ linearizable: true, ...request });
-    return this.#caller.call(Cluster.MemberList, full, "read", options);
+  memberList(request: Input<MemberListRequest> = {}, options?: CallOptions): Promise<MemberListResponse> {
+    return this.#caller.call(Cluster.MemberList, { linearizable: true, ...request }, "read", options);
   }
 
-  memberAdd(request: Partial<MemberAddRequest>, options?: CallOptions): Promise<MemberAddResponse> {
-    return this.#caller.call(Cluster.MemberAdd, MemberAddRequest.create(request), "write", options);
+  memberAdd(request: Input<MemberAddRequest>, options?: CallOptions): Promise<MemberAddResponse> {
+    return this.#caller.call(Cluster.MemberAdd, request, "write", options);
   }
 
   memberRemove(id: bigint, options?: CallOptions): Promise<MemberRemoveResponse> {
-    return this.#caller.call(Cluster.MemberRemove, MemberRemoveRequest.create({ id }), "write", options);
+    return this.#caller.call(Cluster.MemberRemove, { id }, "write", options);
   }
 
   memberUpdate(id: bigint, peerUrls: readonly string[], options?: CallOptions): Promise<MemberUpdateResponse> {
-    return this.#caller.call(Cluster.MemberUpdate, MemberUpdateRequest.create({ id, peerUrls }), "write", options);
+    return this.#caller.call(Cluster.MemberUpdate, { id, peerUrls }, "write", options);
   }
 
   memberPromote(id: bigint, options?: CallOptions): Promise<MemberPromoteResponse> {
-    return this.#caller.call(Cluster.MemberPromote, MemberPromoteRequest.create({ id }), "write", options);
+    return this.#caller.call(Cluster.MemberPromote, { id }, "write", options);
   }
 }

@@ -1,19 +1,20 @@
-import {
+import type {
   CompactionRequest,
-  type CompactionResponse,
+  CompactionResponse,
   DeleteRangeRequest,
-  type DeleteRangeResponse,
+  DeleteRangeResponse,
   PutRequest,
-  type PutResponse,
+  PutResponse,
   RangeRequest,
-  type RangeResponse,
+  RangeResponse,
   TxnRequest,
-  type TxnResponse,
+  TxnResponse,
 } from "../proto/gen/etcdserverpb.ts";
 import { KV } from "../proto/gen/rpc.ts";
+import type { Input } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 
-/** Keys and values. Every method rejects with GrpcError. */
+/** Keys and values. Every method rejects with GrpcError, or with TypeError for a wrong argument. */
 export class KvClient {
   readonly #caller: Caller;
 
@@ -22,26 +23,25 @@ export class KvClient {
     this.#caller = caller;
   }
 
-  range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
-    return this.#caller.call(KV.Range, RangeRequest.create(request), "read", options);
+  range(request: Input<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
+    return this.#caller.call(KV.Range, request, "read", options);
   }
 
-  put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse> {
-    return this.#caller.call(KV.Put, PutRequest.create(request), "write", options);
+  put(request: Input<PutRequest>, options?: CallOptions): Promise<PutResponse> {
+    return this.#caller.call(KV.Put, request, "write", options);
   }
 
-  deleteRange(request: Partial<DeleteRangeRequest>, options?: CallOptions): Promise<DeleteRangeResponse> {
-    return this.#caller.call(KV.DeleteRange, DeleteRangeRequest.create(request), "write", options);
+  deleteRange(request: Input<DeleteRangeRequest>, options?: CallOptions): Promise<DeleteRangeResponse> {
+    return this.#caller.call(KV.DeleteRange, request, "write", options);
   }
 
   /** Retried as a read when it can only read. */
-  txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
-    const full = TxnRequest.create(request);
-    return this.#caller.call(KV.Txn, full, readsOnly(full) ? "read" : "write", options);
+  txn(request: Input<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
+    return this.#caller.call(KV.Txn, request, (txn) => (readsOnly(txn) ? "read" : "write"), options);
   }
 
-  compact(request: Partial<CompactionRequest>, options?: CallOptions): Promise<CompactionResponse> {
-    return this.#caller.call(KV.Compact, CompactionRequest.create(request), "write", options);
+  compact(request: Input<CompactionRequest>, options?: CallOptions): Promise<CompactionResponse> {
+    return this.#caller.call(KV.Compact, request, "write", options);
   }
 }
 

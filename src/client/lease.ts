@@ -1,15 +1,13 @@
 import type { Clock } from "../env/clock.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import {
-  LeaseGrantRequest,
+  type LeaseGrantRequest,
   type LeaseGrantResponse,
   LeaseKeepAliveRequest,
   type LeaseKeepAliveResponse,
-  LeaseLeasesRequest,
   type LeaseLeasesResponse,
-  LeaseRevokeRequest,
   type LeaseRevokeResponse,
-  LeaseTimeToLiveRequest,
+  type LeaseTimeToLiveRequest,
   type LeaseTimeToLiveResponse,
 } from "../proto/gen/etcdserverpb.ts";
 import { Lease } from "../proto/gen/rpc.ts";
@@ -21,6 +19,7 @@ import {
   type LeaseHandler,
   LeaseKeeper,
 } from "./lease-keeper.ts";
+import type { Input } from "./request.ts";
 import { type Caller, type CallOptions, isRetriable, ROUND_PAUSE_MS } from "./retry.ts";
 
 /** @internal */
@@ -32,7 +31,7 @@ export interface LeaseClientOptions {
   readonly timeoutMs: number;
 }
 
-/** Leases. Every method that gives a promise rejects with GrpcError. */
+/** Leases. Every method that gives a promise rejects with GrpcError, or with TypeError for a wrong argument. */
 export class LeaseClient {
   readonly #options: LeaseClientOptions;
   readonly #keeper: LeaseKeeper;
@@ -45,22 +44,22 @@ export class LeaseClient {
   }
 
   /** Without an id the store chooses one. It may grant more time than asked for, never less. */
-  grant(request: Partial<LeaseGrantRequest>, options?: CallOptions): Promise<LeaseGrantResponse> {
-    return this.#options.caller.call(Lease.LeaseGrant, LeaseGrantRequest.create(request), "write", options);
+  grant(request: Input<LeaseGrantRequest>, options?: CallOptions): Promise<LeaseGrantResponse> {
+    return this.#options.caller.call(Lease.LeaseGrant, request, "write", options);
   }
 
   /** Ends a lease at once and deletes its keys. */
   revoke(id: bigint, options?: CallOptions): Promise<LeaseRevokeResponse> {
-    return this.#options.caller.call(Lease.LeaseRevoke, LeaseRevokeRequest.create({ id }), "write", options);
+    return this.#options.caller.call(Lease.LeaseRevoke, { id }, "write", options);
   }
 
   /** Of a lease that is gone the time to live is -1. */
-  timeToLive(request: Partial<LeaseTimeToLiveRequest>, options?: CallOptions): Promise<LeaseTimeToLiveResponse> {
-    return this.#options.caller.call(Lease.LeaseTimeToLive, LeaseTimeToLiveRequest.create(request), "read", options);
+  timeToLive(request: Input<LeaseTimeToLiveRequest>, options?: CallOptions): Promise<LeaseTimeToLiveResponse> {
+    return this.#options.caller.call(Lease.LeaseTimeToLive, request, "read", options);
   }
 
   list(options?: CallOptions): Promise<LeaseLeasesResponse> {
-    return this.#options.caller.call(Lease.LeaseLeases, LeaseLeasesRequest.create(), "read", options);
+    return this.#options.caller.call(Lease.LeaseLeases, {}, "read", options);
   }
 
   /** Keeps a lease alive until `stop` or until it is lost; all leases of the client share one stream. */

@@ -1,96 +1,144 @@
+/** Locks and elections. They take and return the messages of etcd's Lock and Election services, but run in the client (wait-queue.ts). */
 import { GrpcError, StatusCode } from "../grpc/status.ts";
-import { Election, Lock } from "../proto/gen/rpc.ts";
+import type { ResponseHeader } from "../proto/gen/etcdserverpb.ts";
+import { EventType } from "../proto/gen/mvccpb.ts";
+import { KV, Lease } from "../proto/gen/rpc.ts";
 import {
   CampaignRequest,
   type CampaignResponse,
-  type LeaderKey,
-  LeaderRequest,
+  LeaderKey,
   type LeaderResponse,
-  ProclaimRequest,
   type ProclaimResponse,
-  ResignRequest,
   type ResignResponse,
 } from "../proto/gen/v3electionpb.ts";
-import { LockRequest, type LockResponse, UnlockRequest, type UnlockResponse } from "../proto/gen/v3lockpb.ts";
-import type { Balancer } from "./balancer.ts";
-import type { Caller, CallOptions } from "./retry.ts";
+import type { LockResponse, UnlockResponse } from "../proto/gen/v3lockpb.ts";
+import { Cancellation, type WaitOptions } from "./cancellation.ts";
+import { type Bytes, type Input, toBytes, toMessage } from "./request.ts";
+import type { CallOptions } from "./retry.ts";
+import { compare, op } from "./txn.ts";
+import { type QueueOptions, release, WaitQueue } from "./wait-queue.ts";
 
-/** Whoever waits for his turn waits as long as timers go, unless he says otherwise. */
-const WAIT: CallOptions = { timeoutMs: 2 ** 31 - 1 };
+/** Of the lease that a caller without one is granted, as by etcd's Lock RPC. It is not renewed. */
+const DEFAULT_TTL_SECONDS = 60;
 
-/** Locks that the store keeps, each as long as a lease. Every method rejects with GrpcError. */
+/** Distributed locks, each held by a lease. Every method rejects with GrpcError, or with TypeError for a wrong argument. */
 export class LockClient {
-  readonly #caller: Caller;
+  readonly #options: QueueOptions;
 
   /** @internal */
-  constructor(caller: Caller) {
-    this.#caller = caller;
+  constructor(options: QueueOptions) {
+    this.#options = options;
   }
 
-  /** Resolves when the lock is the caller's: until `unlock` of the key that comes back, or the end of `lease`. */
-  lock(name: Uint8Array, lease: bigint, options: CallOptions = WAIT): Promise<LockResponse> {
-    // Asked again with the same lease, it stands where it stood.
-    return this.#caller.call(Lock.Lock, LockRequest.create({ name, lease }), "read", options);
+  /**
+   * Resolves when `lease` holds the lock: until `unlock` of the returned key, or the end of the lease. Calls with the same lease
+   * share the lock. A call that times out or is aborted leaves the queue before it rejects, or resolves if it got the lock first.
+   */
+  async lock(name: Bytes, lease: bigint, options?: WaitOptions): Promise<LockResponse> {
+    const request = toMessage(CampaignRequest, { name, lease }, "lock");
+    const { header, leader } = await acquire(this.#options, request, options);
+    return { header, key: leader.key };
   }
 
-  unlock(key: Uint8Array, options?: CallOptions): Promise<UnlockResponse> {
-    return this.#caller.call(Lock.Unlock, UnlockRequest.create({ key }), "write", options);
+  async unlock(key: Bytes, options?: CallOptions): Promise<UnlockResponse> {
+    return { header: await release(this.#options.caller, toBytes(key, "unlock", "key"), null, options) };
   }
 }
 
 export interface LeaderHandler {
-  /** Who leads, and what he says; again whenever either changes. */
+  /** The leader's key and value; called again whenever either changes. */
   leader(response: LeaderResponse): void;
   /** Exactly once, last; null after `cancel`. */
   closed(error: GrpcError | null): void;
 }
 
-/** Elections that the store holds. Every method that gives a promise rejects with GrpcError. */
+/** Leader elections. Every method that returns a promise rejects with GrpcError, or with TypeError for a wrong argument. */
 export class ElectionClient {
-  readonly #caller: Caller;
-  readonly #balancer: Balancer;
+  readonly #options: QueueOptions;
 
   /** @internal */
-  constructor(caller: Caller, balancer: Balancer) {
-    this.#caller = caller;
-    this.#balancer = balancer;
+  constructor(options: QueueOptions) {
+    this.#options = options;
   }
 
-  /** Resolves when the caller leads: until `resign`, or the end of `lease`. */
-  campaign(name: Uint8Array, lease: bigint, value: Uint8Array, options: CallOptions = WAIT): Promise<CampaignResponse> {
-    return this.#caller.call(Election.Campaign, CampaignRequest.create({ name, lease, value }), "read", options);
+  /** Resolves when `lease` leads: until `resign`, or the end of the lease. Waits and gives up as `lock` does. */
+  async campaign(name: Bytes, lease: bigint, value: Bytes, options?: WaitOptions): Promise<CampaignResponse> {
+    return acquire(this.#options, toMessage(CampaignRequest, { name, lease, value }, "campaign"), options);
   }
 
-  /** Another value; refused to who does not lead. */
-  proclaim(leader: LeaderKey, value: Uint8Array, options?: CallOptions): Promise<ProclaimResponse> {
-    return this.#caller.call(Election.Proclaim, ProclaimRequest.create({ leader, value }), "write", options);
+  /** Replaces the leader's value. Rejects with "election: not leader" once `leader` has resigned or lost its lease. */
+  async proclaim(leader: Input<LeaderKey>, value: Bytes, options?: CallOptions): Promise<ProclaimResponse> {
+    const { key, rev, lease } = leaderKeyOf(leader, "proclaim");
+    const request = { compare: [compare(key, { createRevision: rev })], success: [op.put({ key, value, lease })] };
+    const { header, succeeded } = await this.#options.caller.call(KV.Txn, request, "write", options);
+    if (!succeeded) throw new GrpcError(StatusCode.UNKNOWN, "election: not leader");
+    return { header };
   }
 
-  resign(leader: LeaderKey, options?: CallOptions): Promise<ResignResponse> {
-    return this.#caller.call(Election.Resign, ResignRequest.create({ leader }), "write", options);
+  async resign(leader: Input<LeaderKey>, options?: CallOptions): Promise<ResignResponse> {
+    const { key, rev } = leaderKeyOf(leader, "resign");
+    return { header: await release(this.#options.caller, key, rev, options) };
   }
 
-  leader(name: Uint8Array, options?: CallOptions): Promise<LeaderResponse> {
-    return this.#caller.call(Election.Leader, LeaderRequest.create({ name }), "read", options);
+  /** Rejects with "election: no leader" if there is none. */
+  async leader(name: Bytes, options?: CallOptions): Promise<LeaderResponse> {
+    const first = await new WaitQueue(this.#options, toBytes(name, "leader", "name")).first(options);
+    if (first.kv === null) throw new GrpcError(StatusCode.UNKNOWN, "election: no leader");
+    return first;
   }
 
-  /** Follows an election at one member, until that or the caller ends it. */
-  observe(name: Uint8Array, handler: LeaderHandler): { cancel(): void } {
-    const stream = this.#balancer.pick().channel.stream(
-      Election.Observe,
-      {},
-      {
-        message: (response) => handler.leader(response),
-        closed: (error) => {
-          const isOurs = error?.code === StatusCode.CANCELLED;
-          handler.closed(
-            isOurs ? null : (error ?? new GrpcError(StatusCode.UNAVAILABLE, "the member ended the stream")),
-          );
-        },
-      },
-    );
-    stream.send(LeaderRequest.create({ name }));
-    stream.end();
-    return stream;
+  /** Follows an election, across member failures and compactions, until `cancel` or an error. Throws TypeError. */
+  observe(name: Bytes, handler: LeaderHandler): { cancel(): void } {
+    const queue = new WaitQueue(this.#options, toBytes(name, "observe", "name"));
+    const cancellation = new Cancellation(this.#options.clock);
+    observe(queue, handler, cancellation).catch((error: unknown) => {
+      if (!(error instanceof GrpcError)) throw error;
+      handler.closed(cancellation.isCancelled || error.code === StatusCode.CANCELLED ? null : error);
+    });
+    return { cancel: cancellation.cancel };
   }
+}
+
+async function acquire(
+  options: QueueOptions,
+  { name, lease: given, value }: CampaignRequest,
+  wait: WaitOptions | undefined,
+): Promise<{ readonly header: ResponseHeader | null; readonly leader: LeaderKey }> {
+  const { caller, clock } = options;
+  const cancellation = new Cancellation(clock, wait);
+  try {
+    const lease = given || (await caller.call(Lease.LeaseGrant, { ttl: DEFAULT_TTL_SECONDS }, "write")).id;
+    const { header, kv } = await new WaitQueue(options, name).acquire(lease, value, cancellation);
+    return { header, leader: { name, key: kv.key, rev: kv.createRevision, lease } };
+  } finally {
+    cancellation.dispose();
+  }
+}
+
+/** Reports each leader and each value that it proclaims. Ends only by rejecting. */
+async function observe(queue: WaitQueue, handler: LeaderHandler, cancellation: Cancellation): Promise<never> {
+  let reportedRevision = 0;
+  const report = ({ header, kv }: LeaderResponse): void => {
+    if (kv === null || kv.modRevision === reportedRevision || cancellation.isCancelled) return;
+    reportedRevision = kv.modRevision;
+    handler.leader({ header, kv });
+  };
+  for (let wasReached = false; ; wasReached = true) {
+    const first = await queue.awaitFirst(cancellation, wasReached);
+    report(first);
+    const keys = first.kv === null ? queue.keys : { key: first.kv.key };
+    await queue.follow([keys], first.header, cancellation, (events, header) => {
+      for (const { type, kv } of events) {
+        if (first.kv === null || type === EventType.DELETE) return true;
+        report({ header, kv });
+      }
+      return false;
+    });
+  }
+}
+
+function leaderKeyOf(leader: Input<LeaderKey> | null | undefined, label: string): LeaderKey {
+  if (leader === null || leader === undefined)
+    throw new GrpcError(StatusCode.UNKNOWN, '"leader" field must be provided');
+  return toMessage(LeaderKey, leader, label);
 }

@@ -1,26 +1,23 @@
 import { StatusCode } from "../grpc/status.ts";
 import {
-  AlarmRequest,
+  type AlarmRequest,
   type AlarmResponse,
-  DefragmentRequest,
   type DefragmentResponse,
-  DowngradeRequest,
+  type DowngradeRequest,
   type DowngradeResponse,
-  HashKVRequest,
+  type HashKVRequest,
   type HashKVResponse,
-  HashRequest,
   type HashResponse,
-  MoveLeaderRequest,
   type MoveLeaderResponse,
   SnapshotRequest,
-  StatusRequest,
   type StatusResponse,
 } from "../proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../proto/gen/rpc.ts";
 import type { Balancer } from "./balancer.ts";
+import type { Input } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 
-/** What one member says of itself: for these a client pinned to that member makes sense. Every method rejects with GrpcError. */
+/** What one member says of itself: for these a client pinned to that member makes sense. Every method rejects with GrpcError, or with TypeError for a wrong argument. */
 export class MaintenanceClient {
   readonly #caller: Caller;
   readonly #balancer: Balancer;
@@ -32,35 +29,35 @@ export class MaintenanceClient {
   }
 
   status(options?: CallOptions): Promise<StatusResponse> {
-    return this.#caller.call(Maintenance.Status, StatusRequest.create(), "read", options);
+    return this.#caller.call(Maintenance.Status, {}, "read", options);
   }
 
-  hashKv(request: Partial<HashKVRequest> = {}, options?: CallOptions): Promise<HashKVResponse> {
-    return this.#caller.call(Maintenance.HashKV, HashKVRequest.create(request), "read", options);
+  hashKv(request: Input<HashKVRequest> = {}, options?: CallOptions): Promise<HashKVResponse> {
+    return this.#caller.call(Maintenance.HashKV, request, "read", options);
   }
 
   /** Of the whole store of one member; only of use to compare it with another at rest. */
   hash(options?: CallOptions): Promise<HashResponse> {
-    return this.#caller.call(Maintenance.Hash, HashRequest.create(), "read", options);
+    return this.#caller.call(Maintenance.Hash, {}, "read", options);
   }
 
   /** Without an action: those that are raised. */
-  alarm(request: Partial<AlarmRequest>, options?: CallOptions): Promise<AlarmResponse> {
-    return this.#caller.call(Maintenance.Alarm, AlarmRequest.create(request), "write", options);
+  alarm(request: Input<AlarmRequest>, options?: CallOptions): Promise<AlarmResponse> {
+    return this.#caller.call(Maintenance.Alarm, request, "write", options);
   }
 
   defragment(options?: CallOptions): Promise<DefragmentResponse> {
-    return this.#caller.call(Maintenance.Defragment, DefragmentRequest.create(), "write", options);
+    return this.#caller.call(Maintenance.Defragment, {}, "write", options);
   }
 
   /** Whether members of an older minor version may take over, and that they will. */
-  downgrade(request: Partial<DowngradeRequest>, options?: CallOptions): Promise<DowngradeResponse> {
-    return this.#caller.call(Maintenance.Downgrade, DowngradeRequest.create(request), "write", options);
+  downgrade(request: Input<DowngradeRequest>, options?: CallOptions): Promise<DowngradeResponse> {
+    return this.#caller.call(Maintenance.Downgrade, request, "write", options);
   }
 
   /** Only the leader can. */
   moveLeader(targetId: bigint, options?: CallOptions): Promise<MoveLeaderResponse> {
-    return this.#caller.call(Maintenance.MoveLeader, MoveLeaderRequest.create({ targetId }), "write", options);
+    return this.#caller.call(Maintenance.MoveLeader, { targetId }, "write", options);
   }
 
   /**

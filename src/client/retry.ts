@@ -2,8 +2,10 @@ import type { Method } from "../base/codec.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
+import type { MessageCodec } from "../proto/wire.ts";
 import type { Balancer } from "./balancer.ts";
 import { OLD_REVISION } from "./login.ts";
+import { type Input, toMessage } from "./request.ts";
 
 /** A read may be repeated at will; a write only when it certainly was not executed. */
 export type Effect = "read" | "write";
@@ -50,9 +52,16 @@ export class Caller {
 
   /**
    * Resolves with the answer or rejects with the GrpcError of the last attempt; its `reached` false means that no attempt had an
-   * effect, because a write is only ever repeated when it had none.
+   * effect, because a write is only ever repeated when it had none. Rejects with TypeError if `input` has a value of the wrong type.
    */
-  async call<Q, S>(method: Method<Q, S>, request: Q, effect: Effect, options: CallOptions = {}): Promise<S> {
+  async call<Q, S>(
+    method: Method<Q, S>,
+    input: Input<NoInfer<Q>>,
+    effectOf: Effect | ((request: Q) => Effect),
+    options: CallOptions = {},
+  ): Promise<S> {
+    const request = toMessage(method.request as MessageCodec<Q>, input, method.path);
+    const effect = typeof effectOf === "function" ? effectOf(request) : effectOf;
     const { balancer, clock, attemptsMax } = this.#options;
     const totalMs = options.timeoutMs ?? this.#options.timeoutMs;
     const deadlineMs = clock.monotonicMs() + totalMs;

@@ -9,16 +9,19 @@ import {
   type RequestOp,
   TxnRequest,
 } from "../proto/gen/etcdserverpb.ts";
+import { type Bytes, type Input, toBytes, toMessage } from "./request.ts";
 
 /** What a key is compared by. An absent key has version 0 and revisions 0, and no value that could be equal to anything. */
 export type Compared =
   | { readonly version: number }
   | { readonly createRevision: number }
   | { readonly modRevision: number }
-  | { readonly value: Uint8Array }
+  | { readonly value: Bytes }
   | { readonly lease: bigint };
 
 export type Operator = "=" | "!=" | ">" | "<";
+
+const NO_END = new Uint8Array();
 
 const RESULTS: Readonly<Record<Operator, CompareResult>> = {
   "=": CompareResult.EQUAL,
@@ -36,31 +39,35 @@ const TARGETS: Readonly<Record<string, CompareTarget>> = {
 };
 
 /** `compare(key, { version: 0 })`: the key is absent. With `rangeEnd` all keys from `key` up to there have to fit. Throws TypeError. */
-export function compare(
-  key: Uint8Array,
-  compared: Compared,
-  operator: Operator = "=",
-  rangeEnd: Uint8Array = new Uint8Array(),
-): Compare {
-  const [kind = "nothing", value] = Object.entries(compared)[0] ?? [];
+export function compare(key: Bytes, compared: Compared, operator: Operator = "=", rangeEnd: Bytes = NO_END): Compare {
+  const [kind = "nothing", given] = Object.entries(compared)[0] ?? [];
   const target = TARGETS[kind];
   const result = RESULTS[operator];
   if (target === undefined) throw new TypeError(`keys are compared by ${Object.keys(TARGETS).join(", ")}, not ${kind}`);
   if (result === undefined) throw new TypeError(`compared with ${Object.keys(RESULTS).join(" ")}, not ${operator}`);
-  return { key, rangeEnd, target, result, targetUnion: { kind, value } as Compare["targetUnion"] };
+  const value = kind === "value" ? toBytes(given, "compare", "value") : given;
+  return {
+    key: toBytes(key, "compare", "key"),
+    rangeEnd: toBytes(rangeEnd, "compare", "rangeEnd"),
+    target,
+    result,
+    targetUnion: { kind, value } as Compare["targetUnion"],
+  };
 }
 
 interface Operations {
-  range(request: Partial<RangeRequest>): RequestOp;
-  put(request: Partial<PutRequest>): RequestOp;
-  deleteRange(request: Partial<DeleteRangeRequest>): RequestOp;
-  txn(request: Partial<TxnRequest>): RequestOp;
+  range(request: Input<RangeRequest>): RequestOp;
+  put(request: Input<PutRequest>): RequestOp;
+  deleteRange(request: Input<DeleteRangeRequest>): RequestOp;
+  txn(request: Input<TxnRequest>): RequestOp;
 }
 
-/** What a transaction does, in `success` and `failure`. */
+/** What a transaction does, in `success` and `failure`. Each throws TypeError for a value of the wrong type. */
 export const op: Operations = {
-  range: (request) => ({ request: { kind: "requestRange", value: RangeRequest.create(request) } }),
-  put: (request) => ({ request: { kind: "requestPut", value: PutRequest.create(request) } }),
-  deleteRange: (request) => ({ request: { kind: "requestDeleteRange", value: DeleteRangeRequest.create(request) } }),
-  txn: (request) => ({ request: { kind: "requestTxn", value: TxnRequest.create(request) } }),
+  range: (request) => ({ request: { kind: "requestRange", value: toMessage(RangeRequest, request, "op.range") } }),
+  put: (request) => ({ request: { kind: "requestPut", value: toMessage(PutRequest, request, "op.put") } }),
+  deleteRange: (request) => ({
+    request: { kind: "requestDeleteRange", value: toMessage(DeleteRangeRequest, request, "op.deleteRange") },
+  }),
+  txn: (request) => ({ request: { kind: "requestTxn", value: toMessage(TxnRequest, request, "op.txn") } }),
 };

@@ -7,6 +7,7 @@ import type { Event } from "../proto/gen/mvccpb.ts";
 import { Watch } from "../proto/gen/rpc.ts";
 import type { Balancer, Route } from "./balancer.ts";
 import type { Login } from "./login.ts";
+import { type Input, toMessage } from "./request.ts";
 
 export interface WatchHandler {
   /** The server has the watch; `revision` is the store's at that moment. Again after every resumption. */
@@ -85,10 +86,10 @@ export class WatchClient {
     this.#prng = options.prng;
   }
 
-  /** Starts a watch; `watchId` of the request is ignored. The handler is first called in a later turn. */
-  watch(request: Partial<WatchCreateRequest>, handler: WatchHandler): Watching {
+  /** Starts a watch; `watchId` of the request is ignored. The handler is first called in a later turn. Throws TypeError. */
+  watch(request: Input<WatchCreateRequest>, handler: WatchHandler): Watching {
     const id = this.#nextId++;
-    const full = WatchCreateRequest.create({ ...request, watchId: id });
+    const full = { ...toMessage(WatchCreateRequest, request, "watch"), watchId: id };
     const watcher: Watcher = {
       id,
       request: full,

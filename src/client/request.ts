@@ -1,0 +1,134 @@
+/** Turns what a caller passes into a complete request message: strings become UTF-8, and wrong types never reach the encoder. */
+import type { FieldInfo, MessageCodec } from "../proto/wire.ts";
+
+/** A key, value or name. A string stands for its UTF-8 encoding. */
+export type Bytes = Uint8Array | string;
+
+/** A message as callers write it: every field is optional, and bytes fields also take strings. */
+export type Input<Message> = { readonly [Key in keyof Message]?: InputValue<Message[Key]> };
+
+type InputValue<Value> = Value extends Uint8Array
+  ? Bytes
+  : Value extends readonly (infer Item)[]
+    ? readonly InputValue<Item>[]
+    : Value extends { readonly kind: infer Kind; readonly value: infer Member }
+      ? { readonly kind: Kind; readonly value: InputValue<Member> }
+      : Value extends object
+        ? Input<Value>
+        : Value;
+
+/** The fields of one message type, arranged for checking. */
+interface Schema {
+  readonly properties: ReadonlySet<string>;
+  /** Without booleans, of which the encoder only tests the truth. */
+  readonly fields: readonly FieldInfo[];
+  /** The members of each oneof, by the property that holds it. */
+  readonly oneofs: readonly (readonly [string, readonly FieldInfo[]])[];
+  /** Unknown fields that have been reported. */
+  readonly reported: Set<string>;
+}
+
+/** Per message type: a caller that passes data as field names must not fill memory and stderr. */
+const WARNINGS_MAX = 32;
+
+const schemas = new Map<MessageCodec<unknown>, Schema>();
+const utf8 = new TextEncoder();
+
+/**
+ * The complete message for `input`, nested messages included; `input` is not modified. Throws TypeError, naming `label` and the
+ * field, for a value of the wrong type. An unknown field is ignored, with one process warning per message type and field.
+ * @internal
+ */
+export function toMessage<Message>(codec: MessageCodec<Message>, input: unknown, label: string): Message {
+  if (typeof input !== "object" || input === null || Array.isArray(input) || ArrayBuffer.isView(input))
+    throw wrongType(label, "an object", input);
+  const schema = schemaOf(codec as MessageCodec<unknown>);
+  for (const key in input) if (!schema.properties.has(key)) warnOnce(schema, label, key);
+  const message = codec.create(input) as Record<string, unknown>;
+  for (const field of schema.fields) {
+    const given = message[field.key];
+    const value = field.repeated ? toList(field, given, label) : toValue(field, given, label);
+    if (value !== given) message[field.key] = value;
+  }
+  for (const [property, members] of schema.oneofs) {
+    const given = message[property] as { readonly kind?: unknown; readonly value?: unknown } | null;
+    if (given === null) continue;
+    const member = members.find(({ key }) => key === given.kind);
+    if (member === undefined)
+      throw new TypeError(`${label}: ${property}.kind must be one of ${members.map(({ key }) => key).join(", ")}`);
+    const value = toValue(member, given.value ?? undefined, label);
+    if (value !== given.value) message[property] = { kind: member.key, value };
+  }
+  return message as Message;
+}
+
+/**
+ * Throws TypeError, naming `label` and `name`, for anything but a string or a Uint8Array.
+ * @internal
+ */
+export function toBytes(value: unknown, label: string, name: string): Uint8Array {
+  if (value instanceof Uint8Array) return value;
+  if (typeof value === "string") return utf8.encode(value);
+  // `instanceof` misses a Uint8Array of another realm, as under Jest.
+  if (ArrayBuffer.isView(value) && typeName(value) === "Uint8Array") return value as Uint8Array;
+  throw wrongType(`${label}: ${name}`, "a string or a Uint8Array", value);
+}
+
+function toList(field: FieldInfo, given: unknown, label: string): readonly unknown[] {
+  if (!Array.isArray(given)) throw wrongType(`${label}: ${field.key}`, "an array", given);
+  // Holes and nulls are errors in a list: only a single sub-message may be absent.
+  return Array.from(given, (item) => toValue(field, item ?? undefined, label));
+}
+
+function toValue({ key, type, big, message }: FieldInfo, value: unknown, label: string): unknown {
+  switch (type) {
+    case "bytes":
+      return toBytes(value, label, key);
+    case "message":
+      return value === null ? null : toMessage(message as MessageCodec<unknown>, value, `${label}: ${key}`);
+    case "bool":
+      return value;
+    case "string":
+      if (typeof value === "string") return value;
+      throw wrongType(`${label}: ${key}`, "a string", value);
+    default:
+      if (big ? typeof value === "bigint" : Number.isSafeInteger(value)) return value;
+      // JSON has no bigint, so IDs are often kept as strings.
+      if (big && typeof value === "string" && /^(?:-?\d+|0x[\da-f]+)$/i.test(value)) return BigInt(value);
+      throw wrongType(`${label}: ${key}`, big ? "a bigint" : "a safe integer", value);
+  }
+}
+
+function schemaOf(codec: MessageCodec<unknown>): Schema {
+  let schema = schemas.get(codec);
+  if (schema === undefined) {
+    const all = codec.fields();
+    const oneofs = new Set(all.flatMap(({ oneof }) => oneof ?? []));
+    schema = {
+      properties: new Set(all.map(({ key, oneof }) => oneof ?? key)),
+      fields: all.filter(({ type, oneof }) => type !== "bool" && oneof === undefined),
+      oneofs: [...oneofs].map((property) => [property, all.filter(({ oneof }) => oneof === property)]),
+      reported: new Set(),
+    };
+    schemas.set(codec, schema);
+  }
+  return schema;
+}
+
+function warnOnce({ properties, reported }: Schema, label: string, key: string): void {
+  if (reported.has(key) || reported.size >= WARNINGS_MAX) return;
+  reported.add(key);
+  const known = [...properties].join(", ");
+  process.emitWarning(`${label}: unknown field ${JSON.stringify(key)} is ignored (known fields: ${known})`, {
+    code: "FAULTLINE_UNKNOWN_FIELD",
+  });
+}
+
+/** Names the type and not the value, which may be a password. */
+function wrongType(subject: string, expected: string, value: unknown): TypeError {
+  return new TypeError(`${subject} must be ${expected} (got ${typeName(value)})`);
+}
+
+function typeName(value: unknown): string {
+  return Object.prototype.toString.call(value).slice("[object ".length, -1);
+}

@@ -1,0 +1,270 @@
+/**
+ * The wait queue behind a lock or an election, built from transactions and watches. The layout is that of etcd's `concurrency`
+ * package and of the Lock and Election RPCs: one key `NAME/LEASE` (in hex) per lease, and the oldest key is the holder.
+ *
+ * A request that timed out may still be applied at any later time, so every delete carries a guard that keeps it from removing
+ * the key of a later holder: see `#withdraw` and `release`.
+ */
+import type { Clock } from "../env/clock.ts";
+import { GrpcError, StatusCode } from "../grpc/status.ts";
+import {
+  FilterType,
+  type RangeRequest,
+  type RequestOp,
+  type ResponseHeader,
+  SortOrder,
+  SortTarget,
+  type TxnRequest,
+  type TxnResponse,
+  type WatchCreateRequest,
+  type WatchResponse,
+} from "../proto/gen/etcdserverpb.ts";
+import type { KeyValue } from "../proto/gen/mvccpb.ts";
+import { KV } from "../proto/gen/rpc.ts";
+import type { Cancellation } from "./cancellation.ts";
+import type { Input } from "./request.ts";
+import type { Caller, CallOptions } from "./retry.ts";
+import { compare, op } from "./txn.ts";
+import type { WatchClient } from "./watch.ts";
+
+/** @internal */
+export interface QueueOptions {
+  readonly caller: Caller;
+  readonly watch: WatchClient;
+  readonly clock: Clock;
+  /** False for a client that is pinned or closed. */
+  readonly mayRetry: () => boolean;
+}
+
+/** A key, or null if there is none, as of the revision in `header`. */
+export interface Found {
+  readonly header: ResponseHeader | null;
+  readonly kv: KeyValue | null;
+}
+
+/** The caller's key and the one it waits for, read at one revision. `kv` without `ahead` holds the lock. */
+interface Position extends Found {
+  readonly ahead: KeyValue | null;
+}
+
+type KeyRange = Pick<RangeRequest, "key" | "rangeEnd">;
+
+/** A watch at a frozen or partitioned member stays silent, so waiters also read the queue at this interval. */
+const RECHECK_MS = 10_000;
+const RETRY_PAUSE_MS = 100;
+
+/** @internal */
+export class WaitQueue {
+  /** All keys of the queue. */
+  readonly keys: KeyRange;
+  readonly #options: QueueOptions;
+
+  constructor(options: QueueOptions, name: Uint8Array) {
+    this.#options = options;
+    // "0" is the byte after "/".
+    this.keys = { key: Buffer.concat([name, Buffer.from("/")]), rangeEnd: Buffer.concat([name, Buffer.from("0")]) };
+  }
+
+  /**
+   * Resolves when the key of `lease` is the oldest. After a cancellation or an error the key is withdrawn and the call rejects
+   * with that GrpcError, unless the key has become the oldest: then the caller holds the lock, and the call resolves.
+   */
+  async acquire(lease: bigint, value: Uint8Array, cancellation: Cancellation): Promise<Found & { kv: KeyValue }> {
+    cancellation.throwIfCancelled();
+    const key = Buffer.concat([this.keys.key, Buffer.from(BigInt.asIntN(64, lease).toString(16))]);
+    const put = op.put({ key, value, lease });
+    let wasQueued = false;
+    try {
+      for (;;) {
+        // Not abandoned on cancellation: the withdrawal must come after it.
+        let position = await this.#persist(() => this.#enqueue(key, put), cancellation, wasQueued);
+        wasQueued = true;
+        while (position.kv !== null) {
+          const { header, kv, ahead } = position;
+          if (ahead === null) return { header, kv };
+          const deletions = [ahead.key, key].map((each) => ({ key: each, filters: [FilterType.NOPUT] }));
+          await this.follow(deletions, header, cancellation, () => true);
+          position = await this.#persist(() => cancellation.race(this.#locate(kv)), cancellation, true);
+        }
+        // The key is gone. Either its lease is too, and the put fails, or another caller on that lease has left the queue.
+        cancellation.throwIfCancelled();
+      }
+    } catch (error) {
+      if (!(error instanceof GrpcError)) throw error;
+      if (wasQueued && error.code === StatusCode.NOT_FOUND)
+        throw new GrpcError(StatusCode.UNKNOWN, "mutex: session is expired");
+      const held = await this.#withdraw(key).catch(() => null);
+      // The value differs if the key is an earlier call's, which this call failed to update.
+      if (held?.kv && Buffer.compare(held.kv.value, value) === 0) return { header: held.header, kv: held.kv };
+      throw error;
+    }
+  }
+
+  /** The holder's key. */
+  async first(options?: CallOptions): Promise<Found> {
+    const response = await this.#txn({ success: [this.#edge(SortOrder.ASCEND)] }, options);
+    return { header: response.header, kv: keyAt(response, 0) };
+  }
+
+  /** As `first`, but repeated through an outage once the cluster `wasReached`. */
+  awaitFirst(cancellation: Cancellation, wasReached: boolean): Promise<Found> {
+    return this.#persist(() => cancellation.race(this.first()), cancellation, wasReached);
+  }
+
+  /**
+   * Watches from the revision after `header`. Resolves when the queue should be read again: `isDone` returned true, a watch
+   * ended (as after a compaction), or the recheck is due. Rejects on cancellation.
+   */
+  async follow(
+    watches: readonly Input<WatchCreateRequest>[],
+    header: ResponseHeader | null,
+    cancellation: Cancellation,
+    isDone: (events: WatchResponse["events"], header: ResponseHeader | null) => boolean,
+  ): Promise<void> {
+    cancellation.throwIfCancelled();
+    const { watch, clock } = this.#options;
+    const owned: { cancel(): void }[] = [];
+    let isOver = false;
+    const ended = new Promise<void>((resolve) => {
+      const end = (): void => {
+        isOver = true;
+        resolve();
+      };
+      owned.push(clock.after(RECHECK_MS, end));
+      for (const request of watches) {
+        const watching = watch.watch(
+          { ...request, startRevision: (header?.revision ?? 0) + 1 },
+          {
+            events: (events, response) => {
+              if (!isOver && isDone(events, response.header)) end();
+            },
+            closed: (error) => {
+              // The pause keeps a watch that is always refused from becoming a busy loop.
+              if (error === null) end();
+              else if (!isOver) owned.push(clock.after(RETRY_PAUSE_MS, end));
+            },
+          },
+        );
+        owned.push(watching);
+      }
+    });
+    try {
+      await cancellation.race(ended);
+    } finally {
+      isOver = true;
+      for (const each of owned) each.cancel();
+    }
+  }
+
+  /** Creates the key, or adopts the one that the lease has already. Safe to repeat after an unknown outcome. */
+  async #enqueue(key: Uint8Array, put: RequestOp): Promise<Position> {
+    const reads = [op.range({ key }), this.#edge(SortOrder.ASCEND)];
+    // An absent key has modRevision 0. Adopting a key rewrites it, which fences off a delayed `release`.
+    for (let modRevision = 0; ; ) {
+      const guard = compare(key, { modRevision });
+      const response = await this.#txn({ compare: [guard], success: [put, ...reads], failure: reads });
+      if (!response.succeeded) {
+        modRevision = keyAt(response, 0)?.modRevision ?? 0;
+        continue;
+      }
+      const [kv, oldest] = [keyAt(response, 1), keyAt(response, 2)];
+      if (kv === null || oldest?.createRevision === kv.createRevision)
+        return { header: response.header, kv, ahead: null };
+      return this.#locate(kv);
+    }
+  }
+
+  /** Reads the caller's key and its predecessor in one transaction. */
+  async #locate({ key, createRevision }: KeyValue): Promise<Position> {
+    const response = await this.#txn({
+      compare: [compare(key, { createRevision })],
+      success: [op.range({ key }), this.#edge(SortOrder.DESCEND, createRevision - 1)],
+    });
+    return { header: response.header, kv: keyAt(response, 0), ahead: keyAt(response, 1) };
+  }
+
+  /**
+   * Deletes the key only while an older one exists: then no caller holds the lock through it, however late the delete is applied.
+   * Resolves with the key if it is the oldest.
+   */
+  async #withdraw(key: Uint8Array): Promise<Found | null> {
+    const own = keyAt(await this.#txn({ success: [op.range({ key })] }), 0);
+    if (own === null) return null;
+    const { createRevision } = own;
+    const isSameKey = compare(key, { createRevision });
+    const isOldest = compare(this.keys.key, { createRevision: createRevision - 1 }, ">", this.keys.rangeEnd);
+    const response = await this.#txn({
+      compare: [isSameKey, isOldest],
+      // The write fences off a delayed `release`, as in `#enqueue`.
+      success: [op.put({ key, ignoreValue: true, ignoreLease: true }), op.range({ key })],
+      failure: [op.txn({ compare: [isSameKey], success: [op.deleteRange({ key })] })],
+    });
+    return response.succeeded ? { header: response.header, kv: keyAt(response, 1) } : null;
+  }
+
+  /** Reads the oldest or the newest key, of those created up to `maxCreateRevision` (0: of all). */
+  #edge(sortOrder: SortOrder, maxCreateRevision = 0): RequestOp {
+    return op.range({ ...this.keys, limit: 1, sortOrder, sortTarget: SortTarget.CREATE, maxCreateRevision });
+  }
+
+  /** Repeats a step through timeouts and outages. A cluster that was never reached fails the call at once. */
+  async #persist<Result>(
+    step: () => Promise<Result>,
+    cancellation: Cancellation,
+    wasReached: boolean,
+  ): Promise<Result> {
+    const { clock, mayRetry } = this.#options;
+    for (;;) {
+      try {
+        return await step();
+      } catch (error) {
+        if (!(error instanceof GrpcError)) throw error;
+        const isTransient = error.code === StatusCode.UNAVAILABLE || error.code === StatusCode.DEADLINE_EXCEEDED;
+        if (!isTransient || !mayRetry() || !(wasReached || error.reached)) throw error;
+      }
+      cancellation.throwIfCancelled();
+      await new Promise<void>((resume) => clock.after(RETRY_PAUSE_MS, resume));
+      cancellation.throwIfCancelled();
+    }
+  }
+
+  #txn(request: Input<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
+    return guardedTxn(this.#options.caller, request, options);
+  }
+}
+
+/**
+ * Deletes a key of a wait queue; with `createRevision`, only that incarnation of it. The delete is guarded by the key's
+ * modRevision, so a delayed copy cannot remove a lock that the same lease has acquired again. Rejects with GrpcError.
+ * @internal
+ */
+export async function release(
+  caller: Caller,
+  key: Uint8Array,
+  createRevision: number | null,
+  options?: CallOptions,
+): Promise<ResponseHeader | null> {
+  const read = [op.range({ key })];
+  let response = await guardedTxn(caller, { success: read }, options);
+  const incarnation = createRevision ?? keyAt(response, 0)?.createRevision;
+  for (let kv = keyAt(response, 0); kv !== null && kv.createRevision === incarnation; kv = keyAt(response, 0)) {
+    const guard = compare(key, { modRevision: kv.modRevision });
+    response = await guardedTxn(
+      caller,
+      { compare: [guard], success: [op.deleteRange({ key })], failure: read },
+      options,
+    );
+  }
+  return response.header;
+}
+
+/** Retried like a read: the guards of this file's transactions make a repetition harmless. */
+function guardedTxn(caller: Caller, request: Input<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
+  return caller.call(KV.Txn, request, "read", options);
+}
+
+/** The first key that the operation at `index` has read. */
+function keyAt({ responses }: TxnResponse, index: number): KeyValue | null {
+  const response = responses[index]?.response;
+  return response?.kind === "responseRange" ? (response.value.kvs[0] ?? null) : null;
+}

@@ -1,0 +1,103 @@
+/** What callers pass becomes the request that they meant, or a TypeError: never other bytes. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { runInNewContext } from "node:vm";
+import type { Method } from "../../src/base/codec.ts";
+import type { EtcdClient } from "../../src/client/client.ts";
+import { compare, op } from "../../src/client/txn.ts";
+import type { TxnRequest, WatchCreateRequest } from "../../src/proto/gen/etcdserverpb.ts";
+import { Auth, KV, Watch } from "../../src/proto/gen/rpc.ts";
+import type { MessageCodec } from "../../src/proto/wire.ts";
+import { eventually } from "../support/etcd-server.ts";
+import { clientOf, startMember } from "./member.ts";
+
+/** A member that records the requests it decodes. */
+async function record(context: TestContext): Promise<{ client: EtcdClient; received: unknown[] }> {
+  const received: unknown[] = [];
+  const member = await startMember((server) => {
+    const methods = [KV.Range, KV.Put, KV.DeleteRange, KV.Txn, Auth.RoleGrantPermission, Auth.RoleRevokePermission];
+    for (const method of methods as Method<unknown, unknown>[])
+      server.unary(method, (request) => {
+        received.push(request);
+        return (method.response as MessageCodec<unknown>).create();
+      });
+    server.streaming(Watch.Watch, (stream) =>
+      stream.receive({
+        message: ({ requestUnion }) => received.push(requestUnion?.value),
+        ended() {},
+        cancelled() {},
+      }),
+    );
+  });
+  const client = clientOf([member.endpoint]);
+  context.after(async () => {
+    client.close();
+    await member.close();
+  });
+  return { client, received };
+}
+
+const IGNORE = { events() {}, closed() {} };
+
+test("a string is sent as its UTF-8 bytes, in every request and at every depth", async (context) => {
+  const send = async (text: (value: string) => string | Uint8Array): Promise<unknown[]> => {
+    const { client, received } = await record(context);
+    const [key, rangeEnd, value] = [text("ключ"), text("🔑"), text("é")];
+    await client.kv.put({ key, value });
+    await client.kv.range({ key, rangeEnd });
+    await client.kv.deleteRange({ key, rangeEnd });
+    await client.kv.txn({
+      compare: [compare(key, { value }, "=", rangeEnd), { key, targetUnion: { kind: "value", value } }],
+      success: [op.txn({ failure: [op.put({ key, value }), op.deleteRange({ key }), op.range({ key })] })],
+      failure: [{ request: { kind: "requestPut", value: Object.freeze({ key, value }) } }],
+    });
+    await client.auth.grantPermission({ name: "role", perm: { key, rangeEnd } });
+    await client.auth.revokePermission({ role: "role", key, rangeEnd });
+    client.watch.watch({ key, rangeEnd }, IGNORE);
+    await eventually(() => received.length === 7, "the watch is created");
+    return received;
+  };
+  const fromStrings = await send((value) => value);
+  assert.deepEqual(fromStrings, await send((value) => Buffer.from(value)));
+  assert.equal(Buffer.from((fromStrings[6] as WatchCreateRequest).key).toString("hex"), "d0bad0bbd18ed187");
+});
+
+test("a value of another type is refused before anything is sent", async (context) => {
+  const { client, received } = await record(context);
+  for (const wrong of [7, true, {}, [1], new ArrayBuffer(1), new Uint16Array(1), 7n] as never[]) {
+    const refused = { name: "TypeError", message: /rangeEnd must be a string or a Uint8Array/ };
+    await assert.rejects(client.kv.deleteRange({ key: "a", rangeEnd: wrong }), refused);
+    const nested = { request: { kind: "requestRange", value: { rangeEnd: wrong } } } as const;
+    await assert.rejects(client.kv.txn({ success: [nested] }), refused);
+    assert.throws(() => op.deleteRange({ rangeEnd: wrong }), refused);
+    assert.throws(() => compare("a", { version: 0 }, "=", wrong), refused);
+    assert.throws(() => client.watch.watch({ rangeEnd: wrong }, IGNORE), refused);
+    await assert.rejects(client.locks.lock(wrong, 1n), /lock: name must be/);
+  }
+  await assert.rejects(client.kv.range("key" as never), /must be an object \(got String\)/);
+  await assert.rejects(client.kv.put({ key: "a", lease: 5 as never }), /lease must be a bigint/);
+  await assert.rejects(client.kv.range({ key: "a", limit: 1.5 }), /limit must be a safe integer/);
+  await assert.rejects(client.auth.changePassword("user", 1234 as never), /password must be a string \(got Number\)$/);
+  await assert.rejects(client.kv.txn({ success: op.put({}) as never }), /success must be an array/);
+  await assert.rejects(client.kv.txn({ success: [null as never] }), /success must be an object/);
+  await assert.rejects(client.kv.txn({ success: [{ request: { kind: "put" } as never }] }), /kind must be one of/);
+  assert.deepEqual(received, []);
+  await client.kv.txn({ compare: [compare(runInNewContext("Uint8Array.of(7)"), { lease: "12" as never })] });
+  const [sent] = (received[0] as unknown as TxnRequest).compare;
+  assert.deepEqual([[...(sent?.key ?? [])], sent?.targetUnion?.value], [[7], 12n], "another realm; an ID from JSON");
+});
+
+test("an unknown field is reported once", async (context) => {
+  const { client } = await record(context);
+  const warn = context.mock.method(process, "emitWarning", () => {});
+  const request = { key: "a", prefix: true };
+  await client.kv.range(request);
+  await client.kv.range(request);
+  op.deleteRange(request);
+  const [first, second, ...more] = warn.mock.calls.map((call) => String(call.arguments[0]));
+  assert.match(first ?? "", /Range: unknown field "prefix" is ignored \(known fields: key, rangeEnd, /);
+  assert.match(second ?? "", /^op.deleteRange: unknown field "prefix"/);
+  assert.deepEqual(more, []);
+  op.put(Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`field${i}`, i])));
+  assert.equal(warn.mock.callCount(), 2 + 32, "warnings are limited per message type");
+});
