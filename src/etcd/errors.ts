@@ -30,6 +30,14 @@ export const ETCD_ERRORS = {
   futureRevision: { code: 11, message: "etcdserver: mvcc: required revision is a future revision" },
   noSpace: { code: 8, message: "etcdserver: mvcc: database space exceeded" },
 
+  // Not etcd's, which has no such limit. The first had no effect. The second had, so its code must not be one that
+  // clients, or HTTP proxies in front of the gateway, take for a rejection that is safe to retry.
+  readsTooMuch: { code: 8, message: "etcdserver: txn would read more than --max-txn-read-bytes" },
+  appliedWithoutResponse: {
+    code: 2,
+    message: "etcdserver: request was applied, but its response exceeds --max-txn-read-bytes",
+  },
+
   // Leases.
   leaseNotFound: { code: 5, message: "etcdserver: requested lease not found" },
   leaseExists: { code: 9, message: "etcdserver: lease already exists" },

@@ -7,10 +7,13 @@
  *   install    it does; then what came meanwhile is applied
  */
 import { assert } from "../base/assert.ts";
+import { CodecError } from "../base/codec.ts";
 import type { LogIndex } from "../base/ids.ts";
+import type { Trace } from "../env/trace.ts";
 import { InternalRaftRequest } from "../proto/gen/etcdserverpb.ts";
 import { Applier, type Outcome } from "./apply/applier.ts";
 import type { MakeHeader } from "./apply/header.ts";
+import { NO_READS, READ_MAX_BYTES, ReadBudget } from "./apply/read-budget.ts";
 import { Users } from "./auth/users.ts";
 import { hashBuckets } from "./backend/hash.ts";
 import { Alarms } from "./cluster/alarms.ts";
@@ -32,6 +35,8 @@ export interface ApplyingOptions {
   readonly decisions: MemberDecisions;
   readonly soon: (step: () => void) => void;
   readonly listener: ApplyListener;
+  readonly trace: Trace;
+  readonly readMaxBytes?: number;
 }
 
 /** Told as it happens. */
@@ -40,6 +45,8 @@ export interface ApplyListener {
   published(events: readonly StoreEvent[]): void;
   /** For now nothing more is published: before anything else is done. */
   paused(): void;
+  /** Whether a client of this member waits for this entry's outcome. */
+  isAwaited(requestId: bigint, data: Uint8Array): boolean;
   /** What a command came to; `data` is its entry's. */
   outcome(requestId: bigint, data: Uint8Array, outcome: Outcome): void;
   /** The membership is another, or there is news of a member. */
@@ -50,7 +57,7 @@ export interface ApplyListener {
 
 const NOBODY: Configuration = { voters: [], learners: [] };
 const NOTHING_APPLIED = 0 as LogIndex;
-/** So that requests go on while many entries are applied; their bytes tell transactions with many puts. */
+/** So that requests go on while many entries are applied; their bytes, and those read for responses, tell large transactions. */
 const SLICE_ENTRIES = 1000;
 const SLICE_BYTES = 128 * 1024;
 
@@ -65,6 +72,7 @@ export class Applying {
   readonly resumesAt: LogIndex;
   readonly #options: ApplyingOptions;
   readonly #applier: Applier;
+  readonly #noReads: ReadBudget;
   #applied: LogIndex = NOTHING_APPLIED;
   #configuration: Configuration = NOBODY;
   #queue: Entry[] = [];
@@ -85,6 +93,7 @@ export class Applying {
     this.users = new Users(storage.buffer);
     const { store, leases, alarms, users, members: cluster } = this;
     this.#applier = new Applier({ store, leases, alarms, users, cluster, makeHeader });
+    this.#noReads = new ReadBudget(store, NO_READS);
     this.resumesAt = decisions.resumeAt(storage.buffer.appliedIndex);
   }
 
@@ -186,8 +195,7 @@ export class Applying {
     let bytes = 0;
     while (!this.#isHeld && !this.#isStopped && !buffer.isFull && count < entriesMax && bytes < SLICE_BYTES) {
       const entry = this.#queue[count++] as Entry;
-      bytes += entry.data.length;
-      this.#apply(entry);
+      bytes += entry.data.length + this.#apply(entry);
     }
     if (count > 0) listener.paused();
     this.#queue.splice(0, count);
@@ -201,15 +209,18 @@ export class Applying {
     else soon(goOn);
   }
 
-  #apply(entry: Entry): void {
+  /** Returns the bytes that were read for its response. */
+  #apply(entry: Entry): number {
     const { index, term, data } = entry;
     assert(index === this.#applied + 1, "entries are applied in order, each once", { index, applied: this.#applied });
     this.#applied = index;
+    let readBytes = 0;
     if (entry.kind === "config") this.#change(entry);
     // A new leader's first entry is empty.
-    else if (data.length > 0) this.#carryOut(data);
+    else if (data.length > 0) readBytes = this.#carryOut(data);
     const { buffer } = this.#options.storage;
     if (index > buffer.appliedIndex) buffer.applied({ index, term, configuration: this.#configuration });
+    return readBytes;
   }
 
   #change(entry: Entry): void {
@@ -219,13 +230,40 @@ export class Applying {
     if (change !== null) this.#options.listener.changed(change, context);
   }
 
-  #carryOut(data: Uint8Array): void {
+  #carryOut(data: Uint8Array): number {
     const { listener, decisions } = this.#options;
-    const command = InternalRaftRequest.decode(data);
-    const { outcome, events } = this.#applier.apply(decisions.toApply(command), this.#applied);
+    const command = this.#decode(data);
+    if (command === null) return 0;
+    const reads = this.#budgetFor(command, data);
+    const { outcome, events } = this.#applier.apply(decisions.toApply(command), this.#applied, reads);
     const told = decisions.toPublish(events);
     if (told.length > 0) listener.published(told);
     if (command.header !== null) listener.outcome(command.header.id, data, outcome);
+    return reads.spentBytes;
+  }
+
+  /** A response is read only where its client waits: not on the other members, and not on replay. */
+  #budgetFor({ header, txn, deleteRange }: InternalRaftRequest, data: Uint8Array): ReadBudget {
+    const { listener, readMaxBytes = READ_MAX_BYTES } = this.#options;
+    const isWanted = (txn ?? deleteRange) !== null && header !== null && listener.isAwaited(header.id, data);
+    return isWanted ? new ReadBudget(this.store, readMaxBytes) : this.#noReads;
+  }
+
+  /**
+   * Null for bytes that are no command. That depends on the bytes alone, so every member skips the same entry, and its
+   * request times out. Nothing else in apply may be caught: a storage error strikes one member only, and has to stop it.
+   */
+  #decode(data: Uint8Array): InternalRaftRequest | null {
+    try {
+      return InternalRaftRequest.decode(data);
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      this.#options.trace.error("skipped a committed entry that cannot be decoded", {
+        index: this.#applied,
+        error: error.message,
+      });
+      return null;
+    }
   }
 
   /** A slice at a time: requests go on in between, and no more is removed than the disk takes. */

@@ -13,6 +13,7 @@ import { clash } from "./cluster/validate.ts";
 import { Applying, type ApplyListener } from "./member-apply.ts";
 import { CAREFUL } from "./member-decisions.ts";
 import { MemberDisk } from "./member-disk.ts";
+import { checkMessage } from "./member-messages.ts";
 import { Notices } from "./member-notices.ts";
 import type { MemberOptions } from "./member-options.ts";
 import { PeerBook } from "./member-peers.ts";
@@ -114,6 +115,8 @@ export class Loop {
     this.#peers.update(this.#core.configuration);
     this.#options.transport.receive({
       messages: (_, messages) => {
+        // The transport ends the stream of a peer whose batch throws.
+        for (const message of messages) checkMessage(message);
         for (const message of messages) {
           if (message.kind === "propose") this.#notices.forwarded(message.from);
           this.#inputs.push({ kind: "message", message });

@@ -18,6 +18,8 @@ export interface MemberOptions {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly requestMaxBytes: number;
+  /** --max-txn-read-bytes. Default: 128 MiB. */
+  readonly readMaxBytes?: number;
   /** Above all that an earlier start may have counted up to from its own, by one a microsecond at most: `wal/start-number`. */
   readonly startNumber: number;
   /** Its failures come to `fail`. */

@@ -5,7 +5,7 @@ import type { MemberId, Term } from "../base/ids.ts";
 import { InternalRaftRequest } from "../proto/gen/etcdserverpb.ts";
 import type { Outcome } from "./apply/applier.ts";
 import { ETCD_ERRORS, type EtcdError } from "./errors.ts";
-import { type Caller, NOBODY } from "./model.ts";
+import { type Caller, ENTRY_MAX_BYTES, NOBODY } from "./model.ts";
 
 /** `header`: who asks, if anybody. */
 export type Command = Partial<Omit<InternalRaftRequest, "id" | "header">> & { readonly header?: Caller };
@@ -89,7 +89,7 @@ export class Proposals {
     const { username, authRevision } = command.header ?? NOBODY;
     const header = { id: (this.#prefix << SUFFIX_BITS) | BigInt(id), username, authRevision };
     const data = InternalRaftRequest.encode({ ...NO_COMMAND, ...command, header });
-    if (data.length > this.#limits.requestMaxBytes) {
+    if (data.length > Math.min(this.#limits.requestMaxBytes, ENTRY_MAX_BYTES)) {
       this.#refuse(answer, ETCD_ERRORS.requestTooLarge);
       return null;
     }
@@ -99,15 +99,22 @@ export class Proposals {
     return { id, data };
   }
 
-  /**
-   * An entry was applied: answers if it was proposed here, in this life, and still waits. Another member may share the 16 bits of
-   * this one's id and so give out the same request ids: only the bytes tell whose entry it is.
-   */
+  /** Whether this entry was proposed here, since the last start, and still waits. */
+  isAwaited(requestId: bigint, data: Uint8Array): boolean {
+    return this.#find(requestId, data) !== null;
+  }
+
+  /** An entry was applied: answers it if it is awaited. */
   applied(requestId: bigint, data: Uint8Array, outcome: Outcome): void {
-    if (requestId >> SUFFIX_BITS !== this.#prefix) return;
-    const id = Number(BigInt.asUintN(Number(SUFFIX_BITS), requestId));
-    const pending = this.#pending.get(id);
-    if (pending !== undefined && equalBytes(pending.data, data)) this.#takeKnown(id).answer(outcome);
+    const pending = this.#find(requestId, data);
+    if (pending !== null) this.#takeKnown(pending.id).answer(outcome);
+  }
+
+  /** Another member may share the 16 bits of this one's id, and so its request ids: only the bytes tell whose entry it is. */
+  #find(requestId: bigint, data: Uint8Array): Pending | null {
+    if (requestId >> SUFFIX_BITS !== this.#prefix) return null;
+    const pending = this.#pending.get(Number(BigInt.asUintN(Number(SUFFIX_BITS), requestId)));
+    return pending !== undefined && equalBytes(pending.data, data) ? pending : null;
   }
 
   /** The core found nobody to take it. A leader that refuses is full; without one it waits for the next, unless it was for one term. */

@@ -5,6 +5,7 @@
 import { hex, type MemberId, NO_MEMBER, type Term } from "../base/ids.ts";
 import type { Outcome } from "./apply/applier.ts";
 import type { MakeHeader } from "./apply/header.ts";
+import { READ_MAX_BYTES } from "./apply/read-budget.ts";
 import type { Users } from "./auth/users.ts";
 import { type Backup, backupOf } from "./backup/save.ts";
 import type { AlarmsView } from "./cluster/alarms.ts";
@@ -23,7 +24,14 @@ import { Publishing } from "./member-publish.ts";
 import { Reads } from "./member-reads.ts";
 import { Removals } from "./member-removals.ts";
 import { Ticker } from "./member-ticker.ts";
-import type { Change, Configuration, Leadership, MemberStatus, Ready } from "./model.ts";
+import {
+  type Change,
+  type Configuration,
+  ENTRY_MAX_BYTES,
+  type Leadership,
+  type MemberStatus,
+  type Ready,
+} from "./model.ts";
 import type { MvccStore } from "./mvcc/store.ts";
 import { WatchHub } from "./watch/hub.ts";
 
@@ -104,6 +112,7 @@ export class Member {
       turned: (ready) => this.#turned(ready),
       published: (events) => this.watches.publish(events, this.store.revision),
       paused: () => this.watches.flush(),
+      isAwaited: (id, data) => this.#proposals.isAwaited(id, data),
       outcome: (id, data, outcome) => this.#proposals.applied(id, data, outcome),
       changed: (change, context) => {
         this.#changes.applied(change, context);
@@ -195,6 +204,11 @@ export class Member {
     return this.#timeoutMs;
   }
 
+  /** What one transaction may read, in bytes. */
+  get readMaxBytes(): number {
+    return this.#options.readMaxBytes ?? READ_MAX_BYTES;
+  }
+
   /** An id that no request of any member had or will have, but for members that share 16 bits of theirs. */
   newId(): bigint {
     return this.#proposals.newId();
@@ -272,6 +286,7 @@ export class Member {
    * Whether the change is allowed by etcd's rules is the caller's to know; what has changed since is refused all the same.
    */
   async changeMembers(change: Change, context: Uint8Array): Promise<EtcdError | null> {
+    if (context.length > ENTRY_MAX_BYTES) return ETCD_ERRORS.requestTooLarge;
     const refusal = await this.whenServing();
     if (refusal !== null) return refusal;
     const changed = this.#changes.add(change, context, this.#deadlineMs());

@@ -26,6 +26,12 @@ export interface Entry {
 }
 
 /**
+ * The largest command or membership change, whatever --max-request-bytes says. Members of every release hold 64 MiB of an
+ * incomplete peer message at most: a larger entry could never be replicated, and would block the log behind it.
+ */
+export const ENTRY_MAX_BYTES: number = 63 * 1024 ** 2;
+
+/**
  * Who decides: `voters` elect, commit and confirm reads by majority; `learners` only receive the log. Both ascending, nobody twice.
  * In effect as soon as its entry is in the log, committed or not (Raft dissertation, section 4.1).
  */

@@ -24,6 +24,7 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from "../proto/gen/etcdserverpb.ts";
+import { admit, needsAdmission } from "./apply/admission.ts";
 import { EncodedRange, encodeRange, isPassedOn } from "./apply/encoded-range.ts";
 import { answerLargeRange, isLargeRange } from "./apply/large-range.ts";
 import { refuseRange, refuseTxn } from "./apply/permission.ts";
@@ -32,7 +33,7 @@ import { answerRange } from "./apply/range.ts";
 import { ArrangedRange, type RangeChunks, RangeStream } from "./apply/range-stream.ts";
 import { answerTxn, isReadOnlyTxn, isSerializableTxn } from "./apply/txn.ts";
 import {
-  TXN_OPERATIONS_MAX,
+  nestingOf,
   validateDeleteRange,
   validatePut,
   validateRange,
@@ -56,21 +57,28 @@ interface WriteResponses {
   readonly alarm: AlarmResponse;
 }
 
+export interface RequestLimits {
+  /** etcd's --max-txn-ops. Default: 128. */
+  readonly txnOperationsMax?: number;
+  /** Whether every member can decode a log entry whose messages nest this deeply. Default: yes. */
+  readonly allDecode?: (nesting: number) => boolean;
+}
+
 /** What a chunk of a streamed range comes near to: one is read in some milliseconds. */
 const CHUNK_BYTES = 96 * 1024;
 
 export class Requests {
   readonly #member: Member;
   readonly #quotaBytes: number | null;
-  readonly #txnOperationsMax: number;
+  readonly #limits: RequestLimits;
   /** Large ranges between two slices. */
   readonly #waiting: (() => void)[] = [];
 
   /** `quotaBytes` null: no quota. */
-  constructor(member: Member, quotaBytes: number | null, txnOperationsMax: number = TXN_OPERATIONS_MAX) {
+  constructor(member: Member, quotaBytes: number | null, limits: RequestLimits = {}) {
     this.#member = member;
     this.#quotaBytes = quotaBytes;
-    this.#txnOperationsMax = txnOperationsMax;
+    this.#limits = limits;
   }
 
   /** A serializable read is answered at once from what is here, and costs nothing but the reading. */
@@ -141,14 +149,31 @@ export class Requests {
   /** A read-only transaction is a read: it never enters the log. */
   txn(request: TxnRequest, caller: Caller = NOBODY): Soon<TxnResponse> {
     if (!this.#fits(costOfTxn(request))) return this.#refuseForSpace();
-    const refusal = validateTxn(request, this.#txnOperationsMax);
+    const refusal = validateTxn(request, this.#limits.txnOperationsMax);
     if (refusal !== null) return refusal;
     const member = this.#member;
-    if (!isReadOnlyTxn(request)) return this.#write({ txn: request, header: caller }, "txn");
+    if (!isReadOnlyTxn(request)) return this.#writeTxn(request, caller);
     return member.read(
       isSerializableTxn(request),
-      () => refuseTxn(member, caller, request) ?? answerTxn(member.store, request, member.makeHeader),
+      () =>
+        refuseTxn(member, caller, request) ?? answerTxn(member.store, request, member.makeHeader, member.readMaxBytes),
     );
+  }
+
+  #writeTxn(request: TxnRequest, caller: Caller): Soon<TxnResponse> {
+    // The entry wraps the request in one more level. During a rolling upgrade, an older member would exit on it.
+    if (this.#limits.allDecode?.(nestingOf(request) + 1) === false) return ETCD_ERRORS.notCapable;
+    const write = (): Promise<Answer<TxnResponse>> => this.#write({ txn: request, header: caller }, "txn");
+    return needsAdmission(request) ? this.#admit(request, caller).then((refusal) => refusal ?? write()) : write();
+  }
+
+  /** On an up-to-date state, and only for a permitted caller: the verdict tells how many keys a range has. */
+  async #admit(request: TxnRequest, caller: Caller): Promise<EtcdError | null> {
+    const member = this.#member;
+    const check = () => refuseTxn(member, caller, request) ?? admit(member.store, request, member.readMaxBytes) ?? {};
+    const read = await member.read(false, check);
+    const verdict = typeof read === "function" ? read() : read;
+    return isEtcdError(verdict) ? verdict : null;
   }
 
   /** A physical one is answered when what it removes is gone from the store's file, too; also that it was compacted before. */
@@ -232,6 +257,7 @@ export class Requests {
   #write<Kind extends keyof WriteResponses>(command: Command, kind: Kind): Promise<Answer<WriteResponses[Kind]>> {
     return this.#member.write(command).then((outcome) => {
       if (outcome.kind === "refused") return outcome.error;
+      if (outcome.kind === "over-budget") return ETCD_ERRORS.appliedWithoutResponse;
       assert(outcome.kind === kind && "response" in outcome, "a command has the outcome of its kind", { kind });
       return outcome.response as WriteResponses[Kind];
     });

@@ -1,10 +1,15 @@
+/** Reads protobuf's wire format, field by field, for the generated decoders. */
 import { CodecError } from "../base/codec.ts";
 import { HIGH, LOW, SHORT_STRING_LENGTH, signedWord, TWO_32, unsignedWord, words } from "./words.ts";
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
-/** Messages and unknown groups inside each other; deeper input is refused. */
-export const NESTING_MAX = 100;
+/**
+ * Messages and unknown groups inside each other; deeper input is refused. This only protects the stack. It is far above
+ * what any valid message needs (a transaction of 128 levels in its log entry: 259), so wrapping a validated request
+ * never makes it undecodable.
+ */
+export const NESTING_MAX = 512;
 
 const utf8Decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
@@ -233,5 +238,20 @@ export class Reader {
   #byte(): number {
     if (this.#position >= this.#end) throw new CodecError("message ends inside a field");
     return this.#bytes[this.#position++] as number;
+  }
+}
+
+/** A reader that refuses more than `fieldsMax` fields over all levels: two bytes of input can become a whole object. */
+export class BoundedReader extends Reader {
+  #fieldsLeft: number;
+
+  constructor(bytes: Uint8Array, fieldsMax: number) {
+    super(bytes);
+    this.#fieldsLeft = fieldsMax;
+  }
+
+  override tag(): number {
+    if (--this.#fieldsLeft < 0) throw new CodecError("message has too many fields");
+    return super.tag();
   }
 }

@@ -7,7 +7,7 @@
  * are replaced, not merged: no encoder in use splits them). Unknown fields are dropped.
  */
 import type { Codec } from "../base/codec.ts";
-import { Reader } from "./reader.ts";
+import { BoundedReader, Reader } from "./reader.ts";
 import { Writer } from "./writer.ts";
 
 /** One field as the .proto has it: what turns messages into JSON and back without knowing them. */
@@ -33,6 +33,8 @@ export interface FieldInfo {
 export interface MessageCodec<Message> extends Codec<Message> {
   create(partial?: Partial<Message>): Message;
   fields(): readonly FieldInfo[];
+  /** Like `decode`, and throws `CodecError` for more than `fieldsMax` fields over all levels. */
+  decodeBounded(bytes: Uint8Array, fieldsMax: number): Message;
 }
 
 /** What a message has in a field. Undefined: of a oneof it has another member, or none. */
@@ -76,6 +78,10 @@ export function messageCodec<Message>(
     },
     decode(bytes) {
       return read(new Reader(bytes));
+    },
+    decodeBounded(bytes, fieldsMax) {
+      // A field takes at least one byte, so small messages need no counting.
+      return read(bytes.length <= fieldsMax ? new Reader(bytes) : new BoundedReader(bytes, fieldsMax));
     },
     create,
     fields,

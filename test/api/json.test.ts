@@ -58,7 +58,7 @@ test("names, numbers and bytes are taken in every way that protobuf allows", () 
 });
 
 test("what is no such message is refused by name", () => {
-  const deep = `${'{"success":[{"request_txn":'.repeat(200)}{}${"}]}".repeat(200)}`;
+  const deep = `${'{"success":[{"request_txn":'.repeat(257)}{}${"}]}".repeat(257)}`;
   for (const [codec, text, reason] of [
     [RangeRequest, "", /JSON/],
     [RangeRequest, "[]", /an object is wanted/],

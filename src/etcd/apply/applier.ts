@@ -3,8 +3,9 @@
  * so that every member that ran the same commands holds the same state (D1).
  *
  *   const applier = new Applier({ store, leases, alarms, users, cluster, makeHeader })
- *   const { outcome, events } = applier.apply(command, index)
- *   outcome.kind: the command's with its `response`, "none" for commands without answer, "refused" with `error`
+ *   const { outcome, events } = applier.apply(command, index, reads)
+ *   outcome.kind: the command's with its `response`, "none" for commands without answer, "refused" with `error`,
+ *                 "over-budget" for one that was applied in full but whose response exceeds `reads`
  *   events: what one new revision changed, for the watch hub (`store.revision` is that revision); empty when nothing did
  */
 import { assert } from "../../base/assert.ts";
@@ -34,6 +35,7 @@ import { applyCompaction } from "./compaction.ts";
 import type { MakeHeader } from "./header.ts";
 import { applyLeaseCheckpoint, applyLeaseGrant, applyLeaseRevoke } from "./lease.ts";
 import { refuseCommand } from "./permission.ts";
+import { READ_MAX_BYTES, ReadBudget } from "./read-budget.ts";
 import { applyTxn } from "./txn.ts";
 import { applyDeleteRange, applyPut, type HasLease } from "./write.ts";
 
@@ -57,6 +59,7 @@ export type Outcome =
   | { readonly kind: "auth"; readonly response: AuthUserAddResponse }
   | { readonly kind: "authenticate"; readonly response: AuthenticateResponse }
   | { readonly kind: "none" }
+  | { readonly kind: "over-budget" }
   | { readonly kind: "refused"; readonly error: EtcdError };
 
 export interface ApplyResult {
@@ -74,6 +77,8 @@ export interface ApplierOptions {
   readonly makeHeader: MakeHeader;
 }
 
+const OVER_BUDGET: Outcome = { kind: "over-budget" };
+
 export class Applier {
   readonly #options: ApplierOptions;
   readonly #hasLease: HasLease;
@@ -83,11 +88,15 @@ export class Applier {
     this.#hasLease = (id) => options.leases.get(id) !== null;
   }
 
-  /** `index`: of the command's entry. */
-  apply(command: InternalRaftRequest, index: LogIndex): ApplyResult {
+  /** `index`: of the command's entry. `reads` limits the response of a transaction or deletion, and never its effect. */
+  apply(
+    command: InternalRaftRequest,
+    index: LogIndex,
+    reads: ReadBudget = new ReadBudget(this.#options.store, READ_MAX_BYTES),
+  ): ApplyResult {
     const { store, leases } = this.#options;
     const revision = store.revision;
-    const outcome = this.#run(command, index);
+    const outcome = this.#run(command, index, reads);
     const events = store.commit();
     if (leases.size > 0) for (const { kv } of events) leases.attach(keyName(kv.key), kv.lease);
     assert(outcome.kind !== "refused" || events.length === 0, "a refused command has no effect");
@@ -95,7 +104,7 @@ export class Applier {
     return { outcome, events };
   }
 
-  #run(command: InternalRaftRequest, index: LogIndex): Outcome {
+  #run(command: InternalRaftRequest, index: LogIndex, reads: ReadBudget): Outcome {
     const { store, leases, alarms, makeHeader } = this.#options;
     const refusal = alarmRefusal(alarms, command) ?? refuseCommand(this.#options, command);
     if (refusal !== null) return { kind: "refused", error: refusal };
@@ -104,11 +113,13 @@ export class Applier {
       return isEtcdError(result) ? { kind: "refused", error: result } : { kind: "put", response: result };
     }
     if (command.deleteRange !== null) {
-      return { kind: "deleteRange", response: applyDeleteRange(store, command.deleteRange, makeHeader) };
+      const response = applyDeleteRange(store, command.deleteRange, makeHeader, reads);
+      return reads.isExceeded ? OVER_BUDGET : { kind: "deleteRange", response };
     }
     if (command.txn !== null) {
-      const result = applyTxn(store, this.#hasLease, command.txn, makeHeader);
-      return isEtcdError(result) ? { kind: "refused", error: result } : { kind: "txn", response: result };
+      const result = applyTxn(store, this.#hasLease, command.txn, makeHeader, reads);
+      if (isEtcdError(result)) return { kind: "refused", error: result };
+      return reads.isExceeded ? OVER_BUDGET : { kind: "txn", response: result };
     }
     if (command.compaction !== null) {
       const result = applyCompaction(store, command.compaction, makeHeader);

@@ -4,7 +4,7 @@
  */
 import { type RangeRequest, SortOrder } from "../../proto/gen/etcdserverpb.ts";
 import type { StoredKeyValue } from "../model.ts";
-import { orderOf, type RangeOrder, type SortKey } from "./range.ts";
+import { copyOf, orderOf, type RangeOrder, type SortKey } from "./range.ts";
 
 interface Kept {
   readonly kv: StoredKeyValue;
@@ -101,8 +101,4 @@ export class FirstInOrder {
     }
     return merged;
   }
-}
-
-function copyOf(kv: StoredKeyValue): StoredKeyValue {
-  return { ...kv, key: kv.key.slice(), value: kv.value.slice() };
 }

@@ -28,7 +28,7 @@ interface Keys {
 export function refuseCommand(guarded: Guarded, command: InternalRaftRequest): EtcdError | null {
   if (!guarded.users.isEnabled) return null;
   const caller = command.header ?? NOBODY;
-  if (command.put !== null) return refusePut(guarded, caller, command.put);
+  if (command.put !== null) return refusePut(guarded, caller, command.put, new Set());
   if (command.deleteRange !== null) return refuseDeleteRange(guarded, caller, command.deleteRange);
   if (command.txn !== null) return refuseTxn(guarded, caller, command.txn);
   if (command.leaseRevoke !== null) return refuseLease(guarded, caller, "write", command.leaseRevoke.id);
@@ -40,9 +40,19 @@ export function refuseRange({ users }: Guarded, caller: Caller, { key, rangeEnd 
 }
 
 export function refuseTxn(guarded: Guarded, caller: Caller, request: TxnRequest): EtcdError | null {
-  if (!guarded.users.isEnabled) return null;
+  return guarded.users.isEnabled ? refuseOperations(guarded, caller, request, new Set()) : null;
+}
+
+/** `allowedLeases`: those checked so far. Checking one walks all its keys, which thousands of puts must not each repeat. */
+function refuseOperations(
+  guarded: Guarded,
+  caller: Caller,
+  request: TxnRequest,
+  allowedLeases: Set<bigint>,
+): EtcdError | null {
   const compared = firstOf(request.compare, (compare) => refuseRange(guarded, caller, compare));
-  const operation = ({ request }: RequestOp): EtcdError | null => refuseOperation(guarded, caller, request);
+  const operation = ({ request }: RequestOp): EtcdError | null =>
+    refuseOperation(guarded, caller, request, allowedLeases);
   return compared ?? firstOf(request.success, operation) ?? firstOf(request.failure, operation);
 }
 
@@ -57,26 +67,39 @@ export function refuseLease(
   return firstOf(leases.keysOf(id), (key) => users.check(caller, access, { from: key, to: `${key}\0` }));
 }
 
-function refuseOperation(guarded: Guarded, caller: Caller, request: RequestOp["request"]): EtcdError | null {
+function refuseOperation(
+  guarded: Guarded,
+  caller: Caller,
+  request: RequestOp["request"],
+  allowedLeases: Set<bigint>,
+): EtcdError | null {
   switch (request?.kind) {
     case "requestRange":
       return refuseRange(guarded, caller, request.value);
     case "requestPut":
-      return refusePut(guarded, caller, request.value);
+      return refusePut(guarded, caller, request.value, allowedLeases);
     case "requestDeleteRange":
       return refuseDeleteRange(guarded, caller, request.value);
     case "requestTxn":
-      return refuseTxn(guarded, caller, request.value);
+      return refuseOperations(guarded, caller, request.value, allowedLeases);
     default:
       return null;
   }
 }
 
-function refusePut(guarded: Guarded, caller: Caller, { key, lease, prevKv }: PutRequest): EtcdError | null {
+function refusePut(
+  guarded: Guarded,
+  caller: Caller,
+  { key, lease, prevKv }: PutRequest,
+  allowedLeases: Set<bigint>,
+): EtcdError | null {
+  const isLeaseAllowed = allowedLeases.has(lease);
+  // Safe before its check: a refusal ends the whole request.
+  allowedLeases.add(lease);
   const range = keyRange(key, NO_END);
   return (
     guarded.users.check(caller, "write", range) ??
-    refuseLease(guarded, caller, "write", lease) ??
+    (isLeaseAllowed ? null : refuseLease(guarded, caller, "write", lease)) ??
     (prevKv ? guarded.users.check(caller, "read", range) : null)
   );
 }

@@ -15,7 +15,14 @@ import type { MakeHeader } from "./header.ts";
 const NO_BYTES = new Uint8Array(0);
 const NO_KEY_VALUES: readonly StoredKeyValue[] = [];
 
-export function answerRange(view: StoreView, request: RangeRequest, makeHeader: MakeHeader): RangeResponse | EtcdError {
+/** What a range needs of the store. */
+export type RangeSource = Pick<StoreView, "get" | "count" | "range" | "writeRevision" | "compactedRevision">;
+
+export function answerRange(
+  view: RangeSource,
+  request: RangeRequest,
+  makeHeader: MakeHeader,
+): RangeResponse | EtcdError {
   const refusal = checkRevision(view, request.revision, view.writeRevision);
   if (refusal !== null) return refusal;
   const at = request.revision <= 0 ? NEWEST : (request.revision as Revision);
@@ -52,19 +59,20 @@ export function cutRange(request: RangeRequest, found: Omit<RangeFound, "more">)
 }
 
 /** Null when `revision` can be read while `current` is the newest; at most 0 means the newest. */
-export function checkRevision(view: StoreView, revision: number, current: Revision): EtcdError | null {
+export function checkRevision(view: RangeSource, revision: number, current: Revision): EtcdError | null {
   if (revision > current) return ETCD_ERRORS.futureRevision;
   if (revision > 0 && revision < view.compactedRevision) return ETCD_ERRORS.compacted;
   return null;
 }
 
 /**
- * How many key-values to read: one past the limit, to know whether there are more. An explicit order or a filter needs all of
+ * How many key-values to read: one past the limit, to know whether there are more. Another order than the keys' own or a filter needs all of
  * them; a sort target without an order does not (an etcd quirk that clients can see: it cuts by key first, then sorts).
  */
 export function readLimit(request: RangeRequest): number {
-  if (request.sortOrder !== SortOrder.NONE || isFiltered(request) || request.limit <= 0) return 0;
-  return request.limit + 1;
+  const { sortOrder, sortTarget, limit } = request;
+  const isCutByKey = sortOrder === SortOrder.NONE || (sortOrder === SortOrder.ASCEND && sortTarget === SortTarget.KEY);
+  return isCutByKey && limit > 0 && !isFiltered(request) ? limit + 1 : 0;
 }
 
 /** By revisions of creation or change. */
@@ -124,4 +132,9 @@ export function passesFilters(kv: StoredKeyValue, request: RangeRequest): boolea
     (minCreateRevision === 0 || kv.createRevision >= minCreateRevision) &&
     (maxCreateRevision === 0 || kv.createRevision <= maxCreateRevision)
   );
+}
+
+/** A key-value that `scan` has lent, with bytes of its own. */
+export function copyOf(kv: StoredKeyValue): StoredKeyValue {
+  return { ...kv, key: kv.key.slice(), value: kv.value.slice() };
 }

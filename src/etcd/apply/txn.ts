@@ -3,27 +3,21 @@
  * is checked as a whole, so that a failing operation leaves no effect; then its operations run in order and see each other's
  * writes.
  *
- *   applyTxn(store, hasLease, request, makeHeader): TxnResponse | EtcdError      the caller commits
- *   isReadOnlyTxn(request), isSerializableTxn(request)                 how the API layer routes it: see answerTxn
- *   answerTxn(store, request, makeHeader)                              a read-only one, without going through raft
+ * The response is read within a `ReadBudget`. Members differ in it (only the one where the client waits has any), so it
+ * decides nothing but the response: compares, checks and writes are the same with any budget.
+ *
+ *   applyTxn(store, hasLease, request, makeHeader, reads)     the caller commits
+ *   isReadOnlyTxn(request), isSerializableTxn(request)        how the API layer routes it
+ *   answerTxn(store, request, makeHeader, readMaxBytes)       a read-only one, without going through raft
  */
 import { assert } from "../../base/assert.ts";
-import {
-  type Compare,
-  CompareResult,
-  CompareTarget,
-  type RangeResponse,
-  type RequestOp,
-  type ResponseOp,
-  type TxnRequest,
-  type TxnResponse,
-} from "../../proto/gen/etcdserverpb.ts";
+import type { RangeResponse, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
-import type { StoredKeyValue } from "../model.ts";
-import { keyName, keyRange } from "../mvcc/key.ts";
-import { type MvccStore, NEWEST, type StoreView } from "../mvcc/store.ts";
+import type { MvccStore, StoreView } from "../mvcc/store.ts";
+import { holds } from "./compare.ts";
 import { innerHeader, type MakeHeader } from "./header.ts";
 import { answerRange } from "./range.ts";
+import { ReadBudget, UNLIMITED } from "./read-budget.ts";
 import { applyDeleteRange, checkPut, type HasLease, runPut } from "./write.ts";
 
 /** The operations that will run, and under each nested transaction those of its own path. */
@@ -34,17 +28,16 @@ interface Path {
   readonly nested: readonly Path[];
 }
 
+/** The response is incomplete, and must not be sent, if `reads` is exceeded afterwards. */
 export function applyTxn(
   store: MvccStore,
   hasLease: HasLease,
   request: TxnRequest,
   makeHeader: MakeHeader,
+  reads: ReadBudget,
 ): TxnResponse | EtcdError {
-  const path = choosePath(store, request);
-  const refusal = checkPath(store, hasLease, path);
-  if (refusal !== null) return refusal;
-  const responses = runPath(store, path);
-  return { header: makeHeader(store.writeRevision), succeeded: path.succeeded, responses };
+  const path = choosePath(new ReadBudget(store, UNLIMITED), request);
+  return checkPath(store, hasLease, path) ?? respond(store, path, makeHeader, reads);
 }
 
 /** Only ranges in both branches (or nothing): it is answered like a range, and a quorum round serves it as well as a log entry. */
@@ -57,21 +50,35 @@ export function isSerializableTxn(request: TxnRequest): boolean {
   return everyOperation(request, ({ request }) => request?.kind === "requestRange" && request.value.serializable);
 }
 
-export function answerTxn(store: MvccStore, request: TxnRequest, makeHeader: MakeHeader): TxnResponse | EtcdError {
+/** Nothing depends on a read-only transaction's path, so its compares count against the limit too. */
+export function answerTxn(
+  store: MvccStore,
+  request: TxnRequest,
+  makeHeader: MakeHeader,
+  readMaxBytes: number,
+): TxnResponse | EtcdError {
   assert(isReadOnlyTxn(request), "a transaction that may write goes through the log");
-  return applyTxn(store, () => false, request, makeHeader);
+  const reads = new ReadBudget(store, readMaxBytes);
+  const path = choosePath(reads, request);
+  const result = checkPath(store, () => false, path) ?? respond(store, path, makeHeader, reads);
+  return reads.isExceeded ? ETCD_ERRORS.readsTooMuch : result;
 }
 
-function everyOperation(request: TxnRequest, holds: (operation: RequestOp) => boolean): boolean {
-  return request.success.every(holds) && request.failure.every(holds);
+function respond(store: MvccStore, path: Path, makeHeader: MakeHeader, reads: ReadBudget): TxnResponse {
+  const responses = runPath(store, path, reads);
+  return { header: makeHeader(store.writeRevision), succeeded: path.succeeded, responses };
 }
 
-function choosePath(view: StoreView, request: TxnRequest): Path {
-  const succeeded = request.compare.every((compare) => holds(view, compare));
+function everyOperation(request: TxnRequest, test: (operation: RequestOp) => boolean): boolean {
+  return request.success.every(test) && request.failure.every(test);
+}
+
+function choosePath(reads: ReadBudget, request: TxnRequest): Path {
+  const succeeded = request.compare.every((compare) => holds(reads, compare));
   const operations = succeeded ? request.success : request.failure;
   const nested: Path[] = [];
   for (const { request: operation } of operations) {
-    if (operation?.kind === "requestTxn") nested.push(choosePath(view, operation.value));
+    if (operation?.kind === "requestTxn") nested.push(choosePath(reads, operation.value));
   }
   return { succeeded, operations, nested };
 }
@@ -95,28 +102,34 @@ function checkRangeInTxn(view: StoreView, revision: number): EtcdError | null {
   return revision < view.compactedRevision ? ETCD_ERRORS.compacted : null;
 }
 
-function runPath(store: MvccStore, path: Path): readonly ResponseOp[] {
+function runPath(store: MvccStore, path: Path, reads: ReadBudget): readonly ResponseOp[] {
   let nested = 0;
   return path.operations.map(({ request }): ResponseOp => {
     switch (request?.kind) {
       case "requestRange":
-        return { response: { kind: "responseRange", value: checked(answerRange(store, request.value, innerHeader)) } };
-      case "requestPut":
-        return { response: { kind: "responsePut", value: runPut(store, request.value, innerHeader) } };
+        if (reads.isExceeded) return NO_RESPONSE;
+        return { response: { kind: "responseRange", value: checked(answerRange(reads, request.value, innerHeader)) } };
+      case "requestPut": {
+        const value = runPut(store, request.value, innerHeader);
+        if (value.prevKv !== null) reads.keep(value.prevKv);
+        return { response: { kind: "responsePut", value } };
+      }
       case "requestDeleteRange": {
-        const value = applyDeleteRange(store, request.value, innerHeader);
+        const value = applyDeleteRange(store, request.value, innerHeader, reads);
         return { response: { kind: "responseDeleteRange", value } };
       }
       case "requestTxn": {
         const inner = path.nested[nested++] as Path;
-        const value = { header: EMPTY_HEADER, succeeded: inner.succeeded, responses: runPath(store, inner) };
+        const value = { header: EMPTY_HEADER, succeeded: inner.succeeded, responses: runPath(store, inner, reads) };
         return { response: { kind: "responseTxn", value } };
       }
       default:
-        return { response: null };
+        return NO_RESPONSE;
     }
   });
 }
+
+const NO_RESPONSE: ResponseOp = { response: null };
 
 /** A nested transaction's own header is there but empty. */
 const EMPTY_HEADER = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
@@ -124,64 +137,4 @@ const EMPTY_HEADER = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 function checked(result: RangeResponse | EtcdError): RangeResponse {
   assert(!isEtcdError(result), "an operation of a checked path does not fail", { result });
   return result;
-}
-
-/** Whether a compare holds for every key it names; an absent key counts as one of zeros, but has no value to compare. */
-function holds(view: StoreView, compare: Compare): boolean {
-  if (compare.rangeEnd.length === 0) {
-    const kv = view.get(compare.key, NEWEST);
-    return kv === null ? holdsForAbsent(compare) : holdsFor(compare, kv);
-  }
-  const { kvs } = view.range(keyRange(compare.key, compare.rangeEnd), { at: NEWEST, limit: 0 });
-  return kvs.length === 0 ? holdsForAbsent(compare) : kvs.every((kv) => holdsFor(compare, kv));
-}
-
-const ABSENT: Pick<StoredKeyValue, "version" | "createRevision" | "modRevision" | "lease" | "value"> = {
-  version: 0,
-  createRevision: 0 as StoredKeyValue["createRevision"],
-  modRevision: 0 as StoredKeyValue["modRevision"],
-  lease: 0n,
-  value: new Uint8Array(0),
-};
-
-function holdsForAbsent(compare: Compare): boolean {
-  return compare.target !== CompareTarget.VALUE && holdsFor(compare, ABSENT);
-}
-
-function holdsFor(compare: Compare, kv: typeof ABSENT): boolean {
-  const order = orderOf(compare, kv);
-  switch (compare.result) {
-    case CompareResult.EQUAL:
-      return order === 0;
-    case CompareResult.NOT_EQUAL:
-      return order !== 0;
-    case CompareResult.GREATER:
-      return order > 0;
-    case CompareResult.LESS:
-      return order < 0;
-    default:
-      return true; // as etcd does with a result it does not know
-  }
-}
-
-/** Negative, zero or positive: how the key's field stands to the given one. A union of another target counts as 0 or empty. */
-function orderOf({ target, targetUnion: given }: Compare, kv: typeof ABSENT): number {
-  switch (target) {
-    case CompareTarget.VERSION:
-      return sign(kv.version, given?.kind === "version" ? given.value : 0);
-    case CompareTarget.CREATE:
-      return sign(kv.createRevision, given?.kind === "createRevision" ? given.value : 0);
-    case CompareTarget.MOD:
-      return sign(kv.modRevision, given?.kind === "modRevision" ? given.value : 0);
-    case CompareTarget.LEASE:
-      return sign(kv.lease, given?.kind === "lease" ? given.value : 0n);
-    case CompareTarget.VALUE:
-      return sign(keyName(kv.value), given?.kind === "value" ? keyName(given.value) : "");
-    default:
-      return 0;
-  }
-}
-
-function sign<Ordered extends number | bigint | string>(a: Ordered, b: Ordered): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

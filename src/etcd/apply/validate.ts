@@ -17,6 +17,8 @@ import { isFiltered } from "./range.ts";
 
 /** etcd's --max-txn-ops. */
 export const TXN_OPERATIONS_MAX = 128;
+/** Levels of nested transactions: what etcd's default --max-txn-ops allows. A larger value of that flag does not raise it. */
+export const TXN_DEPTH_MAX = 128;
 
 const SORT_ORDERS: ReadonlySet<number> = new Set(Object.values(SortOrder));
 const SORT_TARGETS: ReadonlySet<number> = new Set(Object.values(SortTarget));
@@ -50,27 +52,36 @@ export function validateDeleteRange(request: DeleteRangeRequest): EtcdError | nu
 }
 
 export function validateTxn(request: TxnRequest, operationsMax: number = TXN_OPERATIONS_MAX): EtcdError | null {
-  const refusal = validateShape(request, operationsMax);
+  const refusal = validateShape(request, operationsMax, 0);
   if (refusal !== null) return refusal;
   const unique = footprint(request.success) !== null && footprint(request.failure) !== null;
   return unique ? null : ETCD_ERRORS.duplicateKey;
 }
 
+/** How deeply protobuf messages nest inside a transaction: an operation and its request are two levels, a compare one. */
+export function nestingOf({ compare, success, failure }: TxnRequest): number {
+  let deepest = compare.length > 0 ? 1 : 0;
+  for (const branch of [success, failure])
+    for (const { request } of branch)
+      deepest = Math.max(deepest, 2 + (request?.kind === "requestTxn" ? nestingOf(request.value) : 0));
+  return deepest;
+}
+
 /** A nested transaction may use what its parent's longest list leaves of the budget. */
-function validateShape(request: TxnRequest, operationsMax: number): EtcdError | null {
+function validateShape(request: TxnRequest, operationsMax: number, depth: number): EtcdError | null {
   const operations = Math.max(request.compare.length, request.success.length, request.failure.length);
-  if (operations > operationsMax) return ETCD_ERRORS.tooManyOperations;
+  if (operations > operationsMax || depth > TXN_DEPTH_MAX) return ETCD_ERRORS.tooManyOperations;
   if (request.compare.some((compare) => compare.key.length === 0)) return ETCD_ERRORS.keyNotProvided;
   for (const branch of [request.success, request.failure]) {
     for (const operation of branch) {
-      const refusal = validateOperation(operation, operationsMax - operations);
+      const refusal = validateOperation(operation, operationsMax - operations, depth);
       if (refusal !== null) return refusal;
     }
   }
   return null;
 }
 
-function validateOperation({ request }: RequestOp, operationsLeft: number): EtcdError | null {
+function validateOperation({ request }: RequestOp, operationsLeft: number, depth: number): EtcdError | null {
   switch (request?.kind) {
     case "requestRange":
       return validateRange(request.value);
@@ -79,7 +90,7 @@ function validateOperation({ request }: RequestOp, operationsLeft: number): Etcd
     case "requestDeleteRange":
       return validateDeleteRange(request.value);
     case "requestTxn":
-      return validateShape(request.value, operationsLeft);
+      return validateShape(request.value, operationsLeft, depth + 1);
     default:
       return ETCD_ERRORS.keyNotFound;
   }

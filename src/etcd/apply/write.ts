@@ -5,6 +5,7 @@ import { NO_LEASE } from "../lease/leases.ts";
 import { keyRange } from "../mvcc/key.ts";
 import { type MvccStore, NEWEST, type StoreView } from "../mvcc/store.ts";
 import type { MakeHeader } from "./header.ts";
+import type { ReadBudget } from "./read-budget.ts";
 
 /** Whether a lease exists. */
 export type HasLease = (id: bigint) => boolean;
@@ -40,12 +41,15 @@ export function runPut(store: MvccStore, request: PutRequest, makeHeader: MakeHe
   return { header: makeHeader(store.writeRevision), prevKv: request.prevKv ? previous : null };
 }
 
+/** Deletes whatever the budget: the previous key-values are only charged to it. */
 export function applyDeleteRange(
   store: MvccStore,
   request: DeleteRangeRequest,
   makeHeader: MakeHeader,
+  reads: ReadBudget,
 ): DeleteRangeResponse {
   const deleted = store.deleteRange(keyRange(request.key, request.rangeEnd));
+  if (request.prevKv) for (const kv of deleted) reads.keep(kv);
   return {
     header: makeHeader(store.writeRevision),
     deleted: deleted.length,

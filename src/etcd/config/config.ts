@@ -59,6 +59,7 @@ export interface Config extends ClusterConfig {
   readonly corruption: CorruptionConfig;
   readonly requestMaxBytes: number;
   readonly txnOperationsMax: number;
+  readonly txnReadMaxBytes: number;
   /** Calls at a time on one connection of a client. */
   readonly streamsMax: number;
   /** Requests that take longer are logged. */
@@ -191,6 +192,7 @@ function buildConfig(values: Values): Config {
     },
     requestMaxBytes: values.positive("max-request-bytes", DEFAULTS.requestBytes),
     txnOperationsMax: values.positive("max-txn-ops", DEFAULTS.txnOperations),
+    txnReadMaxBytes: values.positive("max-txn-read-bytes", DEFAULTS.txnReadBytes),
     streamsMax: streamsMax(values),
     slowRequestMs: values.durationMs("warning-unary-request-duration", "300ms"),
     pingMinMs: values.durationMs("grpc-keepalive-min-time", "0") || null,

@@ -29,6 +29,7 @@ export const DEFAULTS = {
   batchOperations: 2_500,
   requestBytes: 1_572_864,
   txnOperations: 128,
+  txnReadBytes: 134_217_728,
   streams: 4_294_967_295,
 } as const;
 export const LOG_LEVELS = ["debug", "info", "warn", "error", "panic", "fatal"] as const;
@@ -78,6 +79,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "backend-bbolt-freelist-type": idle("the store is no bbolt file"),
   "max-request-bytes": works("BYTES", `largest request (${DEFAULTS.requestBytes})`),
   "max-txn-ops": works("N", `operations in a transaction (${DEFAULTS.txnOperations})`),
+  "max-txn-read-bytes": works("BYTES", `what one transaction may read; not in etcd (${DEFAULTS.txnReadBytes})`),
   "max-concurrent-streams": works("N", `requests and watch streams at a time on a connection (${DEFAULTS.streams})`),
   "grpc-keepalive-min-time": works("DURATION", "how rarely clients may ask whether their connection lives (any time)"),
   "grpc-keepalive-interval": idle(PINGS),

@@ -7,6 +7,7 @@ import { assert } from "../../base/assert.ts";
 import { CodecError } from "../../base/codec.ts";
 import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import { type Answer, AnswerKind, Answers, type Question, Questions } from "../../proto/gen/leasepb.ts";
+import type { MessageCodec } from "../../proto/wire.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { Lessor } from "./lessor.ts";
 
@@ -43,6 +44,8 @@ interface Batch {
 
 const WAITING_MAX = 50_000;
 const BATCH_MAX = 1_000;
+/** Fields per question that are decoded: twice what one has today. */
+const QUESTION_FIELDS = 8;
 
 export class Asks {
   readonly #lessor: Lessor;
@@ -77,7 +80,7 @@ export class Asks {
 
   /** A peer's batch: its answers, or null for what is none. */
   async answer(request: Uint8Array): Promise<Uint8Array | null> {
-    const questions = decoded(Questions, request)?.questions ?? null;
+    const questions = decoded(Questions, request, QUESTION_FIELDS * BATCH_MAX)?.questions ?? null;
     if (questions === null || questions.length > BATCH_MAX) return null;
     return Answers.encode({ answers: await this.#lessor.decide(questions) });
   }
@@ -142,7 +145,7 @@ export class Asks {
     const questions = asks.map(({ question }) => question);
     if (leader === this.#host.self) return this.#lessor.decide(questions);
     const reply = await this.#host.request(leader, Questions.encode({ questions }), this.#limits.peerTimeoutMs);
-    const answers = reply === null ? null : (decoded(Answers, reply)?.answers ?? null);
+    const answers = reply === null ? null : (decoded(Answers, reply, reply.length)?.answers ?? null);
     return answers?.length === asks.length ? answers : null;
   }
 
@@ -156,9 +159,9 @@ export class Asks {
 }
 
 /** Null for bytes that are no such message. */
-function decoded<Message>(codec: { decode(bytes: Uint8Array): Message }, bytes: Uint8Array): Message | null {
+function decoded<Message>(codec: MessageCodec<Message>, bytes: Uint8Array, fieldsMax: number): Message | null {
   try {
-    return codec.decode(bytes);
+    return codec.decodeBounded(bytes, fieldsMax);
   } catch (error) {
     if (error instanceof CodecError) return null;
     throw error;

@@ -70,6 +70,13 @@ export interface RangeResult {
   readonly count: number;
 }
 
+export interface PartialCount {
+  readonly count: number;
+  readonly next: string | null;
+  /** Keys that were looked at, deleted ones included. */
+  readonly visited: number;
+}
+
 /** Changes of whole revisions, in order. */
 export interface ChangeSpan {
   readonly changes: readonly StoredKeyValue[];
@@ -112,7 +119,7 @@ export interface StoreView {
   scan(range: KeyRange, options: SliceOptions, visit: (kv: StoredKeyValue) => void): string | null;
   count(range: KeyRange, at: Revision): number;
   /** The same over the first `names` keys that ever were in the range; `next` is where to go on, null behind the last. */
-  countSome(range: KeyRange, at: Revision, names: number): { readonly count: number; readonly next: string | null };
+  countSome(range: KeyRange, at: Revision, names: number): PartialCount;
   /** Another object whenever all that is held was replaced; null while there is nothing to read. For work in slices. */
   readonly contents: object | null;
   /** What changed at one committed revision above 1, in order of sub revision; tombstones have version 0. */
@@ -290,7 +297,7 @@ export class MvccStore implements StoreView {
     return count;
   }
 
-  countSome(range: KeyRange, at: Revision, names: number): { readonly count: number; readonly next: string | null } {
+  countSome(range: KeyRange, at: Revision, names: number): PartialCount {
     let count = 0;
     let left = names;
     let next: string | null = null;
@@ -302,7 +309,7 @@ export class MvccStore implements StoreView {
       if (this.#table.isAliveAt(slot, at)) count++;
       return true;
     });
-    return { count, next };
+    return { count, next, visited: Math.min(names, names - left) };
   }
 
   get contents(): object | null {

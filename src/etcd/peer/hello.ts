@@ -1,9 +1,12 @@
 /** How members introduce themselves to each other, and what is said to those who have no business here. */
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Hello } from "../../proto/gen/peerpb.ts";
+import { NESTING_MAX } from "../../proto/reader.ts";
 import type { Identity } from "../model.ts";
 
 const PROTOCOL_VERSION = 1;
+/** What every release decodes. Those whose hello names no limit exit on a log entry that nests deeper. */
+export const OLDEST_NESTING_MAX = 100;
 /** Contract between members: who is told so, stops. */
 const REMOVED = "this member has been removed from the cluster";
 
@@ -14,7 +17,14 @@ export interface Introduced {
 }
 
 export function makeHello({ identity, peerUrls }: Introduced, to: MemberId): Hello {
-  return { protocolVersion: PROTOCOL_VERSION, clusterId: identity.cluster, from: identity.member, to, peerUrls };
+  return {
+    protocolVersion: PROTOCOL_VERSION,
+    clusterId: identity.cluster,
+    from: identity.member,
+    to,
+    peerUrls,
+    nestingMax: NESTING_MAX,
+  };
 }
 
 /** Who may speak to a member. */

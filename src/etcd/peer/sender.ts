@@ -47,6 +47,8 @@ export interface SenderOptions extends PeerTimes, Introduced {
 
 /** Data waiting for a connection, or for a slow one. */
 const QUEUE_MAX_BYTES = 64 * 1024 * 1024;
+/** A batch is split into frames of this size; a larger message travels alone. Peers refuse a frame above 64 MiB. */
+const FRAME_BYTES = 4 * 1024 * 1024;
 /** Reasons that are told while a peer cannot be reached. */
 const REASONS_MAX = 16;
 /** Of an election time-out: a peer that is back must not lose its first elections, or what it forwards, to our waiting. */
@@ -238,7 +240,19 @@ class Link {
   }
 
   #writeBatch(messages: readonly Message[]): void {
-    this.#write(Frame.create({ messages: messages.map(toWire) }));
+    let frame: Message[] = [];
+    let frameBytes = 0;
+    for (const message of messages) {
+      const bytes = sizeOf(message);
+      if (frame.length > 0 && frameBytes + bytes > FRAME_BYTES) {
+        this.#write(Frame.create({ messages: frame.map(toWire) }));
+        frame = [];
+        frameBytes = 0;
+      }
+      frame.push(message);
+      frameBytes += bytes;
+    }
+    this.#write(Frame.create({ messages: frame.map(toWire) }));
     // The peer's disk is to work while this member goes on with its turn.
     this.#connection.flush();
   }

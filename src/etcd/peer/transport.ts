@@ -1,6 +1,6 @@
 /** env's ClusterTransport over gRPC: a PeerSender for each other member, and the service that takes in what they send here. */
 import { assert } from "../../base/assert.ts";
-import { CodecError } from "../../base/codec.ts";
+import { CodecError, type Method } from "../../base/codec.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Clock } from "../../env/clock.ts";
@@ -9,12 +9,12 @@ import type { Trace } from "../../env/trace.ts";
 import type { ClusterTransport, ClusterTransportHandler, SnapshotSource } from "../../env/transport.ts";
 import { GrpcServer, type ServerStream } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
-import type { Frame, Hello, Question, Reply } from "../../proto/gen/peerpb.ts";
-import { Welcome } from "../../proto/gen/peerpb.ts";
+import { Frame, type Hello, Question, type Reply, SnapshotPart, Welcome } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
+import type { MessageCodec } from "../../proto/wire.ts";
 import type { Message } from "../model.ts";
 import { PeerCounts } from "./counts.ts";
-import { type Introduced, makeHello, refusalOf } from "./hello.ts";
+import { type Introduced, makeHello, OLDEST_NESTING_MAX, refusalOf } from "./hello.ts";
 import { JAM_BEATS, PeerSender, type PeerTimes } from "./sender.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
@@ -33,8 +33,10 @@ export interface PeerTransportOptions extends PeerTimes, Introduced {
 
 /** Members that others have added while this one lagged behind. */
 const NEWCOMERS_MAX = 16;
-/** Appends and forwarded proposals of a member. */
-const FRAME_MAX_BYTES = 256 * 1024 * 1024;
+/** Holds the largest entry (`ENTRY_MAX_BYTES`) with its envelope. */
+const FRAME_MAX_BYTES = 64 * 1024 * 1024;
+/** Half a million entries. A frame is decoded before its sender is known, and 64 MiB of empty messages would take gigabytes. */
+const FRAME_FIELDS_MAX = 2_000_000;
 
 type MessageStream = ServerStream<Frame, Welcome>;
 
@@ -56,6 +58,8 @@ export class PeerTransport implements ClusterTransport<Message> {
   #removed: ReadonlySet<MemberId> = new Set();
   /** The stream on which each peer talks; a newer one ends the one before, which a cut may have left. */
   readonly #incoming = new Map<MemberId, MessageStream>();
+  /** What each peer's latest hello said. Kept while it is down: deep transactions need not wait for it. */
+  readonly #nestingMax = new Map<MemberId, number>();
   readonly #snapshots = new Set<SnapshotSender>();
   readonly #receiver: SnapshotReceiver;
   #handler: ClusterTransportHandler<Message> | null = null;
@@ -82,10 +86,10 @@ export class PeerTransport implements ClusterTransport<Message> {
     const { trace, clock, heartbeatMs } = this.#options;
     const receiptEveryMs = JAM_BEATS * heartbeatMs;
     const server = new GrpcServer({ trace, clock, maxRequestBytes: FRAME_MAX_BYTES, receiptEveryMs });
-    server.streaming(Peer.Messages, (stream) => this.#accept(stream));
-    server.unary(Peer.Overtake, (frame) => this.#overtake(frame));
-    server.streaming(Peer.Snapshot, (stream) => this.#receiver.accept(stream));
-    server.unary(Peer.Ask, (question) => this.#answer(question));
+    server.streaming(bounded(Peer.Messages, Frame), (stream) => this.#accept(stream));
+    server.unary(bounded(Peer.Overtake, Frame), (frame) => this.#overtake(frame));
+    server.streaming(bounded(Peer.Snapshot, SnapshotPart), (stream) => this.#receiver.accept(stream));
+    server.unary(bounded(Peer.Ask, Question), (question) => this.#answer(question));
     return server;
   }
 
@@ -119,6 +123,12 @@ export class PeerTransport implements ClusterTransport<Message> {
   /** Every other member by id, with its peer URLs, as told last. */
   get peers(): ReadonlyMap<MemberId, readonly string[]> {
     return new Map([...this.#peers].map(([peer, { peerUrls }]) => [peer, peerUrls]));
+  }
+
+  /** Whether every peer can decode a log entry that nests this deeply. One not heard from yet counts as the oldest release. */
+  allDecode(nesting: number): boolean {
+    if (nesting <= OLDEST_NESTING_MAX) return true;
+    return [...this.#peers.keys()].every((peer) => nesting <= (this.#nestingMax.get(peer) ?? 0));
   }
 
   /** For metrics. */
@@ -218,7 +228,7 @@ export class PeerTransport implements ClusterTransport<Message> {
           const refusal = this.#refusal(frame.hello);
           if (refusal !== null) return this.#refuse(stream, refusal);
           from = frame.hello?.from as MemberId;
-          this.#welcome(from, frame.hello?.peerUrls ?? [], stream);
+          this.#welcome(from, frame.hello as Hello, stream);
         }
         const counts = this.#known(from)?.counts;
         if (counts !== undefined) counts.receivedBytes += stream.receivedBytes - countedBytes;
@@ -234,7 +244,7 @@ export class PeerTransport implements ClusterTransport<Message> {
     });
   }
 
-  #welcome(from: MemberId, peerUrls: readonly string[], stream: MessageStream): void {
+  #welcome(from: MemberId, { peerUrls, nestingMax }: Hello, stream: MessageStream): void {
     const before = this.#incoming.get(from);
     this.#incoming.set(from, stream);
     before?.end(new GrpcError(StatusCode.ABORTED, "the peer has dialled again"));
@@ -243,6 +253,8 @@ export class PeerTransport implements ClusterTransport<Message> {
       this.#forgetNewcomer(from);
       this.#newcomers.set(from, this.#meet(from, peerUrls));
     }
+    this.#nestingMax.set(from, nestingMax);
+    for (const peer of this.#nestingMax.keys()) if (this.#known(peer) === undefined) this.#nestingMax.delete(peer);
     this.#known(from)?.sender?.peerDialled();
   }
 
@@ -308,6 +320,17 @@ export class PeerTransport implements ClusterTransport<Message> {
     const identity = { cluster: this.#options.identity.cluster, member: from };
     return this.#refusal(makeHello({ identity, peerUrls: [] }, this.#options.identity.member));
   }
+}
+
+/** The method with a limit on the fields of its requests. */
+function bounded<Request, Response>(
+  method: Method<Request, Response>,
+  codec: MessageCodec<Request>,
+): Method<Request, Response> {
+  return {
+    ...method,
+    request: { encode: codec.encode, decode: (bytes) => codec.decodeBounded(bytes, FRAME_FIELDS_MAX) },
+  };
 }
 
 function isSame(some: readonly string[], others: readonly string[]): boolean {

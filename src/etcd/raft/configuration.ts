@@ -84,15 +84,24 @@ export function decodeConfigEntry(entry: Entry): {
   readonly context: Uint8Array;
 } {
   const { data, index } = entry;
-  assert(entry.kind === "config" && data[0] === FORMAT, "a config entry has our format", { index, format: data[0] });
-  const voterCount = data[1] ?? 0;
-  const end = HEADER_BYTES + (voterCount + (data[2] ?? 0)) * ID_BYTES;
-  assert(data.length >= end && voterCount > 0, "a config entry names its voters", { index, bytes: data.length });
+  assert(entry.kind === "config" && isConfigData(data), "a config entry has our format", { index, format: data[0] });
+  const ids = idsIn(data);
+  const configuration = makeConfiguration(ids.slice(0, data[1]), ids.slice(data[1]));
+  return { configuration, context: data.subarray(HEADER_BYTES + ids.length * ID_BYTES) };
+}
+
+/** Whether `decodeConfigEntry` accepts these bytes: at least one voter, all ids there, and none twice. */
+export function isConfigData(data: Uint8Array): boolean {
+  const [format, voters = 0, learners = 0] = data;
+  const count = voters + learners;
+  if (format !== FORMAT || voters === 0 || count > MEMBERS_MAX) return false;
+  return data.length >= HEADER_BYTES + count * ID_BYTES && new Set(idsIn(data)).size === count;
+}
+
+function idsIn(data: Uint8Array): MemberId[] {
   const view = new DataView(data.buffer, data.byteOffset, data.length);
-  const ids: MemberId[] = [];
-  for (let at = HEADER_BYTES; at < end; at += ID_BYTES) ids.push(view.getBigUint64(at) as MemberId);
-  const configuration = makeConfiguration(ids.slice(0, voterCount), ids.slice(voterCount));
-  return { configuration, context: data.subarray(end) };
+  const length = view.getUint8(1) + view.getUint8(2);
+  return Array.from({ length }, (_, i) => view.getBigUint64(HEADER_BYTES + i * ID_BYTES) as MemberId);
 }
 
 interface Since {

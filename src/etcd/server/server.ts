@@ -71,6 +71,7 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,
     requestMaxBytes: config.requestMaxBytes,
+    readMaxBytes: config.txnReadMaxBytes,
     startNumber,
     snapshotCount: config.snapshotCount,
     watchProgressMs: config.watchProgressMs,
@@ -95,7 +96,7 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
   };
   const member = new Member(wraps.member?.(options) ?? options);
   failed = (error) => member.fail(error);
-  const requests = new Requests(member, config.quotaBytes, config.txnOperationsMax);
+  const requests = makeRequests(config, member, transport);
   const corruption = makeCorruptionCheck(config, member, requests, peerNetwork, trace);
   const peerServer = makePeerServer(transport, member, trace);
   serveHashes(peerServer, ({ revision }) => corruption.answer(revision));
@@ -123,6 +124,10 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
     trace.info("closed etcd-ts");
   };
   return { serving, stop };
+}
+
+function makeRequests({ quotaBytes, txnOperationsMax }: Config, member: Member, transport: PeerTransport): Requests {
+  return new Requests(member, quotaBytes, { txnOperationsMax, allDecode: (nesting) => transport.allDecode(nesting) });
 }
 
 /** In the words that scripts wait for. */

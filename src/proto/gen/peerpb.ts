@@ -95,6 +95,7 @@ export interface Hello {
   readonly from: bigint;
   readonly to: bigint;
   readonly peerUrls: readonly string[];
+  readonly nestingMax: number;
 }
 
 export const Hello: MessageCodec<Hello> = messageCodec(readHello, writeHello, createHello, () => [
@@ -103,6 +104,7 @@ export const Hello: MessageCodec<Hello> = messageCodec(readHello, writeHello, cr
   { name: "from", number: 3, key: "from", type: "uint64", big: true },
   { name: "to", number: 4, key: "to", type: "uint64", big: true },
   { name: "peer_urls", number: 5, key: "peerUrls", type: "string", repeated: true },
+  { name: "nesting_max", number: 6, key: "nestingMax", type: "uint32" },
 ]);
 
 function createHello(partial: Partial<Hello> = {}): Hello {
@@ -112,6 +114,7 @@ function createHello(partial: Partial<Hello> = {}): Hello {
     from: partial.from ?? 0n,
     to: partial.to ?? 0n,
     peerUrls: partial.peerUrls ?? [],
+    nestingMax: partial.nestingMax ?? 0,
   };
 }
 
@@ -121,6 +124,7 @@ export function readHello(r: Reader): Hello {
   let from: Hello["from"] = 0n;
   let to: Hello["to"] = 0n;
   const peerUrls: string[] = [];
+  let nestingMax: Hello["nestingMax"] = 0;
   while (r.more()) {
     const tag = r.tag();
     switch (tag) {
@@ -139,14 +143,20 @@ export function readHello(r: Reader): Hello {
       case 42:
         peerUrls.push(r.string());
         break;
+      case 48:
+        nestingMax = r.uint32();
+        break;
       default:
         r.skip(tag);
     }
   }
-  return { protocolVersion, clusterId, from, to, peerUrls };
+  return { protocolVersion, clusterId, from, to, peerUrls, nestingMax };
 }
 
 export function writeHello(w: Writer, m: Hello): void {
+  if (m.nestingMax !== 0) {
+    w.uint32(48, m.nestingMax);
+  }
   for (let i = m.peerUrls.length - 1; i >= 0; i--) {
     w.string(42, m.peerUrls[i] as string);
   }

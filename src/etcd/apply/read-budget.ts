@@ -1,0 +1,111 @@
+/**
+ * The store as one request reads it, up to a limit. A transaction runs within one turn of the event loop and may name the
+ * whole keyspace thousands of times, so both its time and its memory are charged, in bytes. Once the budget is exceeded,
+ * every read returns nothing at once, and the caller discards what was read.
+ */
+import type { Revision } from "../../base/ids.ts";
+import type { KeyValue } from "../../proto/gen/mvccpb.ts";
+import type { StoredKeyValue } from "../model.ts";
+import type { KeyRange } from "../mvcc/key.ts";
+import { NEWEST, type RangeOptions, type RangeResult, type StoreView } from "../mvcc/store.ts";
+import { copyOf, type RangeSource } from "./range.ts";
+
+/** The default of --max-txn-read-bytes. */
+export const READ_MAX_BYTES: number = 128 * 1024 ** 2;
+export const UNLIMITED: number = Number.MAX_SAFE_INTEGER;
+/** A limit that is exceeded before the first read. */
+export const NO_READS = -1;
+
+/** Charged for each key that a range passes over in the index, deleted ones included. */
+const VISIT_BYTES = 16;
+/** Charged for each key-value that is held for a response, beside its key and value: roughly what it takes on the heap. */
+const HELD_BYTES = 512;
+
+export class ReadBudget implements RangeSource {
+  readonly #view: StoreView;
+  readonly #maxBytes: number;
+  #spentBytes = 0;
+
+  constructor(view: StoreView, maxBytes: number) {
+    this.#view = view;
+    this.#maxBytes = maxBytes;
+  }
+
+  get spentBytes(): number {
+    return this.#spentBytes;
+  }
+
+  get isExceeded(): boolean {
+    return this.#spentBytes > this.#maxBytes;
+  }
+
+  get writeRevision(): Revision {
+    return this.#view.writeRevision;
+  }
+
+  get compactedRevision(): Revision {
+    return this.#view.compactedRevision;
+  }
+
+  /** Charges a key-value that goes into the response. */
+  keep(kv: KeyValue): void {
+    if (!this.isExceeded) this.#spentBytes += HELD_BYTES + sizeOf(kv);
+  }
+
+  /** Charges passing over so many keys in the index. */
+  visit(keys: number): void {
+    this.#spentBytes += keys * VISIT_BYTES;
+  }
+
+  get(key: Uint8Array, at: Revision): StoredKeyValue | null {
+    const kv = this.isExceeded ? null : this.#view.get(key, at);
+    if (kv !== null) this.keep(kv);
+    return kv;
+  }
+
+  count(range: KeyRange, at: Revision): number {
+    if (this.isExceeded) return 0;
+    const { count, visited } = this.#view.countSome(range, at, Math.floor(this.#leftBytes / VISIT_BYTES) + 1);
+    this.visit(visited);
+    return count;
+  }
+
+  range(range: KeyRange, { at, limit, keysOnly = false }: RangeOptions): RangeResult {
+    const count = this.count(range, at);
+    const wanted = limit > 0 ? Math.min(limit, count) : count;
+    if (!this.isExceeded) this.#spentBytes += wanted * HELD_BYTES;
+    const kvs: StoredKeyValue[] = [];
+    this.#scan(range, { at, limit: wanted, keysOnly }, (kv) => kvs.push(keysOnly ? kv : copyOf(kv)));
+    return { kvs, count };
+  }
+
+  /** The newest version of a key, for a compare: it is not held. */
+  inspect(key: Uint8Array): StoredKeyValue | null {
+    const kv = this.isExceeded ? null : this.#view.get(key, NEWEST);
+    if (kv !== null) this.#spentBytes += sizeOf(kv);
+    return kv;
+  }
+
+  /** The same for a range; returns the number of its keys. The bytes of a key-value are valid only until `visit` returns. */
+  inspectAll(range: KeyRange, keysOnly: boolean, visit: (kv: StoredKeyValue) => void): number {
+    const count = this.count(range, NEWEST);
+    this.#scan(range, { at: NEWEST, limit: count, keysOnly }, visit);
+    return count;
+  }
+
+  #scan(range: KeyRange, options: RangeOptions, visit: (kv: StoredKeyValue) => void): void {
+    if (this.isExceeded || options.limit === 0) return;
+    this.#view.scan(range, { ...options, maxBytes: this.#leftBytes + 1 }, (kv) => {
+      this.#spentBytes += sizeOf(kv);
+      visit(kv);
+    });
+  }
+
+  get #leftBytes(): number {
+    return this.#maxBytes - this.#spentBytes;
+  }
+}
+
+function sizeOf({ key, value }: KeyValue): number {
+  return key.length + value.length;
+}
