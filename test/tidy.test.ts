@@ -18,7 +18,7 @@ const ROOMS = [
   "src/etcd/wal",
   "src/etcd/backend",
   "src/etcd/backend/lmdb.ts",
-  "src/etcd/backend/lmdb-file.ts",
+  "src/etcd/backend/lmdb",
   "src/etcd/bolt",
   "src/etcd/backup",
   "src/etcd/backup/file.ts",
@@ -80,8 +80,8 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   "src/etcd/wal": ["src/base", "src/env", ...ETCD_MODEL],
   "src/etcd/backend": ["src/base", "src/env", ...ETCD_MODEL],
   // Handed in by whoever has a real disk: only main files and tests import it.
-  "src/etcd/backend/lmdb.ts": ["src/base", ...ETCD_MODEL, "src/etcd/backend", "src/etcd/backend/lmdb-file.ts"],
-  "src/etcd/backend/lmdb-file.ts": [],
+  "src/etcd/backend/lmdb.ts": ["src/base", ...ETCD_MODEL, "src/etcd/backend", "src/etcd/backend/lmdb"],
+  "src/etcd/backend/lmdb": ["src/base", ...ETCD_MODEL, "src/etcd/backend"],
   "src/etcd/bolt": ["src/base"],
   "src/etcd/backup": [
     "src/base",
@@ -379,7 +379,7 @@ const MODULES: readonly { readonly rooms: RegExp; readonly allowed: RegExp }[] =
       /^src\/etcd\/(model\.ts|errors\.ts|raft|wal|backend|bolt|backup|mvcc|auth|lease|apply|watch|peer)$|^src\/etcd$/,
     allowed: /^$/,
   },
-  { rooms: /^src\/etcd\/backend\/lmdb(-file)?\.ts$/, allowed: /^(lmdb|node:fs\/promises)$/ },
+  { rooms: /^src\/etcd\/backend\/lmdb(\.ts)?$/, allowed: /^(lmdb|node:(fs|fs\/promises|timers\/promises|zlib))$/ },
   { rooms: /^src\/etcd\/auth\/jwt\.ts$/, allowed: /^node:crypto$/ },
   { rooms: /^src\/etcd\/auth\/passwords\.ts$/, allowed: /^bcrypt$/ },
   { rooms: /^src\/etcd\/backup\/file\.ts$/, allowed: /^node:fs(\/promises)?$/ },

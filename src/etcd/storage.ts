@@ -8,11 +8,11 @@
  */
 import type { Clock } from "../env/clock.ts";
 import type { Disk } from "../env/disk.ts";
-import type { Backend, KeyValue } from "./backend/backend.ts";
+import { type Backend, DamageError, type KeyValue } from "./backend/backend.ts";
 import { WriteBuffer } from "./backend/write-buffer.ts";
 import type { Entry, HardState, Identity, LogBase } from "./model.ts";
 import type { SnapshotRecord, WalBatch } from "./wal/record.ts";
-import { WalError } from "./wal/segment.ts";
+import { WalDamageError, WalError } from "./wal/segment.ts";
 import { openSnapshotFiles, type ReceivedSnapshot, type SnapshotFiles, type StoreCopy } from "./wal/snapshot-files.ts";
 import { type AppendDone, type OpenedWal, openWal, type Wal } from "./wal/wal.ts";
 
@@ -59,6 +59,8 @@ export interface StorageOptions {
   readonly clock: Clock;
   /** Opens the store in this file of the disk's. */
   readonly openBackend: (name: string) => Promise<Backend>;
+  /** Verifies a received snapshot's file and returns the commit it holds, so that a damaged one never replaces the store. */
+  readonly verifySnapshot?: (name: string) => Promise<LogBase | null>;
   /** The store failed: no promise can be kept any more. */
   readonly failed: (error: Error) => void;
   /** Told how long each commit of the store took until it was durable. */
@@ -81,14 +83,14 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
   const backend = await openBackend(files.storeName);
   const begins = opened.snapshot?.base.index ?? 0;
   if ((backend.base?.index ?? 0) < begins)
-    throw new WalError(
+    throw new WalDamageError(
       `${files.storeName}: the store has entries up to ${backend.base?.index ?? 0} only, and the log begins behind ${begins}`,
     );
   // A founder's store is written before its log. Otherwise only synced entries are applied; that their records seem torn is damage.
   const founded = opened.snapshot === null ? (options.founding?.base.index ?? 0) : 0;
   const ends = Math.max(founded, begins + opened.entries.length);
   if ((backend.base?.index ?? 0) > ends)
-    throw new WalError(
+    throw new WalDamageError(
       `wal: the end of the log is lost: its last entry is ${ends}, and ${files.storeName} has entries up to ${backend.base?.index}`,
     );
   const storage = new Storage(options, opened, files, backend);
@@ -170,7 +172,13 @@ export class Storage implements MemberStorage {
   }
 
   receiveSnapshot(base: LogBase, bytes: number): Promise<ReceivedSnapshot> {
-    return this.#files.receive(base, bytes);
+    const { verifySnapshot } = this.#options;
+    if (verifySnapshot === undefined) return this.#files.receive(base, bytes);
+    return this.#files.receive(base, bytes, async (name) => {
+      const held = await verifySnapshot(name);
+      if (held?.index !== base.index || held.term !== base.term)
+        throw new DamageError(name, `it holds entries up to ${held?.index ?? 0}, announced were ${base.index}`);
+    });
   }
 
   /** Makes what was received the store, once the log's record of it is synced. What was applied and not durable is gone. */

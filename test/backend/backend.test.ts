@@ -496,13 +496,16 @@ test("LMDB: a file that is no database, or cut, is refused with its name", async
   await backend.close();
   const whole = readFileSync(path);
   for (const [bytes, message] of [
-    [Buffer.from("no database".repeat(1000)), /^BackendError: .*db: not a database/],
-    [Buffer.from("short"), /^BackendError: .*db: not a database/],
-    [whole.subarray(0, 9000), /^BackendError: .*db: cut: 9000 bytes of/],
-    [Buffer.concat([whole.subarray(0, 4096), Buffer.alloc(9000)]), /^BackendError: .*db: not a database/],
+    [Buffer.from("no database".repeat(1000)), /^BackendError: .*db: damaged: not an LMDB database/],
+    [Buffer.from("short"), /^BackendError: .*db: damaged: not an LMDB database/],
+    [whole.subarray(0, 9000), /^BackendError: .*db: damaged: truncated: 9000 bytes of/],
+    [
+      Buffer.concat([whole.subarray(0, 4096), Buffer.alloc(9000)]),
+      /^BackendError: .*db: damaged: not an LMDB database/,
+    ],
     [
       Buffer.concat([whole.subarray(0, 8192), Buffer.alloc(whole.length - 8192, "x")]),
-      /db: damaged: where its first page/,
+      /db: damaged: page \d+ has a wrong header/,
     ],
   ] as const) {
     writeFileSync(path, bytes);

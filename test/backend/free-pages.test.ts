@@ -34,7 +34,7 @@ test("a copy of a defragmented store takes such a commit from anybody, as from a
     encoding: "binary",
   });
   const names = [...copy.getKeys()];
-  assert.equal(names.length, ENTRIES + 1);
+  assert.equal(names.length, ENTRIES + 2);
   await copy.batch(() => {
     for (const name of names.slice(1)) void copy.remove(name);
   });
@@ -73,7 +73,7 @@ test("a file that ends before pages which a commit took and gave back is whole; 
   assert.deepEqual(again.range("key", {}), [{ key, value: VALUE }]);
   await again.close();
   truncateSync(path, size - 1);
-  await assert.rejects(openLmdbBackend(path), /cut: \d+ bytes of \d+$/);
+  await assert.rejects(openLmdbBackend(path), /truncated: \d+ bytes of \d+$/);
 });
 
 function folderOf(context: TestContext): string {

@@ -181,7 +181,7 @@ test("what cannot be restored says why, and nothing is left of it", async (conte
   await refuses(/snap: no SHA-256 is behind it: .* --skip-hash-check takes it as it is$/, whole.subarray(0, -32));
   await refuses(/snap: cut off: \d+ bytes are wanted, and there are \d+$/, whole.subarray(0, -4128), asItIs);
   await refuses(/snap: empty$/, Buffer.alloc(0), asItIs);
-  await refuses(/snap: not a database of LMDB's$/, sum, asItIs);
+  await refuses(/snap: damaged: not an LMDB database \(meta page 0\)$/, sum, asItIs);
   await refuses(/^--wal-dir: the log lies in --data-dir: leave it out$/, whole, { flags: { "wal-dir": "x" } });
   await refuses(/^--initial-cluster has no entry for --name n2/, whole, {
     flags: { name: "n2", "initial-cluster": "n1=http://127.0.0.1:1" },

@@ -122,7 +122,7 @@ test("status says of a damaged or absent file what it is", async (context) => {
   writeFileSync(path, "");
   assert.deepEqual(await status(), failure(`${path}: empty`, 1));
   writeFileSync(path, Buffer.concat([STORE, SUM]));
-  assert.deepEqual(await status(), failure(`${path}: not a database of LMDB's`, 1));
+  assert.deepEqual(await status(), failure(`${path}: damaged: not an LMDB database (meta page 0)`, 1));
   const bare = await etcdctl(member.endpoint, ["snapshot", "status"]);
   assert.deepEqual(bare, failure("snapshot status requires exactly one argument", 128));
 });

@@ -94,5 +94,12 @@ export class BackendError extends Error {
   override readonly name = "BackendError";
 }
 
+/** A file does not hold what was written to it. No retry helps, and it is never the result of a request. */
+export class DamageError extends BackendError {
+  constructor(path: string, what: string) {
+    super(`${path}: damaged: ${what}`);
+  }
+}
+
 /** For whoever reads a view that is over. */
 export const VIEW_IS_OVER = "the store was closed, or another is taking its place";

@@ -16,6 +16,11 @@ export function encodeBase({ index, term, configuration }: LogBase): Uint8Array 
   return bytes;
 }
 
+/** Whether `decodeBase` can read these bytes. */
+export function isEncodedBase({ length }: Uint8Array): boolean {
+  return length >= FIXED_BYTES && (length - FIXED_BYTES) % ID_BYTES === 0;
+}
+
 export function decodeBase(bytes: Uint8Array): LogBase {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const ids: MemberId[] = [];

@@ -7,7 +7,7 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { DirectoryInUse, type DirectoryLock, lockDirectory } from "../../env/node/disk.ts";
 import type { Trace } from "../../env/trace.ts";
 import { BackendError } from "../backend/backend.ts";
-import { openLmdbBackend } from "../backend/lmdb.ts";
+import { openLmdbBackend, verifyLmdbFile } from "../backend/lmdb.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMember, Identity } from "../model.ts";
 import { standAlone } from "../standing-alone.ts";
@@ -99,8 +99,13 @@ export async function openData(
       openBackend: async (name) => {
         // LMDB maps a file that it has just made: without room for that the system ends the process.
         if (isDiskFull(folder)) throw new BackendError(`${name} is not opened on a full disk`);
-        return openLmdbBackend(join(folder, name), backend);
+        return openLmdbBackend(join(folder, name), {
+          decisions: backend,
+          damaged: (error) => events.failed(error),
+          migrated: () => trace.info("added checksums to a store that an earlier release wrote", { file: name }),
+        });
       },
+      verifySnapshot: (name) => verifyLmdbFile(join(folder, name)),
       failed: (error) => events.failed(error),
       committed: (seconds) => events.committed(seconds),
       commitMs: config.backendCommitMs,
@@ -124,7 +129,9 @@ export async function openData(
     };
   } catch (error) {
     if (error instanceof WalError || error instanceof BackendError || isSystemError(error))
-      throw new EnvironmentError(storageFailure(disksOf(config), `the log in ${config.dataDir} cannot be used`, error));
+      throw new EnvironmentError(
+        storageFailure(disksOf(config), `the data in ${config.dataDir} cannot be used`, error),
+      );
     throw error;
   }
 }

@@ -1,4 +1,6 @@
 import { statfsSync } from "node:fs";
+import { DamageError } from "../backend/backend.ts";
+import { WalDamageError } from "../wal/segment.ts";
 
 /** The surroundings do not let the server run: one line, exit code 69. */
 export class EnvironmentError extends Error {
@@ -20,11 +22,17 @@ export function isSystemError(error: unknown): boolean {
 /** With less than that a disk is full: a database's page and a record of the log are no more. */
 const FULL_BELOW_BYTES = 256 * 1024;
 
+const AFTER_DAMAGE =
+  "Check the disk, then replace this member (member remove, member add, start with an empty data directory) " +
+  "or, if no quorum is left, restore a backup";
+
 /**
- * One line about a storage that failed: `what` and why, or what to do when the disk of one of its directories is full. LMDB does not say
- * why it cannot write.
+ * One line about a storage that failed: `what` and why, and what to do when its data is damaged or the disk of one of its directories is
+ * full. LMDB does not say why it cannot write.
  */
 export function storageFailure(directories: readonly string[], what: string, error: unknown): string {
+  if (error instanceof DamageError || error instanceof WalDamageError)
+    return `${what}: ${error.message}. ${AFTER_DAMAGE}`;
   const full = directories.find(isDiskFull) ?? (isNoSpace(error) ? directories.join(" or ") : null);
   if (full === null) return `${what}: ${messageOf(error)}`;
   return (

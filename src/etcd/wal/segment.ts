@@ -29,6 +29,9 @@ export class WalError extends Error {
   override readonly name = "WalError";
 }
 
+/** The log, or a file that it records, does not hold what was written, and no crash explains it. */
+export class WalDamageError extends WalError {}
+
 export interface Segment {
   readonly file: string;
   readonly sequence: number;
@@ -201,7 +204,7 @@ function beginSegment(
   const number = before?.number ?? (sequence === FIRST_SEQUENCE ? FIRST_BATCH : head.batchNumber);
   const chain = before?.chain ?? (sequence === FIRST_SEQUENCE ? 0 : head.chain);
   if (head.sequence !== sequence || head.batchNumber !== number || head.chain !== chain) {
-    throw new WalError(`${file}: this segment does not continue the one before it; the log is corrupt`);
+    throw new WalDamageError(`${file}: this segment does not continue the one before it; the log is corrupt`);
   }
   return {
     segment: { file, sequence, firstIndex: head.firstIndex },
@@ -251,7 +254,7 @@ function endOf(bytes: Uint8Array, { position, broken, isFirst, unsealedFrom }: B
 }
 
 export function missingSegment(path: string, sequence: number): WalError {
-  return new WalError(`${path}: segment ${sequence} of the log is missing`);
+  return new WalDamageError(`${path}: segment ${sequence} of the log is missing`);
 }
 
 function checkIdentity(file: string, found: Identity, wanted: Identity): void {
@@ -263,7 +266,7 @@ function checkIdentity(file: string, found: Identity, wanted: Identity): void {
 }
 
 function corruption(file: string, { broken, offset }: Broken, why: string): WalError {
-  return new WalError(`${file}: corrupt at offset ${offset} (${broken}): not a torn end, because ${why}`);
+  return new WalDamageError(`${file}: corrupt at offset ${offset} (${broken}): not a torn end, because ${why}`);
 }
 
 // -------------------------------------------------------------------------------------------------------------- repair

@@ -8,7 +8,7 @@
  *   <index>-<term>.snap       a copy that an earlier version made and kept
  *
  *   copy      write making.tmp -> open -> remove the name: the system frees the file when it is closed, or its process has ended
- *   receive   write receiving.tmp -> sync -> rename -> sync of the directory -> record in the log, synced -> rename to db -> sync
+ *   receive   write receiving.tmp -> sync -> verify -> rename -> sync of the directory -> record in the log, synced -> rename to db -> sync
  *
  * Whoever starts again finishes the last steps when the log has the record, and removes every other file. What ends in .tmp nobody
  * will ever miss.
@@ -18,7 +18,7 @@ import { crc32c } from "../../base/crc32c.ts";
 import type { Disk, DiskFile } from "../../env/disk.ts";
 import type { LogBase } from "../model.ts";
 import type { SnapshotRecord } from "./record.ts";
-import { WalError } from "./segment.ts";
+import { WalDamageError } from "./segment.ts";
 
 /** The store as of one moment, for whoever has it open: nothing of it is left behind. */
 export interface StoreCopy {
@@ -111,8 +111,8 @@ export class SnapshotFiles {
     }
   }
 
-  /** Begins to receive the leader's snapshot, of so many bytes: one at a time. */
-  async receive(base: LogBase, bytes: number): Promise<ReceivedSnapshot> {
+  /** Begins to receive the leader's snapshot, of so many bytes: one at a time. `verify` is given the whole file, and may reject it. */
+  async receive(base: LogBase, bytes: number, verify?: (name: string) => Promise<void>): Promise<ReceivedSnapshot> {
     await this.checkRoom("the leader's snapshot", bytes);
     const name = `${this.#directory}/${RECEIVING}`;
     await this.#removeIfThere(name);
@@ -120,6 +120,7 @@ export class SnapshotFiles {
     const received = this.receivedName(base);
     return new ReceivedSnapshot(base, file, {
       complete: async () => {
+        await verify?.(name);
         await this.#disk.rename(name, received);
         await this.#disk.syncDirectory(this.#directory);
       },
@@ -181,7 +182,7 @@ export class ReceivedSnapshot {
     await this.#file.write(bytes, at);
   }
 
-  /** All is there and durable: what the log is to record. Rejects, and leaves nothing, when the disk fails. */
+  /** All is there and durable: what the log is to record. Rejects, and leaves nothing, when the disk fails or the file is damaged. */
   async finish(): Promise<SnapshotRecord> {
     this.#ended = true;
     try {
@@ -214,9 +215,9 @@ async function checkFile(disk: Disk, name: string, recorded: { bytes: number; ch
       at += bytes.length;
       if (bytes.length < CHUNK_BYTES) break;
     }
-    if (at !== recorded.bytes) throw new WalError(`${name}: damaged: ${at} bytes of ${recorded.bytes}`);
+    if (at !== recorded.bytes) throw new WalDamageError(`${name}: damaged: ${at} bytes of ${recorded.bytes}`);
     if (checksum !== recorded.checksum)
-      throw new WalError(`${name}: damaged: its checksum is not what the log records`);
+      throw new WalDamageError(`${name}: damaged: its checksum is not what the log records`);
   } finally {
     await file.close();
   }

@@ -1,0 +1,89 @@
+/** The `lmdb` package as the backend uses it: how a file is opened, and what the package has but does not declare. */
+import { open, type RootDatabase, type Transaction } from "lmdb";
+import { copyOf } from "../../../base/shared-bytes.ts";
+import { BackendError } from "../backend.ts";
+import type { Name } from "./layout.ts";
+import { META_PAGES } from "./pages.ts";
+
+export type Database = RootDatabase<Uint8Array, Name> & Undeclared;
+
+interface Undeclared {
+  getBinaryFast(name: Name, options: { readonly transaction: Transaction }): Uint8Array | undefined;
+  put(name: Name, value: Uint8Array, options: { readonly append: true }): Promise<boolean>;
+}
+
+/** In pages. */
+interface TreeStats {
+  readonly treeBranchPageCount: number;
+  readonly treeLeafPageCount: number;
+  readonly overflowPages: number;
+}
+
+interface RawStats {
+  readonly pageSize: number;
+  readonly lastPageNumber: number;
+  readonly lastTxnId: number;
+  /** The tree of the records, and that of the free lists. */
+  readonly root: TreeStats;
+  readonly free: TreeStats & { readonly entryCount: number };
+}
+
+/** As of the last commit. */
+export interface Stats {
+  readonly sizeBytes: number;
+  readonly sizeInUseBytes: number;
+  readonly freeLists: number;
+  readonly transaction: number;
+}
+
+const KEYS = {
+  writeKey([bucket, key]: Name, target: Uint8Array, start: number): number {
+    target[start] = bucket;
+    target.set(key, start + 1);
+    return start + 1 + key.length;
+  },
+  readKey(source: Uint8Array, start: number, end: number): Name {
+    return [source[start] as number, copyOf(source, start + 1, end)];
+  },
+};
+/** A decoded value is a view of LMDB's memory, valid until the next read. */
+const VALUES = {
+  encode: (value: Uint8Array): Uint8Array => value,
+  decode: (source: Uint8Array, size: number): Uint8Array => new Uint8Array(source.buffer, source.byteOffset, size),
+};
+
+/** The file must be verified, or absent: LMDB crashes over a damaged one. Throws `BackendError`. */
+export function openDatabase(path: string, readOnly: boolean): Database {
+  try {
+    return open<Uint8Array, Name>({
+      path,
+      noSubdir: true,
+      readOnly,
+      encoder: VALUES,
+      keyEncoder: KEYS,
+      cache: false,
+      overlappingSync: false,
+      separateFlushed: true,
+    }) as Database;
+  } catch (error) {
+    throw new BackendError(`${path}: ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
+
+export function statsOf(database: Database): Stats {
+  const { pageSize, lastPageNumber, lastTxnId, root, free } = database.getStats() as RawStats;
+  const pages = [root, free].map((tree) => tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages);
+  const inUse = META_PAGES + pages.reduce((sum, count) => sum + count);
+  return {
+    sizeBytes: (lastPageNumber + 1) * pageSize,
+    sizeInUseBytes: inUse * pageSize,
+    freeLists: free.entryCount,
+    transaction: lastTxnId,
+  };
+}
+
+/** LMDB's error names a promise for the cause, which may never say it and which nobody else awaits. LMDB prints the cause itself. */
+export function throwCommitFailure(error: unknown): never {
+  (error as { commitError?: Promise<unknown> }).commitError?.catch(() => {});
+  throw new BackendError("a commit of the store could not be written");
+}

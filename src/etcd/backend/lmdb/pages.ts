@@ -1,0 +1,302 @@
+/**
+ * Reads an LMDB file by its pages, without LMDB, and checks its structure on the way. LMDB trusts its file: over a damaged page it
+ * crashes or silently skips records. Opening one also blocks the event loop for 10 ms and more.
+ */
+import { readSync } from "node:fs";
+import { open as openFile } from "node:fs/promises";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { DamageError } from "../backend.ts";
+
+/** A file begins with them; the one with the newer transaction counts. */
+export const META_PAGES = 2;
+/** Offsets in a meta page. */
+const META = { bytes: 168, magic: 24, version: 28, pageBytes: 48, free: 48, main: 96, lastPage: 144, transaction: 152 };
+const MAGIC = 0xbeefc0de;
+const DATA_VERSION = 2;
+/** Offsets in a meta page's description of a tree. */
+const TREE = { flags: 4, depth: 6, entries: 32, root: 40 } as const;
+/** The free list's tree has integer keys, and also carries the environment's flags, of which only "no subdirectory" may be set. */
+const FREE_FLAGS = 0x4008;
+/** Offsets in any page, which begins with its own number. `lower`, `upper` and the offsets of nodes count from the header's end. */
+const PAGE = { bytes: 24, transaction: 8, flags: 18, lower: 20, upper: 22, overflowPages: 20 } as const;
+const KIND = { branch: 1, leaf: 2, overflow: 4, meta: 8 } as const;
+/** A node's header holds a page number (branch) or the size of the value (leaf). The key follows, and in a leaf the value. */
+const NODE = { bytes: 8, flags: 4, keyBytes: 6, isLarge: 1 } as const;
+/** In place of a large value: the first of its overflow pages, and how many there are. */
+const OVERFLOW = { bytes: 24, pages: 16 } as const;
+const DEPTH_MAX = 32;
+/** Read between two turns of the event loop: 2 to 3 ms of work. */
+const SLICE_BYTES = 1024 ** 2;
+
+/** The bytes are valid only until it returns. `transaction`: the one that wrote the record's page. */
+export type RecordVisitor = (key: Uint8Array, value: Uint8Array, transaction: number) => void;
+
+interface Tree {
+  readonly root: number;
+  readonly depth: number;
+  readonly entries: number;
+}
+
+interface Meta {
+  readonly pageBytes: number;
+  readonly lastPage: number;
+  readonly transaction: number;
+  readonly main: Tree;
+  readonly free: Tree;
+}
+
+/** One tree's traversal. */
+interface Walk {
+  readonly depth: number;
+  readonly compare: (a: Uint8Array, b: Uint8Array) => number;
+  readonly visit: RecordVisitor;
+  entries: number;
+}
+
+/**
+ * Visits every record of the file's newest transaction in key order, in slices, with memory for one value and one byte per page. Rejects
+ * with `DamageError` when the structure is broken, with the system's error when the file cannot be read.
+ */
+export async function readRecords(path: string, visit: RecordVisitor): Promise<void> {
+  const file = await openFile(path, "r");
+  try {
+    const reader = new PageReader(path, file.fd, (await file.stat()).size);
+    for (const _ of reader.read(visit)) await nextTurn();
+  } finally {
+    await file.close();
+  }
+}
+
+class PageReader {
+  readonly #path: string;
+  readonly #descriptor: number;
+  readonly #fileBytes: number;
+  readonly #meta: Meta;
+  /** Per page of the file: 1 once it was found in a tree or in the free list. */
+  readonly #isTaken: Uint8Array;
+  /** One page per level of the tree. */
+  readonly #levels: Uint8Array[] = [];
+  #large = new Uint8Array(0);
+  #sliceBytes = 0;
+
+  constructor(path: string, descriptor: number, fileBytes: number) {
+    this.#path = path;
+    this.#descriptor = descriptor;
+    this.#fileBytes = fileBytes;
+    this.#meta = this.#newestMeta();
+    this.#isTaken = new Uint8Array(Math.floor(fileBytes / this.#meta.pageBytes));
+  }
+
+  /** Yields between slices. */
+  *read(visit: RecordVisitor): Generator<void> {
+    const { free, main, lastPage } = this.#meta;
+    const runs: number[] = [];
+    yield* this.#tree(free, compareIntegers, (_, list) => this.#addFreeRuns(list, runs));
+    yield* this.#tree(main, compareBytes, visit);
+    // LMDB does not write pages that a transaction took and gave back, so the file may end before its last page.
+    const filePages = this.#isTaken.length;
+    let missing = lastPage + 1 - filePages;
+    for (let at = 0; at < runs.length; at += 2) {
+      const [first, end] = [runs[at] as number, runs[at + 1] as number];
+      missing -= Math.max(0, end - Math.max(first, filePages));
+      // The next commit would overwrite it, or write it twice.
+      if (!this.#take(first, Math.min(end, filePages)))
+        throw this.#damage(`the free list has a page in use near ${first}`);
+    }
+    if (missing > 0) throw this.#truncated();
+  }
+
+  #newestMeta(): Meta {
+    const first = this.#metaAt(0, 0);
+    const second = this.#metaAt(1, first.pageBytes);
+    const [older, newer] = second.transaction > first.transaction ? [first, second] : [second, first];
+    // Commits alternate between the two pages. In a new or defragmented file the other one is blank.
+    const isInTurn = newer.transaction % 2 === (newer === first ? 0 : 1);
+    const isNext = older.transaction === 0 || older.transaction === newer.transaction - 1;
+    if (!isInTurn || !isNext || first.pageBytes !== second.pageBytes) throw this.#damage("its meta pages disagree");
+    return newer;
+  }
+
+  #metaAt(number: number, offset: number): Meta {
+    const bytes = new Uint8Array(META.bytes);
+    const isWhole = readSync(this.#descriptor, bytes, 0, META.bytes, offset) === META.bytes;
+    if (!isWhole || uint32(bytes, META.magic) !== MAGIC)
+      throw this.#damage(`not an LMDB database (meta page ${number})`);
+    const pageBytes = uint32(bytes, META.pageBytes);
+    const transaction = uint64(bytes, META.transaction);
+    const isValid =
+      uint16(bytes, PAGE.flags) === KIND.meta &&
+      uint32(bytes, META.version) === DATA_VERSION &&
+      uint16(bytes, META.free + TREE.flags) === FREE_FLAGS &&
+      uint16(bytes, META.main + TREE.flags) === 0 &&
+      [4096, 8192, 16_384, 32_768, 65_536].includes(pageBytes) &&
+      Number.isSafeInteger(transaction);
+    if (!isValid) throw this.#damage(`meta page ${number} is invalid`);
+    const tree = (at: number): Tree => ({
+      root: uint64(bytes, at + TREE.root),
+      depth: uint16(bytes, at + TREE.depth),
+      entries: uint64(bytes, at + TREE.entries),
+    });
+    const lastPage = uint64(bytes, META.lastPage);
+    return { pageBytes, lastPage, transaction, main: tree(META.main), free: tree(META.free) };
+  }
+
+  *#tree({ root, depth, entries }: Tree, compare: Walk["compare"], visit: RecordVisitor): Generator<void> {
+    const walk: Walk = { depth, compare, visit, entries: 0 };
+    if (depth > DEPTH_MAX) throw this.#damage(`its meta page gives a tree ${depth} levels`);
+    // An empty tree has all ones in place of a root.
+    if (root !== 2 ** 64) yield* this.#page(walk, root, 1, null, null);
+    if (walk.entries !== entries) throw this.#damage(`a tree has ${walk.entries} records, expected ${entries}`);
+  }
+
+  /** The page's keys must lie in [from, to); null is unbounded. */
+  *#page(walk: Walk, number: number, level: number, from: Uint8Array | null, to: Uint8Array | null): Generator<void> {
+    const isLeaf = level >= walk.depth;
+    const page = this.#levels[level] ?? new Uint8Array(this.#meta.pageBytes);
+    this.#levels[level] = page;
+    this.#readPages(page, number, 1, isLeaf ? KIND.leaf : KIND.branch);
+    const nodes = this.#nodesOf(page, number, isLeaf);
+    const keys = nodes.map((node) => page.subarray(node + NODE.bytes, keyEnd(page, node)));
+    // The first key of a branch is implied by its parent.
+    if (!isAscending(isLeaf ? keys : keys.slice(1), from, to, walk.compare))
+      throw this.#damage(`the keys of page ${number} are out of order`);
+    const transaction = uint64(page, PAGE.transaction);
+    for (let at = 0; at < nodes.length; at++) {
+      const [node, key] = [nodes[at] as number, keys[at] as Uint8Array];
+      if (isLeaf) {
+        walk.visit(key, this.#valueOf(page, node), transaction);
+        walk.entries++;
+      } else {
+        const child = uint32(page, node) + uint16(page, node + NODE.flags) * 2 ** 32;
+        yield* this.#page(walk, child, level + 1, at === 0 ? from : key, keys[at + 1] ?? to);
+      }
+      if (this.#sliceBytes < SLICE_BYTES) continue;
+      this.#sliceBytes = 0;
+      yield;
+    }
+  }
+
+  /** The offsets of a page's nodes, which together must fill it from `upper` to its end. */
+  #nodesOf(page: Uint8Array, number: number, isLeaf: boolean): readonly number[] {
+    const [lower, upper] = [PAGE.bytes + uint16(page, PAGE.lower), PAGE.bytes + uint16(page, PAGE.upper)];
+    const nodes: number[] = [];
+    let isValid = lower > PAGE.bytes && lower % 2 === 0 && lower <= upper && upper <= page.length;
+    let used = 0;
+    for (let at = PAGE.bytes; isValid && at < lower; at += 2) {
+      const node = PAGE.bytes + uint16(page, at);
+      const flags = isLeaf ? uint16(page, node + NODE.flags) : 0;
+      const valueBytes = flags === NODE.isLarge ? OVERFLOW.bytes : uint32(page, node);
+      const end = keyEnd(page, node) + (isLeaf ? valueBytes : 0);
+      isValid = node >= upper && end <= page.length && flags <= NODE.isLarge;
+      used += end - node + ((end - node) % 2);
+      nodes.push(node);
+    }
+    if (!isValid || used !== page.length - upper) throw this.#damage(`page ${number} is malformed`);
+    return nodes;
+  }
+
+  #valueOf(page: Uint8Array, node: number): Uint8Array {
+    const [start, bytes] = [keyEnd(page, node), uint32(page, node)];
+    if (uint16(page, node + NODE.flags) !== NODE.isLarge) return page.subarray(start, start + bytes);
+    const [first, pages] = [uint64(page, start), uint64(page, start + OVERFLOW.pages)];
+    const end = PAGE.bytes + bytes;
+    if (end > pages * this.#meta.pageBytes) throw this.#damage(`the value at page ${first} exceeds its pages`);
+    this.#checkBounds(first, pages);
+    if (end > this.#large.length) this.#large = new Uint8Array(end);
+    this.#readPages(this.#large.subarray(0, end), first, pages, KIND.overflow);
+    if (uint32(this.#large, PAGE.overflowPages) !== pages) throw this.#damage(`page ${first} is malformed`);
+    return this.#large.subarray(PAGE.bytes, end);
+  }
+
+  /** Fills `target` from a run of pages that nothing else may refer to: that also ends a cycle. */
+  #readPages(target: Uint8Array, first: number, pages: number, kind: number): void {
+    this.#checkBounds(first, pages);
+    if (!this.#take(first, first + pages)) throw this.#damage(`page ${first} is used twice`);
+    const bytes = readSync(this.#descriptor, target, 0, target.length, first * this.#meta.pageBytes);
+    if (bytes < target.length) throw this.#truncated();
+    this.#sliceBytes += bytes;
+    const isNewer = uint64(target, PAGE.transaction) > this.#meta.transaction;
+    if (uint64(target, 0) !== first || uint16(target, PAGE.flags) !== kind || isNewer)
+      throw this.#damage(`page ${first} has a wrong header`);
+  }
+
+  #checkBounds(first: number, pages: number): void {
+    if (first < META_PAGES || first + pages - 1 > this.#meta.lastPage)
+      throw this.#damage(`page ${first} is out of range`);
+    if (first + pages > this.#isTaken.length) throw this.#truncated();
+  }
+
+  /** False when one of the pages [first, end) was taken already. */
+  #take(first: number, end: number): boolean {
+    for (let page = first; page < end; page++) {
+      if (this.#isTaken[page] === 1) return false;
+      this.#isTaken[page] = 1;
+    }
+    return true;
+  }
+
+  /**
+   * Adds the first and the end of each run of pages in a free list. After its length, a list holds page numbers; a negative entry is
+   * the length of the run that begins at the next one, and 0 is padding.
+   */
+  #addFreeRuns(list: Uint8Array, runs: number[]): void {
+    const end = 8 * (1 + uint64(list, 0));
+    if (end > list.length) throw this.#damage("the free list is malformed");
+    for (let at = 8, pages = 1; at < end; at += 8) {
+      const entry = uint32(list, at) + (uint32(list, at + 4) | 0) * 2 ** 32;
+      if (entry > 0 && (entry < META_PAGES || entry + pages - 1 > this.#meta.lastPage))
+        throw this.#damage(`the free list has page ${entry}, which is out of range`);
+      if (entry > 0) runs.push(entry, entry + pages);
+      pages = Math.max(1, -entry);
+    }
+  }
+
+  #truncated(): DamageError {
+    const { lastPage, pageBytes } = this.#meta;
+    return this.#damage(`truncated: ${this.#fileBytes} bytes of ${(lastPage + 1) * pageBytes}`);
+  }
+
+  #damage(what: string): DamageError {
+    return new DamageError(this.#path, what);
+  }
+}
+
+function keyEnd(page: Uint8Array, node: number): number {
+  return node + NODE.bytes + uint16(page, node + NODE.keyBytes);
+}
+
+function isAscending(
+  keys: readonly Uint8Array[],
+  from: Uint8Array | null,
+  to: Uint8Array | null,
+  compare: Walk["compare"],
+): boolean {
+  const [first, last] = [keys[0], keys.at(-1)];
+  if (first === undefined || last === undefined) return true;
+  if ((from !== null && compare(from, first) > 0) || (to !== null && compare(last, to) >= 0)) return false;
+  return keys.every((key, at) => at === 0 || compare(keys[at - 1] as Uint8Array, key) < 0);
+}
+
+/** For keys this short a loop is faster than a call of `Buffer.compare`. */
+function compareBytes(a: Uint8Array, b: Uint8Array): number {
+  const length = Math.min(a.length, b.length);
+  for (let at = 0; at < length; at++) if (a[at] !== b[at]) return (a[at] as number) - (b[at] as number);
+  return a.length - b.length;
+}
+
+function compareIntegers(a: Uint8Array, b: Uint8Array): number {
+  return uint64(a, 0) - uint64(b, 0);
+}
+
+/** Little-endian, like all that follow; bytes past the end read as 0. */
+function uint16(bytes: Uint8Array, at: number): number {
+  return (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
+}
+
+function uint32(bytes: Uint8Array, at: number): number {
+  return uint16(bytes, at) + uint16(bytes, at + 2) * 2 ** 16;
+}
+
+function uint64(bytes: Uint8Array, at: number): number {
+  return uint32(bytes, at) + uint32(bytes, at + 4) * 2 ** 32;
+}

@@ -1,0 +1,95 @@
+/**
+ * Verifies a whole store file against its manifest, before LMDB opens it or a copy of it is used.
+ *
+ * Releases without a manifest read and write these files too, after a rollback or from a snapshot, and leave the manifest as it was.
+ * Such a manifest is told from damage by the page that holds the log base: every commit of any release rewrites that page, and LMDB
+ * stamps it with the transaction's id, which the manifest records as well.
+ */
+import { equalBytes } from "../../../base/bytes.ts";
+import type { LogBase } from "../../model.ts";
+import { BackendError, BUCKETS, DamageError } from "../backend.ts";
+import { decodeBase, isEncodedBase } from "../base-codec.ts";
+import { decodeManifest, differenceOf, FORMAT_VERSION, type Manifest, type Totals } from "../manifest.ts";
+import { type Checksums, checksumOf, noChecksums } from "./checksums.ts";
+import { BASE_NAME, FORMER_NUMBER, MANIFEST_NAME, numberOf } from "./layout.ts";
+import { readRecords } from "./pages.ts";
+
+export interface VerifiedFile {
+  /** Null: nothing was ever committed. */
+  readonly base: LogBase | null;
+  readonly checksums: Checksums;
+  /**
+   * current: written by the last commit, and matches. matching: matches, but the pages were rewritten since, as by defragmenting.
+   * outdated: absent, or a release without checksums has changed the records since; only the file's structure was verified.
+   */
+  readonly manifest: "current" | "matching" | "outdated";
+}
+
+const BUCKET_OF = new Map(BUCKETS.map((bucket) => [numberOf(bucket), bucket]));
+
+/** Rejects with `DamageError`, with `BackendError` for a format that this version does not read, or with the system's error. */
+export function verifyFile(path: string): Promise<VerifiedFile> {
+  return verify(path, true);
+}
+
+/** As `verifyFile`, without the memory for a checksum per record. */
+export async function verifyTotals(
+  path: string,
+): Promise<Omit<VerifiedFile, "checksums"> & { readonly totals: Totals }> {
+  const { base, checksums, manifest } = await verify(path, false);
+  return { base, totals: checksums, manifest };
+}
+
+interface Head {
+  base: { readonly bytes: Uint8Array; readonly transaction: number } | null;
+  manifest: Manifest | null;
+}
+
+async function verify(path: string, fillsTables: boolean): Promise<VerifiedFile> {
+  const { tables, tallies } = noChecksums();
+  const head: Head = { base: null, manifest: null };
+  let records = 0;
+  await readRecords(path, (name, value, transaction) => {
+    const [number = -1, key] = [name[0], name.subarray(1)];
+    const place = records++;
+    if (place === 0) {
+      if (number !== BASE_NAME[0] || key.length > 0 || !isEncodedBase(value))
+        throw new DamageError(path, "its first record is not the applied index");
+      head.base = { bytes: value.slice(), transaction };
+    } else if (place === 1 && equalBytes(key, MANIFEST_NAME[1])) {
+      // Whatever its number: with a damaged one the file would pass for one without a manifest.
+      head.manifest = readManifest(path, number === MANIFEST_NAME[0] ? value : null);
+    } else {
+      const bucket = BUCKET_OF.get(number);
+      if (bucket === undefined) throw unknownBucket(path, number, head.manifest !== null);
+      const checksum = checksumOf(value);
+      tallies[bucket].add(key, checksum, 1);
+      if (fillsTables) tables[bucket].set(key, checksum);
+    }
+  });
+  const { base, manifest } = head;
+  if (base === null) return { base, checksums: noChecksums(), manifest: "current" };
+  const checksums = { baseChecksum: checksumOf(base.bytes), tallies, tables };
+  const found = { base: decodeBase(base.bytes), checksums };
+  if (manifest === null) return { ...found, manifest: "outdated" };
+  const difference = differenceOf(checksums, manifest);
+  if (manifest.transaction !== base.transaction)
+    return { ...found, manifest: difference === null ? "matching" : "outdated" };
+  if (difference !== null) throw new DamageError(path, difference);
+  return { ...found, manifest: "current" };
+}
+
+function readManifest(path: string, bytes: Uint8Array | null): Manifest {
+  const manifest = bytes === null ? null : decodeManifest(bytes);
+  if (manifest === null) throw new DamageError(path, "checksum mismatch in the manifest");
+  if (!("laterVersion" in manifest)) return manifest;
+  throw new BackendError(
+    `${path}: format version ${manifest.laterVersion} needs a later etcd-ts; this one reads up to ${FORMAT_VERSION}`,
+  );
+}
+
+function unknownBucket(path: string, number: number, hasManifest: boolean): BackendError {
+  return number === FORMER_NUMBER && !hasManifest
+    ? new BackendError(`${path}: an earlier version of this server wrote it, whose buckets were in another order`)
+    : new DamageError(path, `a record is in the unknown bucket ${number}`);
+}
