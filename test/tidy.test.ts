@@ -233,7 +233,14 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/harness/history",
   ],
   "src/harness/history": ["src/base", "src/env/node", "src/harness/model"],
-  "src/harness/checks": ["src/base", "src/proto", "src/harness/model", "src/harness/history", "src/harness/plan"],
+  "src/harness/checks": [
+    "src/base",
+    "src/proto",
+    "src/harness/model",
+    "src/harness/history",
+    "src/harness/plan",
+    "src/harness/figures",
+  ],
   "src/harness/figures": ["src/base", "src/harness/model", "src/harness/history"],
   "src/harness/report": [
     "src/base",

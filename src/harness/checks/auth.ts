@@ -1,4 +1,5 @@
 import { Operations } from "../history/operations.ts";
+import { exemptMembers } from "../model/exempt.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { count, Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
@@ -52,7 +53,8 @@ export const AUTH: CheckKind = {
     // Only who looks for strangers has users: a history by itself does not say.
     if (last === undefined)
       return findings.result(AUTH, 0, "unknown", `${count(findings.total, "request")} of users refused.`);
-    const asked = Object.values(last.members);
+    const exempt = exemptMembers(events, Object.keys(last.members));
+    const asked = Object.entries(last.members).flatMap(([name, answer]) => (exempt.includes(name) ? [] : [answer]));
     const refused = `${count(asked.filter((answer) => answer === REFUSED).length, "member")} refused a stranger`;
     const summary =
       findings.total > 0

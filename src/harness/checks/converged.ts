@@ -1,10 +1,11 @@
 import { Operations } from "../history/operations.ts";
 import type { RunEvent } from "../model/events.ts";
+import { exemptMembers } from "../model/exempt.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { StoreFacts } from "./facts.ts";
-import { answered as answeredWith, content, count, describe, Findings } from "./findings.ts";
+import { answered as answeredWith, content, count, describe, Findings, NO_QUORUM } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { groupedBy, type Rows, rowsWhere } from "./rows.ts";
 
@@ -40,10 +41,17 @@ export function checkConverged(
   const facts = StoreFacts.of(Operations.of(records), options.initialRevision);
   const findings = new Findings();
   const exclusive = options.exclusive ?? true;
-  const last = facts.revisions.reduce((a, b) => Math.max(a, b), options.initialRevision);
+  const { phase, revision, texts } = facts.operations;
+  // A fence for lagging watchers is written after the members have reported their revisions.
+  const last = facts.rows
+    .filter((row) => texts.phases.text(phase.get(row)) !== FINAL_PHASE)
+    .reduce((newest, row) => Math.max(newest, revision.get(row)), options.initialRevision);
   const needed = exclusive ? null : last;
-  const doubts = [checkMembers(events, options.members, needed, findings), checkFinalReads(facts, findings)];
-  const doubt = doubts.find((text) => text !== null) ?? null;
+  const exempt = exemptMembers(events, options.members);
+  const members = options.members.filter((member) => !exempt.includes(member));
+  const doubts = [checkMembers(events, members, exempt, needed, findings), checkFinalReads(facts, findings)];
+  const doubt = members.length === 0 ? null : (doubts.find((text) => text !== null) ?? null);
+  const who = exempt.length === 0 ? "All members" : `All members but ${exempt.join(", ")}, which refused to start,`;
   const writes = facts.owners.length;
   const broken = findings.total > 0 ? `The cluster did not come back whole: ${findings.earliest()[0]?.text}.` : null;
   return findings.result(
@@ -52,7 +60,8 @@ export function checkConverged(
     doubt === null ? "valid" : "unknown",
     broken ??
       doubt ??
-      `All members reached ${exclusive ? "the same revision" : `rev ${last}`} and ${count(writes, "acknowledged write")} survived.`,
+      (members.length === 0 ? NO_QUORUM : null) ??
+      `${who} reached ${exclusive ? "the same revision" : `rev ${last}`} and ${count(writes, "acknowledged write")} survived.`,
   );
 }
 
@@ -60,6 +69,7 @@ export function checkConverged(
 function checkMembers(
   events: readonly RunEvent[],
   members: readonly string[],
+  exempt: readonly string[],
   needed: number | null,
   findings: Findings,
 ): string | null {
@@ -74,13 +84,14 @@ function checkMembers(
     }
   }
   if (final === null) return "Nobody waited for the members to converge.";
-  const said = Object.entries(final.revisions).filter(([, revision]) => revision >= 0);
+  const said = Object.entries(final.revisions).filter(([name, revision]) => revision >= 0 && !exempt.includes(name));
   const silent = members.filter((member) => !said.some(([name]) => name === member));
   const shown = said.map(([member, revision]) => `${member} rev ${revision}`);
   const revisions = said.map(([, revision]) => revision);
   const apart = needed === null ? new Set(revisions).size > 1 : revisions.some((revision) => revision < needed);
   if (down.size > 0) return `${[...down].join(", ")} was down when the members should have converged.`;
   if (silent.length > 0 && !apart) return `${silent.join(", ")} did not say what revision it had reached.`;
+  if (apart && final.progressing === true) return `The members were still catching up: ${shown.join(", ")}.`;
   if (!apart) return final.converged ? null : "The members did not say in time that they had converged.";
   const what = needed === null ? "the same revision" : `rev ${needed}`;
   findings.add(`the members did not all reach ${what}: ${shown.join(", ")}`, [], final.atNs);

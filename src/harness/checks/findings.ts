@@ -85,3 +85,6 @@ export function answered(operation: OperationRecord, revision: number): string {
 export function content(key: string, kv: ObservedKeyValue | null): string {
   return kv === null ? `no ${key}` : `${key} = ${kv.value} (rev ${kv.modRevision}, version ${kv.version})`;
 }
+
+/** The summary of a check of the end state, when faults entitled a majority to refuse service. */
+export const NO_QUORUM = "Not required: the cluster has no quorum without the members that refused to start.";

@@ -1,7 +1,8 @@
 import { Operations } from "../history/operations.ts";
+import { exemptMembers } from "../model/exempt.ts";
 import { compactionOf, holdDifferentData } from "../model/hashes.ts";
 import { lacksWrites } from "../plan/checks.ts";
-import { count, Findings } from "./findings.ts";
+import { count, Findings, NO_QUORUM } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { rowsWhere } from "./rows.ts";
 
@@ -36,7 +37,10 @@ export const HASHES: CheckKind = {
     for (const { members, text, atNs } of readings)
       if (holdDifferentData(members)) findings.add(`members hold different data: ${text}`, [], atNs);
     if (findings.total > 0) return findings.result(HASHES, writes, "valid", "Members hold different data.");
-    const silent = header.members.filter((member) => (last.members[member] ?? null) === null);
+    const exempt = exemptMembers(events, header.members);
+    const members = header.members.filter((member) => !exempt.includes(member));
+    if (members.length === 0) return findings.result(HASHES, writes, "valid", NO_QUORUM);
+    const silent = members.filter((member) => (last.members[member] ?? null) === null);
     const compactions = new Set(
       Object.values(last.members).flatMap((hash) => (hash === null ? [] : compactionOf(hash))),
     );
@@ -49,7 +53,7 @@ export const HASHES: CheckKind = {
       );
     if (silent.length > 0)
       return findings.result(HASHES, writes, "unknown", `${silent.join(", ")} did not say a hash.`);
-    const whole = `${count(header.members.length, "member")} after ${count(writes, "acknowledged write")}`;
+    const whole = `${count(members.length, "member")} after ${count(writes, "acknowledged write")}`;
     return findings.result(HASHES, writes, "valid", `One hash on ${whole}.`);
   },
 };

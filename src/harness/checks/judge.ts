@@ -6,6 +6,7 @@ import type { Verdict, VerdictKind } from "../model/verdict.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import type { CheckOptions, RunRecords, RunTables } from "./kind.ts";
 import { checkLinearizable } from "./linearizable.ts";
+import { checkLiveness, type LivenessOptions } from "./liveness.ts";
 import { DEFAULT_STEPS } from "./partitions.ts";
 import { silentPhases } from "./silence.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
@@ -31,6 +32,8 @@ export interface JudgeOptions {
   readonly leases?: number;
   /** Faults compacted, too. */
   readonly othersCompact?: boolean;
+  /** Absent for a history without its run, which does not say when faults were active. */
+  readonly liveness?: LivenessOptions;
 }
 
 const LIMIT_MS = 20_000;
@@ -79,6 +82,7 @@ export function judge(all: RunRecords | RunTables, options: JudgeOptions): Verdi
     crashed: crashes.map(({ member }) => member),
     crashReasons: crashes.flatMap(({ reason }) => reason ?? []),
     doubts: [...(options.doubts ?? []), ...records.events.flatMap(doubtOf)],
+    liveness: options.liveness === undefined ? [] : checkLiveness(records, options.liveness),
   });
 }
 

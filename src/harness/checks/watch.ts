@@ -1,5 +1,6 @@
 import { Operations } from "../history/operations.ts";
 import { WatchEvents } from "../history/watch-events.ts";
+import { exemptMembers } from "../model/exempt.ts";
 import type { OperationRecord, WatchEventRecord, WatcherRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
@@ -44,7 +45,13 @@ export interface WatchOptions {
    * At the end watchers were given time to catch up: from then on each answers for every acknowledged write. Null when nobody
    * waited: what came after a watcher's last event is not judged. A watcher on a member that was silent by then proves nothing.
    */
-  readonly waited: { readonly silentMembers: readonly string[] } | null;
+  readonly waited: {
+    readonly silentMembers: readonly string[];
+    /** Their watchers need not catch up. */
+    readonly exemptMembers?: readonly string[];
+    /** Events were still arriving when the wait ended. */
+    readonly progressing?: boolean;
+  } | null;
 }
 
 export const WATCH: CheckKind = {
@@ -146,11 +153,15 @@ function checkTails(
       doubt = `nothing is recorded of watcher ${watcher}`;
       continue;
     }
-    if (options.waited === null) continue;
+    if (options.waited === null || options.waited.exemptMembers?.includes(session.member)) continue;
     const owed = newestOwed(session, truth);
     if (owed < 0) continue;
     if (options.waited.silentMembers.includes(session.member)) {
       doubt = `${session.member} was silent at the end, and watcher ${watcher} with it`;
+      continue;
+    }
+    if (options.waited.progressing === true) {
+      doubt = `watcher ${watcher} on ${session.member} was still catching up when the wait ended`;
       continue;
     }
     const operation = operations.record(changes.write.get(owed));
@@ -175,7 +186,12 @@ function newestOwed(session: Session, { byRevision, changes, operations }: Truth
 
 /** Whether watchers were given time to catch up, and which members were silent by then. */
 function waitedFor({ events, header }: RunTables): WatchOptions["waited"] {
-  if (!events.some((event) => event.kind === "watchers-waited")) return null;
-  const revisions = events.find((event) => event.kind === "converged")?.revisions ?? {};
-  return { silentMembers: header.members.filter((member) => (revisions[member] ?? -1) < 0) };
+  const waited = events.find((event) => event.kind === "watchers-waited");
+  if (waited === undefined) return null;
+  const { revisions = {}, unserved = {} } = events.find((event) => event.kind === "converged") ?? {};
+  return {
+    silentMembers: header.members.filter((member) => (revisions[member] ?? -1) < 0 || unserved[member] === "reads"),
+    exemptMembers: exemptMembers(events, header.members),
+    progressing: waited.progressing === true,
+  };
 }

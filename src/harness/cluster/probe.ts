@@ -84,6 +84,14 @@ export class MemberProbe {
     );
   }
 
+  /** Whether it commits a write in time. Deletes a key that does not exist, which leaves the revision as it is. */
+  async servesWrites(timeoutMs: number): Promise<boolean> {
+    return await this.#client.kv.deleteRange({ key: PROBED.key }, { timeoutMs }).then(
+      () => true,
+      () => false,
+    );
+  }
+
   /** Whether it answers such a read of somebody who has not logged in; null: it does not say. */
   async servesStrangers(): Promise<boolean | null> {
     const stranger = this.#connect(undefined);

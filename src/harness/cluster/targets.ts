@@ -8,7 +8,7 @@ import { dialerEnvironment, peerAuthority } from "./dialer.ts";
 import { localUrl, type MemberAddresses } from "./network.ts";
 
 const HEARTBEAT_MS = 100;
-const ELECTION_MS = 1000;
+export const ELECTION_MS = 1000;
 
 /** Programs are found as files beside this one: the harness imports nothing of the server (D10). */
 export const SOURCE_ROOT: string = join(import.meta.dirname, "..", "..");

@@ -30,6 +30,8 @@ const FINAL_DEADLINE_NS = 5e9;
 /** However well they get on. */
 const FINAL_MOST_MS = 120_000;
 const POLL_MS = 10;
+/** A store that drops events may drop a fence's, too. Each fence gives a late watcher more to catch up on. */
+const FENCES_MAX = 3;
 const LARGE_IN_FLIGHT_MAX = 2;
 /** For a phase that asks who leads, or the others. */
 const LEADER_LIMIT_MS = 5000;
@@ -55,6 +57,13 @@ export interface LoadOptions {
   readonly leader?: () => Promise<string | null>;
   /** How long `open` waits for every member and every watch. */
   readonly openMs?: number;
+}
+
+export interface CatchUpOptions {
+  /** Default: `idleMs`. */
+  readonly mostMs?: number;
+  /** After so long without an event, a key of each lagging watcher is written. Default: never. */
+  readonly fenceAfterMs?: number;
 }
 
 /** One phase as it went. From `startNs` to `stopNs` operations were started; by `endNs` all of them had ended. */
@@ -307,15 +316,50 @@ export class LoadDriver {
   }
 
   /**
-   * Waits until every watcher has seen the newest change of its keys, `limitMs` at most, and for none on the members that are `down`; true
-   * when all have.
+   * Waits until every watcher has seen the newest change of its keys, but for none on the members that are `down`; true
+   * when all have. Gives up after `idleMs` without an event, and after `mostMs` altogether.
    */
-  async watchersCaughtUp(limitMs: number, down: readonly string[] = []): Promise<boolean> {
+  async watchersCaughtUp(
+    idleMs: number,
+    down: readonly string[] = [],
+    { mostMs = idleMs, fenceAfterMs = Number.POSITIVE_INFINITY }: CatchUpOptions = {},
+  ): Promise<boolean> {
     for (const watcher of this.#watchers) watcher.stay();
-    const { members } = this.#options;
+    const { members, clock, signal } = this.#options;
     const isDown = (watcher: number): boolean => down.includes((members[watcher % members.length] as LoadMember).name);
-    await this.#until(limitMs, () => this.#watchers.every((watcher, i) => isDown(i) || watcher.hasCaughtUp));
+    const lagging = (): readonly number[] =>
+      this.#watchers.flatMap((watcher, i) => (isDown(i) || watcher.hasCaughtUp ? [] : [i]));
+    const untilMs = clock.monotonicMs() + mostMs;
+    let reached = 0;
+    let fences = 0;
+    // Counted in polls, not read from the clock: time in which this process did not run is not the store's silence.
+    for (let silentMs = 0; lagging().length > 0; silentMs += POLL_MS) {
+      const seen = this.#watchers.reduce((sum, { seenRevision }) => sum + seenRevision, 0);
+      if (seen > reached) [reached, silentMs] = [seen, 0];
+      if (silentMs >= idleMs || clock.monotonicMs() >= untilMs || signal.aborted) break;
+      if (silentMs >= fenceAfterMs && fences++ < FENCES_MAX) {
+        await this.#fence(lagging());
+        silentMs = 0;
+      }
+      await this.#pause();
+    }
     return this.#watchers.every((watcher) => watcher.hasCaughtUp);
+  }
+
+  /**
+   * Puts a key of each of these watchers. Silence does not tell a late event from a dropped one, but a later event does:
+   * it arrives either after the missing ones, or over a gap that the watch check reports.
+   */
+  async #fence(watchers: readonly number[]): Promise<void> {
+    const { members, plan } = this.#options;
+    const clientOfKey = new Map(watchers.map((i) => [(this.#watchers[i] as Watcher).firstKey, i % members.length]));
+    for (const [key, client] of clientOfKey)
+      if (key < this.#ordinaryKeys && this.#calls.room)
+        this.#calls.begin(plan.phases.length, client, PUT_KIND, key, null, NO_LANE);
+    while (this.#calls.inFlight > 0) {
+      await this.#pause();
+      this.#calls.expire();
+    }
   }
 
   /** For a progress display; call it as often as it is shown. */

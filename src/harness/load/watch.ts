@@ -91,6 +91,13 @@ export class Watcher {
     return this.seenRevision >= workload.newestChangeOf(range.first, range.count);
   }
 
+  /** The index of the first key that it watches. */
+  get firstKey(): number {
+    const { range, keys } = this.#options;
+    if (range === "all") return 0;
+    return range === "half" ? keys.count >> 1 : range.first;
+  }
+
   /** Everything up to this revision has been delivered. */
   get seenRevision(): number {
     return this.#nextRevision - 1;

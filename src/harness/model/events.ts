@@ -60,6 +60,11 @@ export type RunEvent = { readonly atNs: number } & (
       readonly converged: boolean;
       readonly revisions: Readonly<Record<string, number>>;
       readonly needed?: number;
+      /** Members that did not serve before the wait timed out, and what they did not serve. Absent in earlier runs. */
+      readonly unserved?: Readonly<Record<string, "reads" | "writes">>;
+      readonly waitedNs?: number;
+      /** The wait reached its overall limit while members still made progress. */
+      readonly progressing?: true;
     }
   /** What a check asked the members at the end, and what each of them said; null: nothing. */
   | {
@@ -70,7 +75,12 @@ export type RunEvent = { readonly atNs: number } & (
       readonly text: string;
     }
   /** After that: every watcher has delivered the newest change of the run's keys that any answer showed, or has not within the limit. */
-  | { readonly kind: "watchers-waited"; readonly caughtUp: boolean }
+  | {
+      readonly kind: "watchers-waited";
+      readonly caughtUp: boolean;
+      /** The wait reached its overall limit while events still arrived: what is missing is late, not lost. */
+      readonly progressing?: true;
+    }
   /**
    * After the phases: how many leases each member had revoked because they had run out, by its own counter, since the load began;
    * -1 for one that does not say.

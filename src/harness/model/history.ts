@@ -76,7 +76,7 @@ export function isTimeout(reason: string): boolean {
   return reason === DEADLINE_REASON || /deadline exceeded|request timed out/.test(reason);
 }
 
-/** The phase, not of the plan, in which every key is read through each member when the load is over. */
+/** The phase, not of the plan, in which lagging watchers are sent a fence and every key is read, after the load. */
 export const FINAL_PHASE = "final";
 
 export interface OperationRecord {

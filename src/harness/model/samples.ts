@@ -127,6 +127,13 @@ export interface Outage {
   readonly endNs: number;
 }
 
+/** A time in which the host kept the harness itself waiting, and therefore presumably the members, too. */
+export interface Starvation {
+  readonly startNs: number;
+  readonly endNs: number;
+  readonly resource: "cpu" | "disk";
+}
+
 /** What of the machine decides about the figures. */
 export interface MachineEnvironment {
   readonly node: string;
@@ -169,6 +176,8 @@ export interface Samples {
   readonly startLag: LatencySummary;
   /** That noise was too large for exact latencies. Absent in runs of earlier versions. */
   readonly indicativeOnly?: boolean;
+  /** Absent in runs of earlier versions. */
+  readonly starvation?: readonly Starvation[];
   /** Operations that were due but could not be started because too many were in flight. */
   readonly unsent: number;
 }

@@ -15,7 +15,10 @@ import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { askedOf } from "../plan/load.ts";
 import { gate } from "./gate.ts";
+import { memberFlags } from "./others.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
+import { electionTimeoutMsOf } from "./recovery.ts";
+import { currentSamples, starvationOf } from "./released-samples.ts";
 
 /** What can be said of a history that comes without the run it belongs to. */
 const CHECKS_OF_A_HISTORY: readonly string[] = CHECK_KINDS.filter(({ needsEvents }) => !needsEvents).map(
@@ -59,6 +62,8 @@ export function judgeRecorded(run: RunFacts, header: HistoryHeader, recorder: Re
 
 function judgeTables({ plan, events, samples }: RunFacts, tables: ReadTables): Verdict {
   const interrupted = events.find((event) => event.kind === "interrupted");
+  const { thresholds } = readThresholds(plan);
+  const stretches = measuredStretches(plan.phases, events, samples.durationNs);
   const checked = judge(tables, {
     checks: plan.checks,
     leases: askedOf(plan, LEASES)?.count ?? 0,
@@ -66,13 +71,22 @@ function judgeTables({ plan, events, samples }: RunFacts, tables: ReadTables): V
       (kind) => kind.compacts && plan.faults.some(({ fault }) => fault.kind === kind.name),
     ),
     windows: samples.windows,
-    stretches: measuredStretches(plan.phases, events, samples.durationNs),
+    stretches,
+    liveness: {
+      stretches,
+      faults: plan.faults,
+      thresholds,
+      electionTimeoutMs: electionTimeoutMsOf(plan),
+      deadlineMs: plan.clients.deadlineMs,
+      hasQuota: "--quota-backend-bytes" in memberFlags(plan),
+      starvation: starvationOf(samples),
+    },
     interruptedBy: interrupted === undefined ? null : interrupted.signal,
     doubts: tables.doubts ?? [],
     nowMs: () => performance.now(),
   });
-  const { thresholds } = readThresholds(plan);
-  return gate(checked, judgeRunThresholds(thresholds, samples, checked));
+  const measured = thresholds.length === 0 ? samples : currentSamples({ plan, events, samples }, tables);
+  return gate(checked, judgeRunThresholds(thresholds, measured, checked));
 }
 
 /** Judges a history file alone: what needs the run's events is left out, and so is a check that finds nothing to judge. */

@@ -14,11 +14,14 @@ import { driverLimits } from "../load/driver-limit.ts";
 import type { LoadMember } from "../load/kind.ts";
 import type { RunEvent } from "../model/events.ts";
 import { type Plan, SNAPSHOT } from "../model/plan.ts";
+import type { Starvation } from "../model/samples.ts";
 import { formatCount, formatRate } from "../report/format.ts";
 import { CpuMeter } from "./cpu-meter.ts";
 import type { Progress } from "./handed-in.ts";
 import type { Journal } from "./journal.ts";
+import { recoveryMsOf } from "./recovery.ts";
 import { lateWrites, settle } from "./settle.ts";
+import { StarvationMeter } from "./starvation-meter.ts";
 
 const SHOW_MS = 200;
 
@@ -31,6 +34,8 @@ export interface LoadContext {
   readonly journal: Journal;
   readonly signal: AbortSignal;
   readonly progress: Progress;
+  /** A folder on the disk that the members use, to detect its stalls. Absent: they are not detected. */
+  readonly diskFolder?: string | undefined;
   /** Told once everybody is connected, before anything is asked. */
   readonly opened?: (driver: LoadDriver) => void;
 }
@@ -39,6 +44,7 @@ export interface LoadResult {
   readonly driver: LoadDriver;
   readonly cpu: readonly CpuReading[];
   readonly unsent: number;
+  readonly starvation: readonly Starvation[];
   /** What decides about the figures beside the machine. */
   readonly warnings: readonly string[];
 }
@@ -70,6 +76,8 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       ? watchSnapshots({ cluster: cluster.own, nowNs, record, signal: leadersEnd.signal })
       : null;
   const runs: PhaseRun[] = [];
+  const host = new StarvationMeter(nodeClock, nowNs);
+  if (context.diskFolder !== undefined) host.watchDisk(context.diskFolder);
   let display: NodeJS.Timeout | undefined;
   try {
     driver = await LoadDriver.open({
@@ -99,15 +107,18 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       else await controller.runPhase(phase, planned, signal, load);
     }
     await driver.finish();
-    if (!signal.aborted) runs.push(await settle({ ...context, checks: plan.checks }, driver, sharesStore(plan)));
+    const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan) };
+    if (!signal.aborted) runs.push(await settle(settling, driver, sharesStore(plan)));
     if (sharesStore(plan)) await driver.withdraw();
     // What comes after the run's keys are removed would stay.
     if (sharesStore(plan) && driver.progress().unknown > 0) await lateWrites(context.progress);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
-    return { driver, cpu: await cpu.readings(), unsent, warnings: driverLimits(plan.phases, runs) };
+    const starvation = await host.stop();
+    return { driver, cpu: await cpu.readings(), unsent, starvation, warnings: driverLimits(plan.phases, runs) };
   } finally {
     clearInterval(display);
     leadersEnd.abort();
+    await host.stop();
     await leaders;
     await snapshots;
     driver?.close();

@@ -107,6 +107,7 @@ class Run {
         journal,
         signal: interruption.signal,
         progress,
+        diskFolder: runtime === null ? undefined : this.#folder,
         opened: (driver) => {
           const header = headerOf(run, plan, driver, subject);
           this.#history = new HistoryLog(this.#folder, header, driver.recorder, ({ message }) =>

@@ -1,10 +1,12 @@
+/** After the load: waits until members and watchers have caught up, and collects what the checks need of the end. */
 import { Patience } from "../../base/patience.ts";
 import type { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { CHECK_KINDS } from "../checks/catalogue.ts";
-import { type Cluster, mayHaveQuorum } from "../cluster/cluster.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import { MemberProbe } from "../cluster/probe.ts";
 import type { LoadDriver, PhaseRun } from "../load/driver.ts";
+import { exemptMembers, hasQuorumWithout } from "../model/exempt.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Progress } from "./handed-in.ts";
 import type { Journal } from "./journal.ts";
@@ -18,7 +20,13 @@ const CONVERGE_POLL_MS = 50;
 /** For one try to have a read confirmed. */
 const SERVES_LIMIT_MS = 1_000;
 const PATHS_LIMIT_MS = 5000;
-const CATCH_UP_LIMIT_MS = 20_000;
+/** For one attempt to commit a write. */
+const WRITE_TIMEOUT_MS = 5000;
+/** Without any event for a watcher that is behind. Dropped events need no such wait: the fence exposes them. */
+const CATCH_UP_IDLE_MS = 60_000;
+/** Altogether, for watchers that are still receiving events. */
+const CATCH_UP_MOST_MS = 300_000;
+const FENCE_AFTER_MS = 2000;
 /** Where no check is about watches: only the last deliveries are missing in the figures then. */
 const UNCHECKED_CATCH_UP_LIMIT_MS = 1000;
 /** Without any answer to the final reads. */
@@ -30,6 +38,8 @@ export interface Settling {
   readonly cluster: Cluster;
   /** Of the plan: some of them ask the members something. */
   readonly checks: Plan["checks"];
+  /** How long the cluster may take to recover from a fault. Absent: no longer than the usual wait. */
+  readonly recoveryMs?: number;
   readonly prng: Prng;
   readonly journal: Journal;
   readonly signal: AbortSignal;
@@ -43,18 +53,32 @@ export async function settle(context: Settling, driver: LoadDriver, shared: bool
   const { cluster, checks, signal } = context;
   const { nowNs, record } = context.journal;
   await seePaths(context);
-  const apart = await converge(context, shared ? driver.newestChange : null);
-  const crashed = cluster.members.filter(({ hasCrashed }) => hasCrashed).map(({ name }) => name);
+  const { behind, unserved } = await converge(context, shared ? driver.newestChange : null);
+  const serving = (): readonly string[] => expectedMembers(context).filter((name) => unserved[name] !== "reads");
   const isChecked = checks.includes("watch");
-  const limitMs = isChecked ? CATCH_UP_LIMIT_MS : UNCHECKED_CATCH_UP_LIMIT_MS;
-  const caughtUp = await driver.watchersCaughtUp(limitMs, [...crashed, ...apart]);
-  if (caughtUp || (isChecked && !signal.aborted)) record({ atNs: nowNs(), kind: "watchers-waited", caughtUp });
+  const absent = cluster.members.map(({ name }) => name).filter((name) => !serving().includes(name));
+  const startedNs = nowNs();
+  const caughtUp = await (isChecked
+    ? driver.watchersCaughtUp(CATCH_UP_IDLE_MS, [...absent, ...behind], {
+        mostMs: CATCH_UP_MOST_MS,
+        fenceAfterMs: FENCE_AFTER_MS,
+      })
+    : driver.watchersCaughtUp(UNCHECKED_CATCH_UP_LIMIT_MS, [...absent, ...behind]));
+  const progressing = !caughtUp && nowNs() - startedNs >= CATCH_UP_MOST_MS * 1e6;
+  if (caughtUp || (isChecked && !signal.aborted))
+    record({ atNs: nowNs(), kind: "watchers-waited", caughtUp, ...(progressing ? { progressing } : {}) });
   for (const { name: check, observe } of CHECK_KINDS)
     if (checks.includes(check) && observe !== undefined && !signal.aborted)
       record({ atNs: nowNs(), kind: "observed", check, ...(await observe(cluster)) });
   const areNeeded = CHECK_KINDS.some(({ name, needsFinalReads }) => needsFinalReads && checks.includes(name));
-  const living = cluster.members.filter(({ hasCrashed }) => !hasCrashed).map(({ name }) => name);
-  return await driver.finalReads(FINAL_READS_IDLE_MS, areNeeded ? living : []);
+  return await driver.finalReads(FINAL_READS_IDLE_MS, areNeeded ? serving() : []);
+}
+
+/** The members that must serve: those that have not crashed and are not exempt. */
+function expectedMembers({ cluster, journal }: Settling): readonly string[] {
+  const names = cluster.members.map(({ name }) => name);
+  const exempt = exemptMembers(journal.events, names);
+  return cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed || exempt.includes(name) ? [] : [name]));
 }
 
 /** Waits until no request of unknown outcome can take effect any more. */
@@ -67,13 +91,15 @@ export async function lateWrites(progress: Progress): Promise<void> {
  * Whether clients reach, through its proxy, every member that answers past it. Where they do not, the fault is the harness's own: a
  * proxy that hangs, a network taken away; and members or watchers that do not catch up then prove nothing.
  */
-async function seePaths({ cluster, prng, signal, journal }: Settling): Promise<void> {
+async function seePaths(context: Settling): Promise<void> {
+  const { cluster, prng, signal, journal } = context;
   const { nowNs, record } = journal;
   if (cluster.own === null) return;
   const probeOf = (endpoint: string): MemberProbe =>
     new MemberProbe(endpoint, prng.fork(), { login: cluster.logins?.operator });
   const untilMs = nodeClock.monotonicMs() + PATHS_LIMIT_MS;
   const seen = cluster.members.map(async ({ name, clientEndpoint, directClientEndpoint }) => {
+    if (!expectedMembers(context).includes(name)) return;
     const probe = probeOf(clientEndpoint);
     // As new as the other: connections that have long been open tell nothing about one that is not.
     const direct = probeOf(directClientEndpoint);
@@ -101,46 +127,96 @@ async function answersNow(probe: MemberProbe): Promise<boolean> {
   return (await probe.status().finally(() => probe.close())) !== null;
 }
 
+interface Converged {
+  /** Members that stay behind the others for good: so do their watchers. */
+  readonly behind: readonly string[];
+  readonly unserved: Readonly<Record<string, "reads" | "writes">>;
+}
+
 /**
- * Every member serves and has reached `needed`, or shows the same revision where that is null; or does not within the limit. Who still gets
- * on is late, and not apart; who has crashed is not waited for. Resolves with those that stay behind the others: their watchers do, too.
+ * Waits until every expected member serves and has reached `needed`, or shows the same revision where that is null, and
+ * records the result. The wait goes on while the slowest member makes progress.
  */
-async function converge({ cluster, signal, journal }: Settling, needed: number | null): Promise<readonly string[]> {
+async function converge(context: Settling, needed: number | null): Promise<Converged> {
+  const { cluster, signal, journal, recoveryMs = 0 } = context;
   const { nowNs, record } = journal;
-  const patience = new Patience({
-    startMs: nodeClock.monotonicMs(),
-    idleMs: CONVERGE_LIMIT_MS,
-    mostMs: CONVERGE_MOST_MS,
-  });
+  const [startNs, startMs] = [nowNs(), nodeClock.monotonicMs()];
+  const idleMs = Math.max(CONVERGE_LIMIT_MS, recoveryMs);
+  const mostMs = Math.max(CONVERGE_MOST_MS, 2 * idleMs);
+  const patience = new Patience({ startMs, idleMs, mostMs });
   const served = new Set<string>();
   const standstill = new Standstill(cluster);
   for (;;) {
     // Without a leader members may agree and not stay as they are.
-    const living = cluster.members.filter(({ hasCrashed }) => !hasCrashed).map(({ name }) => name);
-    const unserved = living.filter((name) => !served.has(name));
-    const serving = unserved.map(async (name) => {
-      if (await cluster.servesLinearizable(name, SERVES_LIMIT_MS)) served.add(name);
-    });
+    const living = expectedMembers(context);
+    const serving = living
+      .filter((name) => !served.has(name))
+      .map(async (name) => {
+        if (await cluster.servesLinearizable(name, SERVES_LIMIT_MS)) served.add(name);
+      });
     await Promise.all(serving);
     const revisions = await cluster.revisions();
     const seen = living.map((name) => revisions[name] ?? null);
+    for (const name of living) if ((revisions[name] ?? null) === null) served.delete(name);
     const agree = seen.every(
       (revision) => revision !== null && (needed === null ? revision === seen[0] : revision >= needed),
     );
-    if (!agree && signal.aborted) return [];
+    if (!agree && signal.aborted) return { behind: [], unserved: {} };
     const nowMs = nodeClock.monotonicMs();
     // Where others write, too, no member stands still.
     const behind = agree || needed !== null ? [] : await standstill.behind(living, revisions, nowMs);
     patience.sees(Math.min(...seen.map((revision) => revision ?? 0)), nowMs);
-    const isVain = behind.length > 0 || !mayHaveQuorum(cluster.members) || patience.isOver(nowMs);
-    if ((agree && living.every((name) => served.has(name))) || isVain || signal.aborted) {
-      // A member that does not answer has no revision to show: -1 in the file.
-      const shown = Object.fromEntries(Object.entries(revisions).map(([name, revision]) => [name, revision ?? -1]));
+    const isOver = patience.isOver(nowMs);
+    const hasQuorum = hasQuorumWithout(cluster.members.length - living.length, cluster.members.length);
+    const isReady = agree && living.every((name) => served.has(name));
+    if (isReady || isOver || behind.length > 0 || !hasQuorum || signal.aborted) {
+      const unread = isOver ? living.filter((name) => !served.has(name)) : [];
+      const unwritten = isReady && hasQuorum ? await refusingWrites(context, idleMs) : [];
+      const unserved = Object.fromEntries([
+        ...unread.map((name) => [name, "reads"] as const),
+        ...unwritten.map((name) => [name, "writes"] as const),
+      ]);
       const atNs = nowNs();
-      const converged = agree && living.length === cluster.members.length;
-      record({ atNs, kind: "converged", converged, revisions: shown, ...(needed === null ? {} : { needed }) });
-      return behind;
+      record({
+        atNs,
+        kind: "converged",
+        converged: agree && !cluster.members.some(({ hasCrashed }) => hasCrashed),
+        // A member that does not answer has no revision to show: -1 in the file.
+        revisions: Object.fromEntries(Object.entries(revisions).map(([name, revision]) => [name, revision ?? -1])),
+        ...(needed === null ? {} : { needed }),
+        unserved,
+        waitedNs: atNs - startNs,
+        ...(!isReady && nowMs - startMs > mostMs ? { progressing: true } : {}),
+      });
+      return { behind, unserved };
     }
     await new Promise<void>((resolve) => nodeClock.after(CONVERGE_POLL_MS, resolve));
   }
+}
+
+/**
+ * The expected members that commit no write within `timeoutMs`. Reads alone would miss a write path that the last fault
+ * left stuck. Another owner's cluster is not written to outside the run's keys.
+ */
+async function refusingWrites(context: Settling, timeoutMs: number): Promise<readonly string[]> {
+  const { cluster, prng, signal } = context;
+  if (cluster.own === null) return [];
+  const untilMs = nodeClock.monotonicMs() + timeoutMs;
+  const refusing = cluster.members.map(async ({ name, directClientEndpoint }) => {
+    const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
+    try {
+      for (;;) {
+        // A member may crash meanwhile, and the quorum go with it.
+        const expected = expectedMembers(context);
+        const hasQuorum = hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
+        if (signal.aborted || !hasQuorum || !expected.includes(name)) return [];
+        if (nodeClock.monotonicMs() > untilMs) return [name];
+        if (await probe.servesWrites(WRITE_TIMEOUT_MS)) return [];
+        await new Promise<void>((resolve) => nodeClock.after(CONVERGE_POLL_MS, resolve));
+      }
+    } finally {
+      probe.close();
+    }
+  });
+  return (await Promise.all(refusing)).flat();
 }

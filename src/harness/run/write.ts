@@ -40,7 +40,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
   const { cluster, machine, description, build } = subject;
   const { operations, watchEvents } = load.driver.recorder;
   const { events } = journal;
-  return samplesOf(
+  const samples = samplesOf(
     {
       run,
       command,
@@ -64,4 +64,5 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
     operations,
     watchEvents,
   );
+  return { ...samples, starvation: load.starvation };
 }

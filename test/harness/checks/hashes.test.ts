@@ -27,7 +27,7 @@ async function judged(said: SaidHashes, records = put, earlier: readonly RunEven
   assert.ok(observed !== undefined);
   const events = [...earlier, { atNs: 5, kind: "observed", check: "hashes", ...observed }] as const;
   const operations = Operations.of(records);
-  const tables = { header: { members: ["n1", "n2"] }, operations, events } as unknown as RunTables;
+  const tables = { header: { members: Object.keys(said) }, operations, events } as unknown as RunTables;
   const { verdict, findings } = HASHES.judge(tables, OPTIONS);
   return [verdict, ...findings.map(({ text }) => text)].join(": ");
 }
@@ -54,4 +54,11 @@ test("members that held different data for a while did so, whatever they say in 
   assert.equal(await judged(alike, put, [apart]), "invalid: members hold different data: hashes at revision 5");
   const incomparable = reading({ n1: "b, compacted at 2", n2: "c, compacted at 3", n3: null });
   assert.equal(await judged(alike, put, [incomparable]), "valid");
+});
+
+test("a member that refused to start need not report a hash, and the others must still agree", async () => {
+  const refused = [{ atNs: 1, kind: "member-refused", member: "n3" }] as const;
+  assert.equal(await judged({ n1: "a", n2: "a", n3: null }, put, refused), "valid");
+  assert.equal(await judged({ n1: "a", n2: null, n3: null }, put, refused), "unknown");
+  assert.match(await judged({ n1: "a", n2: "b", n3: null }, put, refused), /^invalid/);
 });

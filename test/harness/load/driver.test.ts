@@ -30,6 +30,12 @@ const open: Phase = {
   measured: true,
 };
 const closed: Phase = { ...open, name: "closed", loop: { kind: "closed", concurrency: 12 }, durationMs: 150 };
+const trickle: Phase = {
+  ...open,
+  loop: { kind: "open", ratePerSecond: 400, arrivals: "even" },
+  durationMs: 100,
+  mix: { put: 1 },
+};
 const plan: LoadOptions["plan"] = {
   keys: { prefix: "k/", count: 20, distribution: "uniform", valueBytes: 64 },
   clients: { connectionsPerMember: 2, deadlineMs: LONG_MS, watchersPerMember: 1 },
@@ -354,6 +360,51 @@ function judged(driver: LoadDriver): string {
   const options = { initialRevision: 1, exclusive: true, watchers: MEMBERS, eventsLost: 0 };
   return checkWatch(operations, events, watchers, { ...options, waited: { silentMembers: [] } }).verdict;
 }
+
+test("a fence shows events dropped at the end as a violation, and late events as none", async () => {
+  const options = { fenceAfterMs: 20 };
+  await withDriver(async ({ driver, server }) => {
+    server.dropsEvents = true;
+    await driver.runPhase(closed);
+    server.dropsEvents = false;
+    assert.equal(await driver.watchersCaughtUp(LONG_MS, [], options), true);
+    assert.equal(judged(driver), "invalid");
+  });
+  await withDriver(async ({ driver, server }) => {
+    let release = (): void => {};
+    server.late = { from: "k/", until: new Promise((resolve) => (release = resolve)) };
+    await driver.runPhase(closed);
+    const loaded = server.revision;
+    const caughtUp = driver.watchersCaughtUp(LONG_MS, [], options);
+    await until(() => server.revision > loaded);
+    release();
+    assert.equal(await caughtUp, true);
+    assert.equal(judged(driver), "valid");
+  });
+});
+
+test("a watcher that keeps receiving events is waited for beyond the idle timeout", async () => {
+  await withDriver(
+    async ({ driver, server }) => {
+      // One event every 10 ms: the timers are the driver's own, so a slow machine delays both alike.
+      const next = (): Promise<void> => new Promise((resolve) => nodeClock.after(10, resolve));
+      let release = (): void => {};
+      let queue = new Promise<void>((resolve) => (release = resolve));
+      server.late = {
+        from: "k/",
+        get until() {
+          queue = queue.then(next);
+          return queue;
+        },
+      };
+      while (server.revision < 40) await driver.runPhase(trickle);
+      release();
+      assert.equal(await driver.watchersCaughtUp(300, [], { mostMs: LONG_MS }), true);
+      assert.equal(judged(driver), "valid");
+    },
+    { plan: { ...plan, phases: [trickle] } },
+  );
+});
 
 function opened(driver: LoadDriver): readonly WatcherRecord[] {
   return ofType(driver, "watcher").filter(({ what }) => what === "opened");

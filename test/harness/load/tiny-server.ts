@@ -37,6 +37,8 @@ export class TinyServer {
   gate: Promise<void> | null = null;
   /** Watches that begin at this key are sent their events late. */
   late: { readonly from: string; readonly until: Promise<void> } | null = null;
+  /** A lie: events are not sent. */
+  dropsEvents = false;
   /** A lie: ranges do not show this key. */
   omitted: string | null = null;
   /** Every watch stream that is open. */
@@ -159,7 +161,7 @@ export class TinyServer {
     const response = WatchResponse.create({ header: this.#header(), events: [...events] });
     for (const stream of this.streams) {
       const watched = this.#watched.get(stream) as Watched;
-      if (!events.every((event) => this.#selects(watched, event))) continue;
+      if (this.dropsEvents || !events.every((event) => this.#selects(watched, event))) continue;
       if (this.late === null || watched.key !== this.late.from) stream.send(response);
       else void this.late.until.then(() => stream.send(response));
     }

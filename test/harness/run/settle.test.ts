@@ -54,28 +54,32 @@ test("watchers that lag are told of, and every key is read, only where a check i
   assert.deepEqual(await settled(ALWAYS, "linearizable"), { events: ["converged"], readsAll: true });
 });
 
-test("a member that has crashed is not waited for, nor any watcher on it; the others are", async () => {
-  const journal = new Journal({ say: () => undefined, show: () => undefined, end: () => undefined });
-  let left = 3;
-  const cluster = {
-    own: null,
-    members: [{ name: "n1" }, { name: "n2", hasCrashed: true }, { name: "n3" }],
-    servesLinearizable: async (name: string) => name !== "n2",
-    revisions: async () => ({ n1: 9, n2: null, n3: left-- > 0 ? 8 : 9 }),
-    appliedEntries: async () => ({ n1: 12, n2: null, n3: left > 0 ? 11 : 12 }),
-  } as unknown as Cluster;
-  const asked: unknown[] = [];
-  const driver = {
-    watchersCaughtUp: async (_: number, down: readonly string[]) => {
-      asked.push(down);
-      return false;
-    },
-    finalReads: async (_: number, through: readonly string[]) => asked.push(through),
-  } as unknown as LoadDriver;
-  const { signal } = new AbortController();
-  await settle({ cluster, checks: ["linearizable"], prng: new Prng(1), journal, signal }, driver, false);
-  assert.deepEqual(asked, [["n2"], ["n1", "n3"]]);
-  const [converged] = journal.events;
-  assert.ok(converged?.kind === "converged" && !converged.converged);
-  assert.deepEqual(converged.revisions, { n1: 9, n2: -1, n3: 9 });
-});
+for (const how of ["crashed", "refused to start"])
+  test(`a member that has ${how} is not waited for, nor any watcher on it; the others are`, async () => {
+    const journal = new Journal({ say: () => undefined, show: () => undefined, end: () => undefined });
+    const hasCrashed = how === "crashed";
+    if (!hasCrashed) journal.record({ atNs: 0, kind: "member-refused", member: "n2" });
+    let left = 3;
+    const cluster = {
+      own: null,
+      members: [{ name: "n1" }, { name: "n2", hasCrashed }, { name: "n3" }],
+      servesLinearizable: async (name: string) => name !== "n2",
+      revisions: async () => ({ n1: 9, n2: null, n3: left-- > 0 ? 8 : 9 }),
+      appliedEntries: async () => ({ n1: 12, n2: null, n3: left > 0 ? 11 : 12 }),
+    } as unknown as Cluster;
+    const asked: unknown[] = [];
+    const driver = {
+      watchersCaughtUp: async (_: number, down: readonly string[]) => {
+        asked.push(down);
+        return false;
+      },
+      finalReads: async (_: number, through: readonly string[]) => asked.push(through),
+    } as unknown as LoadDriver;
+    const { signal } = new AbortController();
+    await settle({ cluster, checks: ["linearizable"], prng: new Prng(1), journal, signal }, driver, false);
+    assert.deepEqual(asked, [["n2"], ["n1", "n3"]]);
+    const converged = journal.events.at(-1);
+    assert.ok(converged?.kind === "converged");
+    assert.deepEqual([converged.converged, converged.unserved], [!hasCrashed, {}]);
+    assert.deepEqual(converged.revisions, { n1: 9, n2: -1, n3: 9 });
+  });

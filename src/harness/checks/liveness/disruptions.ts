@@ -1,0 +1,59 @@
+/** When a cluster is excused from serving: during faults, and until it has had time to recover from them. */
+import type { Span } from "../../figures/stretches.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { hasQuorumWithout } from "../../model/exempt.ts";
+import type { PlannedFault } from "../../model/plan.ts";
+import { SpanSet } from "./span-set.ts";
+
+const FOREVER = Number.POSITIVE_INFINITY;
+
+export interface Disruptions {
+  /** When the whole cluster is excused. */
+  readonly spans: SpanSet;
+  /** Members that crashed or refused to start, and when: their clients' errors say nothing new from then on. */
+  readonly lostNs: ReadonlyMap<string, number>;
+  /** Faults that were still in place when the run ended. */
+  readonly unhealed: readonly string[];
+}
+
+/** `events` are in the order of their times. `members`: the initial ones. */
+export function disruptionsOf(
+  events: readonly RunEvent[],
+  members: readonly string[],
+  faults: readonly PlannedFault[],
+  recoveryNs: number,
+): Disruptions {
+  const spans: Span[] = [];
+  const lostNs = new Map<string, number>();
+  const [active, down] = [new Map<string, number>(), new Map<string, number>()];
+  const phaseStarts = new Map<string, number>();
+  const end = (since: Map<string, number>, name: string, atNs: number): void => {
+    const startNs = since.get(name);
+    if (startNs !== undefined) spans.push({ startNs, endNs: atNs + recoveryNs });
+    since.delete(name);
+  };
+  for (const event of events) {
+    const { atNs } = event;
+    if (event.kind === "phase-started") phaseStarts.set(event.phase, atNs);
+    else if (event.kind === "fault-injected") active.set(event.fault, atNs);
+    else if (event.kind === "fault-healed") end(active, event.fault, atNs);
+    else if (event.kind === "fault-unproven" && !active.has(event.fault)) {
+      // An injection that failed halfway has no event of its own, and may have disrupted the cluster until it was undone.
+      const planned = faults.find(({ name }) => name === event.fault);
+      if (planned === undefined) continue;
+      const startNs = (phaseStarts.get(planned.phase) ?? atNs) + planned.atMs * 1e6;
+      spans.push({ startNs: Math.min(startNs, atNs), endNs: atNs + recoveryNs });
+    } else if (event.kind === "member-started") end(down, event.member, atNs);
+    else if (event.kind === "member-refused" || (event.kind === "member-exited" && event.crashed)) {
+      if (members.includes(event.member) && !lostNs.has(event.member)) lostNs.set(event.member, atNs);
+      const hasQuorum = hasQuorumWithout(lostNs.size, members.length);
+      spans.push({ startNs: atNs, endNs: hasQuorum ? atNs + recoveryNs : FOREVER });
+    } else if (event.kind === "member-exited") {
+      // Killed from outside the run, and started again: a fault, though not a planned one.
+      if (!members.includes(event.member)) spans.push({ startNs: atNs, endNs: atNs + recoveryNs });
+      else if (!down.has(event.member)) down.set(event.member, atNs);
+    }
+  }
+  for (const startNs of [...active.values(), ...down.values()]) spans.push({ startNs, endNs: FOREVER });
+  return { spans: new SpanSet(spans), lostNs, unhealed: [...active.keys()] };
+}

@@ -1,0 +1,14 @@
+/** Members of which nothing more is expected, because a fault entitled them to refuse service. */
+import type { RunEvent } from "./events.ts";
+
+/** The members that refused to start; all `members` when the others are too few for a quorum. */
+export function exemptMembers(events: readonly RunEvent[], members: readonly string[]): readonly string[] {
+  const refused = members.filter((name) =>
+    events.some((event) => event.kind === "member-refused" && event.member === name),
+  );
+  return hasQuorumWithout(refused.length, members.length) ? refused : members;
+}
+
+export function hasQuorumWithout(lost: number, members: number): boolean {
+  return members - lost > members / 2;
+}

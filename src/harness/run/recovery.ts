@@ -1,0 +1,15 @@
+/** How long a plan's cluster may take to recover from a fault. */
+import { RECOVERY_ELECTIONS } from "../checks/liveness.ts";
+import { ELECTION_MS } from "../cluster/targets.ts";
+import type { Plan } from "../model/plan.ts";
+import { memberFlags } from "./others.ts";
+
+/** What the members are started with; for members that run already, etcd's default. */
+export function electionTimeoutMsOf(plan: Plan): number {
+  const ms = Number(memberFlags(plan)["--election-timeout"]);
+  return ms > 0 ? ms : ELECTION_MS;
+}
+
+export function recoveryMsOf(plan: Plan): number {
+  return RECOVERY_ELECTIONS * electionTimeoutMsOf(plan);
+}

@@ -1,0 +1,30 @@
+/** Fills in what samples.json lacks up to release 2d1094b, so that `faultline check` treats old and new runs alike. */
+import type { RunTables } from "../checks/kind.ts";
+import { samplesOf } from "../figures/samples.ts";
+import { percentilesIn, readThresholds } from "../figures/thresholds.ts";
+import type { RunEvent } from "../model/events.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Samples, Starvation } from "../model/samples.ts";
+
+const STARVED_DELAY_NS = 250e6;
+
+/** Old latencies counted timeouts and errors, so they are measured again from the history. Only CPU time is kept. */
+export function currentSamples(
+  { plan, events, samples }: { readonly plan: Plan; readonly events: readonly RunEvent[]; readonly samples: Samples },
+  { operations, watchEvents }: RunTables,
+): Samples {
+  if (samples.total !== undefined) return samples;
+  const percentiles = percentilesIn(readThresholds(plan).thresholds);
+  const fresh = samplesOf({ ...samples, phases: plan.phases, events, cpu: [], percentiles }, operations, watchEvents);
+  const stretches = (fresh.stretches ?? []).map((stretch) => {
+    const stored = samples.stretches?.find(({ name }) => name === stretch.name);
+    return { ...stretch, serverCpuMicrosPerOperation: stored?.serverCpuMicrosPerOperation ?? null };
+  });
+  return { ...fresh, stretches };
+}
+
+/** Old runs recorded only the load generator's scheduling delay, and not when it occurred: a long one taints the run. */
+export function starvationOf({ starvation, startLag, durationNs }: Samples): readonly Starvation[] {
+  if (starvation !== undefined) return starvation;
+  return (startLag.maxNs ?? 0) > STARVED_DELAY_NS ? [{ startNs: 0, endNs: durationNs, resource: "cpu" }] : [];
+}

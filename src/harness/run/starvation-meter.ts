@@ -1,0 +1,81 @@
+/** Detects when the host withholds CPU or disk time, by delays of the harness's own that no store can fake. */
+import { open, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import type { Clock, Timer } from "../../env/clock.ts";
+import type { Starvation } from "../model/samples.ts";
+
+const TICK_MS = 10;
+const WINDOW_NS = 500e6;
+/** A window is starved when timers were overdue for more than this share of it. */
+const OVERDUE_SHARE_MAX = 0.5;
+const SYNC_EVERY_MS = 1000;
+/** Half the default election timeout; etcd itself warns of a sync that takes a second. */
+const SYNC_STALL_NS = 500e6;
+const PROBE_FILE = "sync-probe";
+
+/** Measures from its construction until `stop`. */
+export class StarvationMeter {
+  readonly #clock: Clock;
+  readonly #nowNs: () => number;
+  readonly #found: Starvation[] = [];
+  readonly #stopped = new AbortController();
+  #timer: Timer | null = null;
+  #syncing: Promise<void> = Promise.resolve();
+
+  constructor(clock: Clock, nowNs: () => number) {
+    this.#clock = clock;
+    this.#nowNs = nowNs;
+    this.#tick(nowNs(), 0);
+  }
+
+  /** Also times one small sync per second in `folder`, which is on the members' disk. */
+  watchDisk(folder: string): void {
+    // A disk that is full or read-only is reported by whatever writes the run's files.
+    this.#syncing = this.#sync(join(folder, PROBE_FILE)).catch(() => undefined);
+  }
+
+  /** Resolves with the starved times in order. May be called more than once. */
+  async stop(): Promise<readonly Starvation[]> {
+    this.#timer?.cancel();
+    this.#stopped.abort();
+    await this.#syncing;
+    return [...this.#found].sort((a, b) => a.startNs - b.startNs);
+  }
+
+  #tick(windowStartNs: number, overdueNs: number): void {
+    const dueNs = this.#nowNs() + TICK_MS * 1e6;
+    this.#timer = this.#clock.after(TICK_MS, () => {
+      const nowNs = this.#nowNs();
+      const overdue = overdueNs + Math.max(0, nowNs - dueNs);
+      if (nowNs - windowStartNs < WINDOW_NS) return this.#tick(windowStartNs, overdue);
+      if (overdue > (nowNs - windowStartNs) * OVERDUE_SHARE_MAX) this.#add("cpu", windowStartNs, nowNs);
+      this.#tick(nowNs, 0);
+    });
+  }
+
+  async #sync(path: string): Promise<void> {
+    const { signal } = this.#stopped;
+    const file = await open(path, "w");
+    try {
+      // Unlinked at once, so that a killed run leaves nothing behind.
+      await rm(path);
+      for (;;) {
+        await delay(SYNC_EVERY_MS, undefined, { signal });
+        const startNs = this.#nowNs();
+        await file.write("x", 0);
+        await file.datasync();
+        if (this.#nowNs() - startNs > SYNC_STALL_NS) this.#add("disk", startNs, this.#nowNs());
+      }
+    } finally {
+      await file.close();
+    }
+  }
+
+  #add(resource: Starvation["resource"], startNs: number, endNs: number): void {
+    const last = this.#found.findLastIndex((one) => one.resource === resource);
+    const before = this.#found[last];
+    if (before?.endNs === startNs) this.#found[last] = { ...before, endNs };
+    else this.#found.push({ startNs, endNs, resource });
+  }
+}

@@ -1,0 +1,27 @@
+/** The starvation meter on a clock whose timers fire as late as the test says. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { StarvationMeter } from "../../../src/harness/run/starvation-meter.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+test("overdue timers are starvation once they take up most of the time; jitter is not", async () => {
+  const clock = new ManualClock();
+  const originMs = clock.monotonicMs();
+  let lostMs = 0;
+  const meter = new StarvationMeter(clock, () => (clock.monotonicMs() - originMs + lostMs) * 1e6);
+  const tick = (times: number, lateMs: number): void => {
+    for (let i = 0; i < times; i++) {
+      lostMs += lateMs;
+      clock.advance(10);
+    }
+  };
+  tick(120, 2.5);
+  tick(40, 40);
+  tick(100, 0);
+  tick(1, 2990);
+  assert.deepEqual(await meter.stop(), [
+    { startNs: 1.5e9, endNs: 3.5e9, resource: "cpu" },
+    { startNs: 4.5e9, endNs: 7.5e9, resource: "cpu" },
+  ]);
+  assert.equal(clock.hasTimers, false);
+});
