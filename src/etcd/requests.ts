@@ -25,12 +25,13 @@ import {
   type TxnResponse,
 } from "../proto/gen/etcdserverpb.ts";
 import { admit, needsAdmission } from "./apply/admission.ts";
-import { EncodedRange, encodeRange, isPassedOn } from "./apply/encoded-range.ts";
+import { encodeRange, isPassedOn } from "./apply/encoded-range.ts";
 import { answerLargeRange, isLargeRange } from "./apply/large-range.ts";
 import { refuseRange, refuseTxn } from "./apply/permission.ts";
 import { costOfPut, costOfTxn, LEASE_COST_BYTES } from "./apply/quota.ts";
 import { answerRange } from "./apply/range.ts";
-import { ArrangedRange, type RangeChunks, RangeStream } from "./apply/range-stream.ts";
+import { type RangeChunks, RangeStream } from "./apply/range-stream.ts";
+import { SortedStreams } from "./apply/sorted-streams.ts";
 import { answerTxn, isReadOnlyTxn, isSerializableTxn } from "./apply/txn.ts";
 import {
   nestingOf,
@@ -73,6 +74,7 @@ export class Requests {
   readonly #limits: RequestLimits;
   /** Large ranges between two slices. */
   readonly #waiting: (() => void)[] = [];
+  readonly #sortedStreams = new SortedStreams(() => this.#turn());
 
   /** `quotaBytes` null: no quota. */
   constructor(member: Member, quotaBytes: number | null, limits: RequestLimits = {}) {
@@ -122,12 +124,8 @@ export class Requests {
   async rangeStream(request: RangeRequest, caller: Caller = NOBODY): Promise<Answer<RangeChunks>> {
     const refusal = validateRangeStream(request);
     if (refusal !== null) return refusal;
-    if (request.sortTarget !== SortTarget.KEY && !request.countOnly) {
-      const answer = await this.#largeRange(request, caller);
-      if (isEtcdError(answer)) return answer;
-      assert(answer instanceof EncodedRange, "what is put in order is encoded");
-      return new ArrangedRange(answer, () => this.#turn());
-    }
+    if (request.sortTarget !== SortTarget.KEY && !request.countOnly)
+      return this.#sortedStreams.open(() => this.#largeRange(request, caller));
     const member = this.#member;
     const { store, makeHeader } = member;
     const options = { chunkBytes: CHUNK_BYTES, pause: () => this.#turn() };

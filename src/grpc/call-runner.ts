@@ -147,9 +147,14 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
     );
   }
 
+  whenRoom(call: ServerRpc, action: () => void): void {
+    this.late.add(call, action);
+  }
+
   answerLate(call: ServerRpc, answer: unknown): void {
     const route = call.route as Route;
-    this.run(call, () => this.#answer(call, route, typeof answer === "function" ? answer() : answer));
+    if (route.kind === "stream") this.run(call, answer as () => void);
+    else this.run(call, () => this.#answer(call, route, typeof answer === "function" ? answer() : answer));
   }
 
   #answer(call: ServerRpc, route: Route, response: unknown): void {

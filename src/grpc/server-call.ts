@@ -49,6 +49,8 @@ export interface ServerStream<Request, Response> extends ServerCall {
   send(message: Response): boolean;
   /** An already encoded response. Its pieces may be shared between streams. */
   sendEncoded(message: Pieces): boolean;
+  /** Calls `action` when the connection's queue is within its limit, at once if it is; never after the stream's end. */
+  whenRoom(action: () => void): void;
   readonly queuedBytes: number;
   /** Of the client's messages, with their prefixes. */
   readonly receivedBytes: number;
@@ -86,6 +88,7 @@ export interface CallOwner {
   finish(call: ServerRpc, error: GrpcError | null): void;
   received(call: ServerRpc, bytes: Uint8Array): void;
   resumeCredit(call: ServerRpc): void;
+  whenRoom(call: ServerRpc, action: () => void): void;
   abort(call: ServerRpc, error: GrpcError): void;
   cancel(call: ServerRpc): void;
   fail(call: ServerRpc, error: unknown): void;
@@ -173,6 +176,10 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
 
   sendEncoded(message: Pieces): boolean {
     return this.finished ? true : this.owner.sendPieces(this, message);
+  }
+
+  whenRoom(action: () => void): void {
+    this.owner.whenRoom(this, action);
   }
 
   pause(): void {

@@ -32,8 +32,8 @@ async function chunksOf(
   const chunks: RangeResponse[] = [];
   for (;;) {
     before(chunks.length);
-    const chunk = await stream.next();
-    assert.ok(!isEtcdError(chunk));
+    const chunk = stream.next();
+    assert.ok(chunk !== null && !isEtcdError(chunk));
     chunks.push(chunk.response);
     if (chunk.isLast) return chunks;
   }
@@ -76,7 +76,7 @@ test("chunks begin with ten keys and come near to their size, also where values 
 test("a compaction that overtakes a stream ends it", () => {
   const store = storeOf(100);
   const stream = new RangeStream(store, RangeRequest.create(EVERYTHING), innerHeader, OPTIONS);
-  assert.ok(!isEtcdError(stream.next()));
+  assert.ok("response" in (stream.next() ?? {}));
   store.put(bytes("z"), bytes(""), 0n);
   store.commit();
   assert.equal(store.compact(store.revision), null);
@@ -87,7 +87,7 @@ test("a chunk while a snapshot takes the place of the state is refused; one afte
   const store = storeOf(100);
   const [cut, slow] = [0, 1].map(() => new RangeStream(store, RangeRequest.create(EVERYTHING), innerHeader, OPTIONS));
   assert.ok(cut !== undefined && slow !== undefined);
-  for (const stream of [cut, slow]) assert.ok(!isEtcdError(stream.next()));
+  for (const stream of [cut, slow]) assert.ok("response" in (stream.next() ?? {}));
   store.detach();
   assert.equal(cut.next(), ETCD_ERRORS.timeout);
   const storage = new MemoryBuckets();
@@ -96,7 +96,7 @@ test("a chunk while a snapshot takes the place of the state is refused; one afte
   newer.commit();
   await store.load(storage, { pause: async () => {} });
   const chunk = slow.next();
-  assert.ok(!(chunk instanceof Promise) && !isEtcdError(chunk));
+  assert.ok(chunk !== null && !isEtcdError(chunk));
   assert.equal(chunk.response.kvs[0]?.modRevision, 12);
 });
 
@@ -114,14 +114,12 @@ test("many keys are counted in slices, at one revision, and a compaction in betw
   for (let i = 0; i < keys; i++) store.put(bytes(`k${String(i).padStart(5, "0")}`), bytes(""), 0n);
   store.commit();
   const count = async (request: Partial<RangeRequest>, during: () => void): Promise<number | EtcdError> => {
+    const stream = new RangeStream(store, RangeRequest.create({ ...EVERYTHING, ...request }), innerHeader, OPTIONS);
     let pauses = 0;
-    const pause = async (): Promise<void> => {
-      if (pauses++ === 0) during();
-    };
-    const options = { chunkBytes: CHUNK_BYTES, pause };
-    const all = RangeRequest.create({ ...EVERYTHING, ...request });
-    const chunk = await new RangeStream(store, all, innerHeader, options).next();
+    let chunk = stream.next();
+    for (; chunk === null; chunk = stream.next()) if (pauses++ === 0) during();
     assert.equal(pauses, isEtcdError(chunk) ? 1 : 4, "one slice, or 10,000 keys each");
+    if (!isEtcdError(chunk)) assert.equal(chunk.response.kvs.length, request.limit ?? 0);
     return isEtcdError(chunk) ? chunk : chunk.response.count;
   };
   const write = (): void => {

@@ -162,7 +162,7 @@ function rest(stream: RangeChunks): readonly string[] {
   const found: string[] = [];
   for (;;) {
     const chunk = stream.next();
-    assert.ok(!(chunk instanceof Promise) && !isEtcdError(chunk), inspect(chunk));
+    assert.ok(chunk !== null && !isEtcdError(chunk), inspect(chunk));
     for (const { key, value } of chunk.response.kvs) found.push(`${text(key)}=${text(value)}`);
     if (chunk.isLast) return found;
   }
@@ -184,7 +184,7 @@ test("a streamed range is refused while a snapshot takes the place of the state,
   const refused = await open();
   const patient = await open();
   const begun = patient.next();
-  assert.ok("response" in begun && !begun.isLast && begun.response.kvs.length < keys.length);
+  assert.ok(begun !== null && "response" in begun && !begun.isLast && begun.response.kvs.length < keys.length);
   await leaveBehind(cluster, leader, lagging, keys.length);
   const release = holdInstall(lagging);
   cluster.heal();
@@ -226,8 +226,8 @@ test("a streamed range that asks for another order than the keys' is what a rang
       assert.ok("kvs" in whole && "next" in stream);
       const chunks: RangeResponse[] = [];
       for (let isLast = false; !isLast; ) {
-        const chunk = await stream.next();
-        assert.ok("response" in chunk);
+        const chunk = stream.next();
+        assert.ok(chunk !== null && "response" in chunk);
         isLast = chunk.isLast;
         chunks.push(RangeResponse.decode(Buffer.concat(chunk.response.pieces)));
       }

@@ -42,12 +42,15 @@ function streamRange(
   requests: ServedRequests,
   callers: ServedCallers,
 ): void {
-  /** Null: nothing may be asked for, now or any more. */
   let chunks: ServedChunks | null = null;
-  /** True: the client takes more. */
+  const close = (): void => {
+    chunks?.close();
+    chunks = null;
+  };
+  /** True: the stream takes more. */
   const send = (chunk: ServedChunk | EtcdError): boolean => {
     if (isEtcdError(chunk)) {
-      chunks = null;
+      close();
       stream.end(grpcErrorOf(chunk));
       return false;
     }
@@ -55,38 +58,29 @@ function streamRange(
     const prefix = fieldPrefix(RANGE_RESPONSE_TAG, length);
     const hasRoom = stream.sendEncoded({ pieces: [prefix, ...pieces], length: prefix.length + length, done });
     if (!chunk.isLast) return hasRoom;
-    chunks = null;
+    close();
     stream.end();
     return false;
   };
-  const sendMore = async (): Promise<void> => {
-    while (chunks !== null) {
-      const asked: ServedChunks = chunks;
-      chunks = null;
-      await asked.turn();
-      const chunk = await asked.next();
-      if (stream.cancelled) return;
-      chunks = asked;
-      if (!send(chunk)) return;
-    }
+  const sendNext = (): void => {
+    const chunk = chunks?.next();
+    if (chunk !== undefined && (chunk === null || send(chunk))) sendMore();
   };
+  // The stream's own queue limit is not enough: a connection may have thousands of streams.
+  const sendMore = (): void => void chunks?.turn().then(() => stream.whenRoom(sendNext));
   const begin = async (request: RangeRequest): Promise<ServedChunks | EtcdError> =>
     (await callers.refusal(stream, null)) ?? requests.rangeStream(request, callers.of(stream));
   stream.receive({
     message: (request) => {
       void begin(request).then((found) => {
-        if (stream.cancelled) return;
-        if (isEtcdError(found)) stream.end(grpcErrorOf(found));
-        else {
-          chunks = found;
-          void sendMore();
-        }
+        if (isEtcdError(found)) return stream.end(grpcErrorOf(found));
+        chunks = found;
+        if (stream.cancelled) close();
+        else sendMore();
       });
     },
     ended() {},
-    cancelled: () => {
-      chunks = null;
-    },
-    drained: () => void sendMore(),
+    cancelled: close,
+    drained: sendMore,
   });
 }

@@ -76,7 +76,9 @@ export interface ServedFile {
 export interface ServedChunks {
   /** Lets others go first. */
   turn(): Promise<void>;
-  next(): Answer<ServedChunk> | Promise<Answer<ServedChunk>>;
+  /** Null: not ready, ask again after a turn. */
+  next(): Answer<ServedChunk> | null;
+  close(): void;
 }
 
 export interface ServedChunk {

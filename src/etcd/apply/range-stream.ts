@@ -4,13 +4,13 @@
  * reader: then the next chunk is refused, as in etcd. So is one that is asked for while a snapshot takes the place of the state,
  * with an error after which clients ask again. Keys that are only counted are counted in slices, with pauses between them.
  *
- * What is to be sorted by something else than its keys has to be there as a whole before its first chunk can be: `ArrangedRange`.
+ * What is to be sorted by something else than its keys has to be there as a whole before its first chunk can be: sorted-streams.ts.
  */
 import type { Revision } from "../../base/ids.ts";
 import type { RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { SLICE_NAMES } from "../model.ts";
-import { type KeyRange, keyName, keyRange } from "../mvcc/key.ts";
+import { keyName, keyRange } from "../mvcc/key.ts";
 import type { StoreView } from "../mvcc/store.ts";
 import { EncodedRange } from "./encoded-range.ts";
 import type { MakeHeader } from "./header.ts";
@@ -26,10 +26,12 @@ export interface RangeChunks {
   /** Lets others go first: to be awaited before a chunk is asked for when it follows another at once. */
   turn(): Promise<void>;
   /**
-   * The next chunk, or why there is none; a promise where many keys have to be counted. Nothing may be asked for before the one asked
-   * for is there, nor after the last one or a refusal.
+   * The next chunk, or why there is none; null: keys are still being counted, ask again. Not to be called after the last
+   * chunk or an error.
    */
-  next(): RangeChunk | EtcdError | Promise<RangeChunk | EtcdError>;
+  next(): RangeChunk | EtcdError | null;
+  /** Releases what is held for the stream, however it ended. */
+  close(): void;
 }
 
 export interface RangeStreamOptions {
@@ -53,6 +55,8 @@ export class RangeStream implements RangeChunks {
   #from: string;
   #limit = FIRST_CHUNK_KEYS;
   #sent = 0;
+  /** The keys beyond the limit, as far as they are counted; `from` null: all are. */
+  #rest: { from: string | null; count: number } | null = null;
 
   /** The request has passed `validateRangeStream`, the view is as new as it must be. */
   constructor(view: StoreView, request: RangeRequest, makeHeader: MakeHeader, options: RangeStreamOptions) {
@@ -69,21 +73,30 @@ export class RangeStream implements RangeChunks {
     return this.#options.pause();
   }
 
-  next(): RangeChunk | EtcdError | Promise<RangeChunk | EtcdError> {
+  close(): void {}
+
+  next(): RangeChunk | EtcdError | null {
     const refusal = this.#refusal();
     if (refusal !== null) return refusal;
-    const at = this.#at;
-    const { rangeEnd, keysOnly, countOnly, limit } = this.#request;
-    const { to } = keyRange(this.#request.key, rangeEnd);
-    if (countOnly) return this.#counted(NO_BYTES, { from: this.#from, to }, false);
+    const { key, rangeEnd, keysOnly, countOnly, limit } = this.#request;
+    const { to } = keyRange(key, rangeEnd);
+    if (countOnly || this.#rest !== null) {
+      const count = this.#countRest(this.#from, to);
+      if (count === null) return null;
+      if (countOnly) return this.#last(NO_BYTES, false, count);
+    }
     const left = limit > 0 ? limit - this.#sent : Number.POSITIVE_INFINITY;
     const wanted = Math.min(this.#limit, left);
     const { chunkBytes } = this.#options;
-    const options = { at, limit: wanted, keysOnly, maxBytes: 2 * chunkBytes };
+    const options = { at: this.#at, limit: wanted, keysOnly, maxBytes: 2 * chunkBytes };
     const { kvs, keys, next } = this.#view.encoded({ from: this.#from, to }, options);
+    if (next === null) return this.#last(kvs, false, this.#sent + keys);
+    if (keys === left) {
+      // If counting takes more slices, this chunk is dropped and read again then: a waiting stream holds nothing.
+      const rest = this.#countRest(next, to);
+      return rest === null ? null : this.#last(kvs, true, limit + rest);
+    }
     this.#sent += keys;
-    if (next === null) return this.#last(kvs, false, this.#sent);
-    if (this.#sent === limit) return this.#counted(kvs, { from: next, to }, true);
     this.#from = next;
     this.#limit = nextLimit(wanted, kvs.length, chunkBytes);
     return { response: new EncodedRange(null, false, 0, [kvs]), isLast: false };
@@ -94,45 +107,20 @@ export class RangeStream implements RangeChunks {
     return checkRevision(this.#view, this.#at, this.#view.revision);
   }
 
-  /** The last chunk, when the keys that are not sent are counted. */
-  async #counted(kvs: Uint8Array, rest: KeyRange, more: boolean): Promise<RangeChunk | EtcdError> {
-    let total = this.#sent;
-    let { from } = rest;
-    for (;;) {
-      const { count, next } = this.#view.countSome({ ...rest, from }, this.#at, SLICE_NAMES);
-      total += count;
-      if (next === null) return this.#last(kvs, more, total);
-      from = next;
-      await this.#options.pause();
-      const refusal = this.#refusal();
-      if (refusal !== null) return refusal;
+  /** Counts one more slice of the keys that are not sent, from `start` at the first call. Null while there are more. */
+  #countRest(start: string, to: string | null): number | null {
+    this.#rest ??= { from: start, count: 0 };
+    const rest = this.#rest;
+    if (rest.from !== null) {
+      const { count, next } = this.#view.countSome({ from: rest.from, to }, this.#at, SLICE_NAMES);
+      rest.count += count;
+      rest.from = next;
     }
+    return rest.from === null ? rest.count : null;
   }
 
   #last(kvs: Uint8Array, more: boolean, count: number): RangeChunk {
     return { response: new EncodedRange(this.#makeHeader(this.#revision), more, count, [kvs]), isLast: true };
-  }
-}
-
-/** An answer that is there already: a chunk for each piece of it. */
-export class ArrangedRange implements RangeChunks {
-  readonly #answer: EncodedRange;
-  readonly turn: () => Promise<void>;
-  #next = 0;
-
-  constructor(answer: EncodedRange, pause: () => Promise<void>) {
-    this.#answer = answer;
-    this.turn = pause;
-  }
-
-  next(): RangeChunk {
-    const { header, more, count, pieces } = this.#answer;
-    // The last piece is what the last chunk has beside its keys.
-    const kvs = pieces.slice(0, -1);
-    const at = this.#next++;
-    const chunk = kvs.slice(at, at + 1);
-    if (at < kvs.length - 1) return { response: new EncodedRange(null, false, 0, chunk), isLast: false };
-    return { response: new EncodedRange(header, more, count, chunk), isLast: true };
   }
 }
 
