@@ -1,0 +1,38 @@
+name: faultline
+description: Runs a faultline command against an etcd-v3 store, and fails the step unless the outcome is PASS.
+inputs:
+  args:
+    description: >-
+      The command and its options, such as `run quickstart --target etcd=./bin/etcd`. Split at white space; quotes
+      group words, and nothing is expanded.
+    required: true
+outputs:
+  exit-code:
+    description: 0 pass; 1 crash, liveness failure, threshold or regression; 2 consistency violation; 3 inconclusive.
+    value: ${{ steps.faultline.outputs.exit-code }}
+runs:
+  using: composite
+  steps:
+    # The runner has checked out the whole repository at the action's ref, so that is the version that runs.
+    - name: Build faultline
+      shell: bash
+      run: |
+        cd "$GITHUB_ACTION_PATH/../../.."
+        [ -x dist/src/main.js ] || npm ci --include=dev --ignore-scripts --no-audit --no-fund
+        [ -x dist/src/main.js ] || npm run build
+    - name: Run faultline
+      id: faultline
+      shell: bash
+      env:
+        # Passed as a variable: text that is substituted into a script would be run by the shell.
+        FAULTLINE_ARGS: ${{ inputs.args }}
+      run: |
+        words=$(mktemp)
+        printf '%s' "$FAULTLINE_ARGS" | xargs printf '%s\0' >"$words"
+        args=()
+        while IFS= read -r -d '' word; do args+=("$word"); done <"$words"
+        rm "$words"
+        code=0
+        node "$GITHUB_ACTION_PATH/../../../dist/src/main.js" "${args[@]}" || code=$?
+        echo "exit-code=$code" >>"$GITHUB_OUTPUT"
+        exit "$code"
