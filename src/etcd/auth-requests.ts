@@ -17,15 +17,22 @@ import type {
   AuthUserListResponse,
   ResponseHeader,
 } from "../proto/gen/etcdserverpb.ts";
+import type { AuditLog } from "./auth/audit.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "./errors.ts";
 import type { Answer, Member } from "./member.ts";
 import type { Command } from "./member-proposals.ts";
-import { type Caller, NOBODY } from "./model.ts";
+import type { Caller, Cancellable } from "./model.ts";
+
+export interface AuthCall extends Cancellable {
+  /** The client's "host:port". */
+  readonly remote: string;
+}
 
 export interface AuthRequestsOptions {
+  readonly audit: AuditLog;
   readonly passwords: {
-    hash(password: string): Promise<string | EtcdError>;
-    matches(password: string, hashed: Uint8Array): Promise<boolean | EtcdError>;
+    hash(password: string, call: Cancellable): Promise<string | EtcdError>;
+    matches(password: string, hashed: Uint8Array, call: Cancellable): Promise<boolean | EtcdError>;
   };
   /** How a token begins that nobody can guess. */
   readonly newToken: () => string;
@@ -37,6 +44,8 @@ export type AuthChange = Pick<
   Command,
   | "authEnable"
   | "authDisable"
+  | "authUserAdd"
+  | "authUserChangePassword"
   | "authUserDelete"
   | "authUserGrantRole"
   | "authUserRevokeRole"
@@ -53,34 +62,54 @@ export class AuthRequests {
   constructor(member: Member, options: AuthRequestsOptions) {
     this.#member = member;
     this.#options = options;
+    member.users.whenChanged((command) => {
+      if (command !== null) options.audit.changed(command);
+    });
   }
 
   /** All changes answer with a header alone. */
-  change(change: AuthChange, caller: Caller): Promise<Answer<AuthUserAddResponse>> {
-    return this.#write(change, caller);
+  async change(change: AuthChange, caller: Caller, call: AuthCall): Promise<Answer<AuthUserAddResponse>> {
+    return this.#audited(Object.keys(change).join(), caller, call, await this.#write(change, caller));
   }
 
-  async addUser(request: AuthUserAddRequest, caller: Caller): Promise<Answer<AuthUserAddResponse>> {
-    const hashedPassword = request.options?.noPassword ? "" : await this.#hash(request.password);
-    if (typeof hashedPassword !== "string") return hashedPassword;
-    return this.#write({ authUserAdd: { ...request, password: "", hashedPassword } }, caller);
+  async addUser(request: AuthUserAddRequest, caller: Caller, call: AuthCall): Promise<Answer<AuthUserAddResponse>> {
+    const hashedPassword = request.options?.noPassword ? "" : await this.#hash(request.password, caller, call);
+    if (typeof hashedPassword !== "string") return this.#audited("authUserAdd", caller, call, hashedPassword);
+    return this.change({ authUserAdd: { ...request, password: "", hashedPassword } }, caller, call);
   }
 
-  async changePassword(request: AuthUserChangePasswordRequest, caller: Caller): Promise<Answer<AuthUserAddResponse>> {
-    // As in etcd: without a password nobody logs in any more.
-    const hashedPassword = request.password === "" ? request.hashedPassword : await this.#hash(request.password);
-    if (typeof hashedPassword !== "string") return hashedPassword;
-    return this.#write({ authUserChangePassword: { ...request, password: "", hashedPassword } }, caller);
+  async changePassword(
+    request: AuthUserChangePasswordRequest,
+    caller: Caller,
+    call: AuthCall,
+  ): Promise<Answer<AuthUserAddResponse>> {
+    // As in etcd, an empty password with an empty hash locks the user out.
+    const hashedPassword =
+      request.password === ""
+        ? await this.#givenHash(request, caller)
+        : await this.#hash(request.password, caller, call);
+    if (typeof hashedPassword !== "string")
+      return this.#audited("authUserChangePassword", caller, call, hashedPassword);
+    return this.change({ authUserChangePassword: { ...request, password: "", hashedPassword } }, caller, call);
   }
 
-  /** Comes to a token. */
-  async authenticate({ name, password }: AuthenticateRequest): Promise<Answer<AuthenticateResponse>> {
+  /** Resolves with a token. A login whose call is cancelled is neither hashed nor written to the log from then on. */
+  async authenticate(request: AuthenticateRequest, call: AuthCall): Promise<Answer<AuthenticateResponse>> {
+    const answer = await this.#authenticate(request, call);
+    // A client with credentials always tries them, also where authentication is disabled.
+    if (isEtcdError(answer) && answer !== ETCD_ERRORS.authNotEnabled)
+      this.#options.audit.loginFailed(request.name, call.remote, answer);
+    return answer;
+  }
+
+  async #authenticate({ name, password }: AuthenticateRequest, call: AuthCall): Promise<Answer<AuthenticateResponse>> {
     for (;;) {
       const user = await this.#read(() => this.#userToLogIn(name));
       if (isEtcdError(user)) return user;
-      const isRight = await this.#options.passwords.matches(password, user.password);
+      const isRight = await this.#options.passwords.matches(password, user.password, call);
       if (typeof isRight !== "boolean") return isRight;
       if (!isRight) return ETCD_ERRORS.authFailed;
+      if (call.cancelled) return ETCD_ERRORS.requestCanceled;
       const answer = await this.#logIn(name);
       // It may have been changed while it was compared.
       if (isEtcdError(answer) || this.#member.users.user(name)?.password === user.password) return answer;
@@ -148,9 +177,33 @@ export class AuthRequests {
     return token === null ? ETCD_ERRORS.authFailed : { header: this.#header(), token };
   }
 
-  async #hash(password: string): Promise<string | EtcdError> {
-    const hashed = await this.#options.passwords.hash(password);
+  /** Only an admin's passwords are hashed: other callers could fill the queue that logins wait in. */
+  async #hash(password: string, caller: Caller, call: AuthCall): Promise<string | EtcdError> {
+    const hashed = this.#member.users.checkAdmin(caller) ?? (await this.#options.passwords.hash(password, call));
     return typeof hashed === "string" ? Buffer.from(hashed).toString("base64") : hashed;
+  }
+
+  /** A hash that is not base64 gets etcd's errors, in etcd's order. It is refused here because released members would apply it. */
+  async #givenHash(
+    { name, hashedPassword }: AuthUserChangePasswordRequest,
+    caller: Caller,
+  ): Promise<string | EtcdError> {
+    const text = hashedPassword.replace(/[\r\n]/g, "");
+    if (text.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(text)) return text;
+    const { users } = this.#member;
+    const user = await this.#read(() => users.checkAdmin(caller) ?? users.user(name) ?? ETCD_ERRORS.userNotFound);
+    if (isEtcdError(user)) return user;
+    return user.options?.noPassword ? "" : ETCD_ERRORS.noPasswordUser;
+  }
+
+  #audited<Response extends object>(
+    request: string,
+    caller: Caller,
+    call: AuthCall,
+    answer: Answer<Response>,
+  ): Answer<Response> {
+    if (isEtcdError(answer)) this.#options.audit.changeFailed(request, caller.username, call.remote, answer);
+    return answer;
   }
 
   async #read<Response extends object>(run: () => Answer<Response>): Promise<Answer<Response>> {
@@ -158,7 +211,7 @@ export class AuthRequests {
     return typeof read === "function" ? read() : read;
   }
 
-  async #write(command: Command, caller: Caller = NOBODY): Promise<Answer<AuthUserAddResponse>> {
+  async #write(command: Command, caller: Caller): Promise<Answer<AuthUserAddResponse>> {
     const outcome = await this.#member.write({ ...command, header: caller });
     if (outcome.kind === "refused") return outcome.error;
     assert(outcome.kind === "auth", "a command has the outcome of its kind");

@@ -16,7 +16,7 @@ import type {
   LeaseTimeToLiveResponse,
   ResponseHeader,
 } from "../proto/gen/etcdserverpb.ts";
-import { refuseLease } from "./apply/permission.ts";
+import { refuseLease, refuseRange } from "./apply/permission.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "./errors.ts";
 import { Asks } from "./lease/asks.ts";
 import { NO_LEASE } from "./lease/leases.ts";
@@ -131,9 +131,26 @@ export class LeaseRequests {
     const refusal = (await this.#member.whenServing()) ?? (keys ? refuseLease(this.#member, caller, "read", id) : null);
     if (refusal !== null) return refusal;
     const left = await this.#asks.timeLeft(id, keys);
+    if (left !== null && isEtcdError(left)) return left;
+    const late = this.#member.users.isEnabled ? await this.#refuseAfterBarrier(caller, left?.keys ?? []) : null;
+    if (late !== null) return late;
     if (left === null) return { header: this.#header(), id, ttl: -1, grantedTtl: 0, keys: [] };
-    if (isEtcdError(left)) return left;
     return { header: this.#header(), id, ttl: left.ttl, grantedTtl: left.grantedTtl, keys: left.keys };
+  }
+
+  /** The leader's state may be newer than this member's: the caller is checked against one at least as new, and the keys it sent. */
+  async #refuseAfterBarrier(caller: Caller, keys: readonly Uint8Array[]): Promise<EtcdError | null> {
+    const member = this.#member;
+    const barrier = await member.read(false, () => NOBODY);
+    if (isEtcdError(barrier)) return barrier;
+    if (member.users.checkAdmin(caller) === null) return null;
+    if (caller.isRevoked) return ETCD_ERRORS.invalidAuthToken;
+    const rangeEnd = new Uint8Array(0);
+    for (const key of keys) {
+      const refusal = refuseRange(member, caller, { key, rangeEnd });
+      if (refusal !== null) return refusal;
+    }
+    return null;
   }
 
   /** From what is here: no other member is asked. */

@@ -270,7 +270,17 @@ export interface MemberStatus {
 // -------------------------------------------------------------------------------------------------------------- callers
 
 /** Who asks, and as of which revision of users and roles that was found out. It goes through the log with what is asked. */
-export type Caller = Pick<RequestHeader, "username" | "authRevision">;
+export interface Caller extends Pick<RequestHeader, "username" | "authRevision"> {
+  /** Becomes true when the caller's token ends, which may happen while its request waits. The caller is anonymous from then on. */
+  readonly isRevoked?: boolean;
+}
+
+/** A client's call, for work that is dropped when the client stops waiting. */
+export interface Cancellable {
+  readonly cancelled: boolean;
+  /** Returns a function that unregisters `action`. */
+  whenCancelled(action: () => void): () => void;
+}
 
 /** Has said nothing of itself, or need not. */
 export const NOBODY: Caller = { username: "", authRevision: 0 };

@@ -101,7 +101,10 @@ export class Requests {
     const read = await member.read(request.serializable, () => refuseRange(member, caller, request) ?? {});
     const refusal = typeof read === "function" ? read() : read;
     if (isEtcdError(refusal)) return refusal;
-    return await answerLargeRange(member.store, request, member.makeHeader, () => this.#turn());
+    const { contents } = member.store;
+    const answer = await answerLargeRange(member.store, request, member.makeHeader, () => this.#turn());
+    // If a snapshot replaced the store meanwhile, the range was read again from that newer state.
+    return (member.store.contents === contents ? null : refuseRange(member, caller, request)) ?? answer;
   }
 
   /** One slice of one large range in each turn of the loop, however many there are. */

@@ -1,9 +1,13 @@
 /** Users, logins and permissions in a cluster: each member decides alike, from the log alone, and what is asked is asked there. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { MemberId } from "../../src/base/ids.ts";
+import type { TraceFields } from "../../src/env/trace.ts";
+import { AuditLog } from "../../src/etcd/auth/audit.ts";
 import { SimpleTokens } from "../../src/etcd/auth/tokens.ts";
 import { type AuthChange, AuthRequests } from "../../src/etcd/auth-requests.ts";
 import { Callers, type Credentials } from "../../src/etcd/callers.ts";
+import { encodeMember } from "../../src/etcd/cluster/member-codec.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../src/etcd/errors.ts";
 import { LeaseRequests } from "../../src/etcd/lease-requests.ts";
 import { type Caller, NOBODY, THE_SERVER } from "../../src/etcd/model.ts";
@@ -19,8 +23,10 @@ import {
   TxnRequest,
   WatchCreateRequest,
 } from "../../src/proto/gen/etcdserverpb.ts";
-import { ELECTION_MS, MemberCluster, type TestNode } from "../support/members.ts";
+import { TestCall } from "../support/callers.ts";
+import { ELECTION_MS, MemberCluster, memberOf, type TestNode } from "../support/members.ts";
 
+const CALL = new TestCall();
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const put = (key: string, more: Partial<PutRequest> = {}): PutRequest =>
   PutRequest.create({ key: bytes(key), ...more });
@@ -31,6 +37,7 @@ interface Guarded {
   readonly node: TestNode;
   readonly auth: AuthRequests;
   readonly callers: Callers;
+  readonly log: (readonly [string, TraceFields | undefined])[];
 }
 
 /** Three members whose users are "root" and "user", who may read and write what begins with "a" and read what begins with "b". */
@@ -51,7 +58,7 @@ class World {
     world.members = cluster.nodes.map((node) => world.guard(node));
     const [{ auth }] = world.members as [Guarded];
     for (const name of ["root", "user"])
-      await world.done(auth.addUser(AuthUserAddRequest.create({ name, password: `${name}'s` }), NOBODY));
+      await world.done(auth.addUser(AuthUserAddRequest.create({ name, password: `${name}'s` }), NOBODY, CALL));
     const changes: readonly AuthChange[] = [
       { authRoleAdd: { name: "role" } },
       { authUserGrantRole: { user: "root", role: "root" } },
@@ -60,7 +67,7 @@ class World {
       { authRoleGrantPermission: { name: "role", perm: { permType: PermissionType.READ, ...keys("b", "c") } } },
       { authEnable: {} },
     ];
-    for (const change of changes) await world.done(auth.change(change, NOBODY));
+    for (const change of changes) await world.done(auth.change(change, NOBODY, CALL));
     return world;
   }
 
@@ -69,7 +76,10 @@ class World {
     const tokens = new SimpleTokens(this.cluster.clock, 300_000, () => member.users.revision);
     member.users.watch(tokens);
     let logins = 0;
+    const log: Guarded["log"] = [];
+    const write = (message: string, fields?: TraceFields): void => void log.push([message, fields]);
     const auth = new AuthRequests(member, {
+      audit: new AuditLog({ debug: write, info: write, warn: write, error: write }, this.cluster.clock),
       // Whoever hashes for real takes time that no clock here knows.
       passwords: {
         hash: async (password) => `hash of ${password}`,
@@ -77,7 +87,7 @@ class World {
       },
       newToken: () => `login${logins++}at${node.id}`,
     });
-    return { node, auth, callers: new Callers(member, tokens, true) };
+    return { node, auth, callers: new Callers(member, tokens, true), log };
   }
 
   async answer<Response extends object>(asked: Soon<Response>): Promise<Response | EtcdError> {
@@ -91,8 +101,8 @@ class World {
     return answer;
   }
 
-  async logIn({ auth }: Guarded, name: string, password = `${name}'s`): Promise<Credentials> {
-    const { token } = await this.done(auth.authenticate(AuthenticateRequest.create({ name, password })));
+  async logIn({ auth }: Pick<Guarded, "auth">, name: string, password = `${name}'s`): Promise<Credentials> {
+    const { token } = await this.done(auth.authenticate(AuthenticateRequest.create({ name, password }), CALL));
     return { metadata: new Map([["token", token]]), commonName: null };
   }
 }
@@ -147,7 +157,7 @@ test("a permission that ended counts for what was asked before and is applied af
   const [first] = world.members as [Guarded];
   const caller = { ...first.callers.of(await world.logIn(first, "user")) };
   const root = first.callers.of(await world.logIn(first, "root"));
-  const revoked = first.auth.change({ authRoleRevokePermission: { role: "role", ...keys("a", "b") } }, root);
+  const revoked = first.auth.change({ authRoleRevokePermission: { role: "role", ...keys("a", "b") } }, root, CALL);
   const late = first.node.requests.put(put("a1"), caller);
   await world.done(revoked);
   assert.equal(await world.answer(late), ETCD_ERRORS.authOldRevision);
@@ -184,12 +194,12 @@ test("a lease is ended, and joined, by who may write what hangs on it", async ()
 
 test("who is refused hears why, before and after he logs in", async () => {
   const world = await World.start();
-  const [{ auth, callers, node }] = world.members as [Guarded];
+  const [{ auth, callers }] = world.members as [Guarded];
   const refusal = (name: string, password: string): Promise<unknown> =>
-    world.answer(auth.authenticate(AuthenticateRequest.create({ name, password })));
+    world.answer(auth.authenticate(AuthenticateRequest.create({ name, password }), CALL));
   assert.equal(await refusal("user", "root's"), ETCD_ERRORS.authFailed);
   assert.equal(await refusal("nobody", ""), ETCD_ERRORS.authFailed);
-  const login = await world.logIn({ auth, callers, node }, "user");
+  const login = await world.logIn({ auth }, "user");
   const watched = (key: string, end = ""): EtcdError | null =>
     callers.watchRefusal(login, WatchCreateRequest.create(keys(key, end)));
   assert.deepEqual([watched("a", "c"), watched("a", "\0")], [null, ETCD_ERRORS.permissionDenied]);
@@ -207,15 +217,17 @@ test("who is refused hears why, before and after he logs in", async () => {
     auth.role("root", asUser),
     auth.users(asUser),
     auth.roles(asUser),
-    auth.change({ authDisable: {} }, asUser),
-    auth.addUser(AuthUserAddRequest.create({ name: "x", password: "x" }), asUser),
+    auth.change({ authDisable: {} }, asUser, CALL),
+    auth.addUser(AuthUserAddRequest.create({ name: "x", password: "x" }), asUser, CALL),
   ])
     assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
   const root: Caller = callers.of(certified);
-  await world.done(auth.changePassword(AuthUserChangePasswordRequest.create({ name: "user", password: "new" }), root));
+  await world.done(
+    auth.changePassword(AuthUserChangePasswordRequest.create({ name: "user", password: "new" }), root, CALL),
+  );
   assert.equal(callers.refusal(login, null), ETCD_ERRORS.invalidAuthToken, "the old login is over");
   assert.equal(await refusal("user", "user's"), ETCD_ERRORS.authFailed);
-  await world.logIn({ auth, callers, node }, "user", "new");
+  await world.logIn({ auth }, "user", "new");
   await world.cluster.stop();
 });
 
@@ -231,5 +243,105 @@ test("a restarted member knows users and permissions, and asks everybody to log 
     await world.answer((async () => (await callers.refusal(login, null)) ?? {})()),
     ETCD_ERRORS.invalidAuthToken,
   );
+  await world.cluster.stop();
+});
+
+/** The leader, and a follower that is cut off once it knows the logins of "root" and "user". */
+async function withLagging(world: World) {
+  const leading = world.members.find(({ node }) => node === world.cluster.leader()) as Guarded;
+  const index = world.members.findIndex((each) => each !== leading);
+  const [root, user] = [await world.logIn(leading, "root"), await world.logIn(leading, "user")];
+  const lagging = world.members[index] as Guarded;
+  await world.cluster.until(() => lagging.callers.refusal(user, null) === null, "the follower knows the logins");
+  world.cluster.isolate(lagging.node);
+  return { leading, lagging, leases: world.leases[index] as LeaseRequests, root, user };
+}
+
+test("a token that a password change has ended reads and changes nothing at a lagging member", async () => {
+  const world = await World.start();
+  const { leading, lagging, leases, root, user } = await withLagging(world);
+  for (const name of ["user", "root"]) {
+    const request = AuthUserChangePasswordRequest.create({ name, password: "new" });
+    await world.done(leading.auth.changePassword(request, leading.callers.of(root), CALL));
+  }
+  const { node, auth, callers } = lagging;
+  assert.equal(callers.refusal(user, null), null, "the follower has not heard of the change");
+  const [asUser, asRoot] = [callers.of(user), callers.of(root)];
+  const calls = {
+    range: node.requests.range(range("a"), asUser),
+    sorted: node.requests.rangeStream({ ...range("a", "b"), sortTarget: 2 }, asUser),
+    stream: node.requests.rangeStream(range("a", "b"), asUser),
+    txn: node.requests.txn(
+      TxnRequest.create({ success: [{ request: { kind: "requestRange", value: range("a") } }] }),
+      asUser,
+    ),
+    lease: leases.timeToLive({ id: 5n, keys: true }, asUser),
+    user: auth.user("user", asUser),
+    role: auth.role("role", asUser),
+    users: auth.users(asRoot),
+    admin: Promise.resolve(callers.refusal(root, "root", true)).then((refusal) => refusal ?? {}),
+  };
+  world.cluster.heal();
+  for (const [name, call] of Object.entries(calls))
+    assert.equal(await world.answer<object>(call), ETCD_ERRORS.invalidAuthToken, name);
+  await world.cluster.stop();
+});
+
+test("a member that does not have the cluster's users yet admits no caller", async () => {
+  const world = await World.start();
+  const { member } = world.cluster.join(4);
+  const refusal = new Callers(member).refusal({ metadata: new Map(), commonName: null }, "root");
+  assert.equal(member.users.isEnabled, false);
+  const context = encodeMember(memberOf(4n as MemberId));
+  const added = world.cluster.leader()?.member.changeMembers({ kind: "add-voter", member: 4n as MemberId }, context);
+  assert.equal(await world.cluster.answerTo(added), null);
+  assert.equal(await world.cluster.answerTo(refusal), ETCD_ERRORS.userEmpty);
+  await world.cluster.stop();
+});
+
+test("every member logs each change, and the member that was called logs failures, without secrets", async () => {
+  const world = await World.start();
+  const [first, second] = world.members as [Guarded, Guarded];
+  const root = first.callers.of(await world.logIn(first, "root"));
+  const change = AuthUserChangePasswordRequest.create({ name: "user", password: "secret" });
+  await world.done(first.auth.changePassword(change, root, CALL));
+  await world.cluster.until(() => second.log.length === 9, "the other member applies the change");
+  assert.deepEqual(second.log, first.log);
+  assert.deepEqual(second.log.slice(-3), [
+    [
+      "granted/updated a permission to a user",
+      { "role-name": "role", "permission-name": "READ", key: "b", "range-end": "c", "requested-by": "" },
+    ],
+    ["enabled authentication", { "requested-by": "" }],
+    ["changed a password of a user", { "user-name": "user", "requested-by": "root" }],
+  ]);
+  const logIn = (name: string): Promise<unknown> => first.auth.authenticate({ name, password: "secret?" }, CALL);
+  await world.cluster.answerTo(Promise.all(Array.from({ length: 100 }, () => logIn("x".repeat(10_000)))));
+  await world.answer(first.auth.changePassword(change, NOBODY, CALL));
+  await world.cluster.advance(1_000);
+  await world.cluster.answerTo(logIn("user"));
+  const failures = first.log.slice(9);
+  assert.equal(failures.length, 10 + 2);
+  assert.equal(failures[0]?.[1]?.["user"], `${"x".repeat(256)}...`);
+  assert.equal(failures[10]?.[1]?.["error"], ETCD_ERRORS.userEmpty.message);
+  assert.deepEqual(failures[11], [
+    "invalid authentication was requested",
+    { user: "user", "remote-addr": CALL.remote, error: ETCD_ERRORS.authFailed.message, "left out before": 90 },
+  ]);
+  assert.doesNotMatch(JSON.stringify(first.log), /secret|aGFzaC|login\d/);
+  await world.cluster.stop();
+});
+
+test("a password hash that is not base64 is refused, and the old password stays", async () => {
+  const world = await World.start();
+  const [first] = world.members as [Guarded];
+  const root = first.callers.of(await world.logIn(first, "root"));
+  const set = (name: string, hashedPassword: string): Promise<object> =>
+    world.answer(first.auth.changePassword({ name, password: "", hashedPassword }, root, CALL));
+  assert.equal(await set("user", "$2a$04$abcde"), ETCD_ERRORS.noPasswordUser);
+  assert.equal(await set("other", "abc"), ETCD_ERRORS.userNotFound);
+  await world.logIn(first, "user");
+  await set("user", `${Buffer.from("hash of new").toString("base64")}\n`);
+  await world.logIn(first, "user", "new");
   await world.cluster.stop();
 });

@@ -1,5 +1,23 @@
 import type { ServedCallers } from "../../src/etcd/api/served.ts";
+import type { AuthCall } from "../../src/etcd/auth-requests.ts";
 import { NOBODY } from "../../src/etcd/model.ts";
 
 /** A server that asks nobody who he is. */
 export const EVERYBODY: ServedCallers = { of: () => NOBODY, refusal: () => null, watchRefusal: () => null };
+
+/** A client's call that the test may cancel. */
+export class TestCall implements AuthCall {
+  readonly remote = "127.0.0.1:50000";
+  cancelled = false;
+  readonly #actions = new Set<() => void>();
+
+  whenCancelled(action: () => void): () => void {
+    this.#actions.add(action);
+    return () => this.#actions.delete(action);
+  }
+
+  cancel(): void {
+    this.cancelled = true;
+    for (const action of this.#actions) action();
+  }
+}

@@ -243,7 +243,8 @@ async function authenticate(
   const certificate = socket.getPeerCertificate(true);
   if (certificate?.raw === undefined) return ["the client presented no certificate"];
   const reason = whyRejected(socket, certificate, options);
-  const commonName = commonNameOf(certificate);
+  // As in etcd, a certificate without a common name still counts as a login, of no user.
+  const commonName = commonNameOf(certificate) ?? "";
   const { checkAddress, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
   if (reason !== null || checkAddress === undefined || socket.remoteAddress === undefined) return [reason, commonName];
   let timer: NodeJS.Timeout | undefined;

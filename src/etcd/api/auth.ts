@@ -20,11 +20,11 @@ import { type ServedCallers, unwrap } from "./served.ts";
 type Answer<Response> = Promise<Response | EtcdError>;
 
 export interface ServedAuth {
-  authenticate(request: AuthenticateRequest): Answer<AuthenticateResponse>;
+  authenticate(request: AuthenticateRequest, call: ServerCall): Answer<AuthenticateResponse>;
   status(): Answer<AuthStatusResponse>;
-  addUser(request: AuthUserAddRequest, caller: Caller): Answer<AuthUserAddResponse>;
-  changePassword(request: AuthUserChangePasswordRequest, caller: Caller): Answer<AuthUserAddResponse>;
-  change(change: Partial<InternalRaftRequest>, caller: Caller): Answer<AuthUserAddResponse>;
+  addUser(request: AuthUserAddRequest, caller: Caller, call: ServerCall): Answer<AuthUserAddResponse>;
+  changePassword(request: AuthUserChangePasswordRequest, caller: Caller, call: ServerCall): Answer<AuthUserAddResponse>;
+  change(change: Partial<InternalRaftRequest>, caller: Caller, call: ServerCall): Answer<AuthUserAddResponse>;
   user(name: string, caller: Caller): Answer<AuthUserGetResponse>;
   users(caller: Caller): Answer<AuthUserListResponse>;
   role(name: string, caller: Caller): Answer<AuthRoleGetResponse>;
@@ -34,14 +34,14 @@ export interface ServedAuth {
 /** etcdserverpb.Auth: users, roles and what they may. All changes have the same answer. */
 export function serveAuth(server: GrpcServer, auth: ServedAuth, callers: ServedCallers): void {
   const change = async (call: ServerCall, command: Partial<InternalRaftRequest>): Promise<AuthUserAddResponse> =>
-    unwrap(await auth.change(command, callers.of(call)));
-  server.unary(Auth.Authenticate, async (request) => unwrap(await auth.authenticate(request)));
+    unwrap(await auth.change(command, callers.of(call), call));
+  server.unary(Auth.Authenticate, async (request, call) => unwrap(await auth.authenticate(request, call)));
   server.unary(Auth.AuthStatus, async () => unwrap(await auth.status()));
   server.unary(Auth.AuthEnable, (authEnable, call) => change(call, { authEnable }));
   server.unary(Auth.AuthDisable, (authDisable, call) => change(call, { authDisable }));
-  server.unary(Auth.UserAdd, async (request, call) => unwrap(await auth.addUser(request, callers.of(call))));
+  server.unary(Auth.UserAdd, async (request, call) => unwrap(await auth.addUser(request, callers.of(call), call)));
   server.unary(Auth.UserChangePassword, async (request, call) =>
-    unwrap(await auth.changePassword(request, callers.of(call))),
+    unwrap(await auth.changePassword(request, callers.of(call), call)),
   );
   server.unary(Auth.UserGet, async ({ name }, call) => unwrap(await auth.user(name, callers.of(call))));
   server.unary(Auth.UserList, async (_, call) => unwrap(await auth.users(callers.of(call))));

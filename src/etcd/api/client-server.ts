@@ -5,7 +5,7 @@ import type { RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Health, KV, Maintenance } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS } from "../errors.ts";
 import { LedStreams, wantsLeader } from "./led-streams.ts";
-import { ranksOf } from "./ranks.ts";
+import { checkedAfterBarrier, ranksOf } from "./ranks.ts";
 import { grpcErrorOf, type ServedCallers } from "./served.ts";
 
 export interface ClientServerOptions extends GrpcServerOptions {
@@ -36,12 +36,13 @@ export class ClientServer extends GrpcServer {
     const isRange = method.path === KV.Range.path;
     const isForLearners = LEARNERS.has(method.path);
     const rankOf = ranksOf(method.path);
+    const isLinearizable = checkedAfterBarrier(method.path);
     super.unary(method, (request, call) => {
       if (!isForLearners && isLearner() && !(isRange && (request as RangeRequest).serializable))
         throw grpcErrorOf(ETCD_ERRORS.learnerRefuses);
       if (wantsLeader(call) && !hasLeader()) throw grpcErrorOf(ETCD_ERRORS.noLeader);
       const rank = rankOf(request);
-      const refusal = rank === undefined ? null : callers.refusal(call, rank);
+      const refusal = rank === undefined ? null : callers.refusal(call, rank, isLinearizable(request));
       if (refusal === null) return handler(request, call);
       if (!(refusal instanceof Promise)) throw grpcErrorOf(refusal);
       return refusal.then((late) => {

@@ -5,7 +5,6 @@ import { EventType } from "../../proto/gen/mvccpb.ts";
 import { Election } from "../../proto/gen/rpc.ts";
 import type { LeaderKey, LeaderResponse } from "../../proto/gen/v3electionpb.ts";
 import { Line, type LineOptions, madeAt, operation } from "./line.ts";
-import { grpcErrorOf } from "./served.ts";
 
 const NO_LEADER_GIVEN = new GrpcError(StatusCode.UNKNOWN, '"leader" field must be provided');
 const NO_LEADER = new GrpcError(StatusCode.UNKNOWN, "election: no leader");
@@ -16,7 +15,7 @@ export function serveElection(server: GrpcServer, options: LineOptions): void {
   server.unary(Election.Campaign, async ({ name, lease, value }, call) => {
     const line = new Line(options, name, call);
     const place = await line.take(lease, value);
-    await line.turn(place, call);
+    if ((await line.turn(place)) === null) throw NOT_LEADER;
     return { header: place.header, leader: { name, key: place.key, rev: place.revision, lease: place.lease } };
   });
   server.unary(Election.Proclaim, async ({ leader, value }, call) => {
@@ -47,14 +46,9 @@ export function serveElection(server: GrpcServer, options: LineOptions): void {
         goOn = resolve;
       });
     };
-    const begin = async (name: Uint8Array): Promise<void> => {
-      const refusal = await options.callers.refusal(stream, null);
-      if (refusal !== null) throw grpcErrorOf(refusal);
-      await observe(new Line(options, name, stream), stream, tell);
-    };
     stream.receive({
       message: ({ name }) => {
-        begin(name).catch((error: unknown) => {
+        observe(new Line(options, name, stream), stream, tell).catch((error: unknown) => {
           if (!(error instanceof GrpcError)) throw error;
           stream.end(error);
         });
@@ -80,11 +74,11 @@ async function observe(line: Line, call: ServerCall, tell: Tell): Promise<void> 
     const [kv] = kvs;
     const startRevision = (header?.revision ?? 0) + 1;
     if (kv === undefined) {
-      for await (const { events } of line.changes({ ...line.keys, startRevision }, call)) if (events.length > 0) break;
+      for await (const { events } of line.changes({ ...line.keys, startRevision })) if (events.length > 0) break;
       continue;
     }
     await tell({ header, kv });
-    follow: for await (const response of line.changes({ key: kv.key, startRevision }, call))
+    follow: for await (const response of line.changes({ key: kv.key, startRevision }))
       for (const event of response.events) {
         if (event.type === EventType.DELETE) break follow;
         await tell({ header: response.header, kv: event.kv });

@@ -21,15 +21,22 @@ import {
   WatchResponse,
 } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
-import type { Caller } from "../model.ts";
+import type { EtcdError } from "../errors.ts";
+import { type Caller, THE_SERVER } from "../model.ts";
 import type { ServedLeases } from "./lease.ts";
-import { type ServedCallers, type ServedMember, type ServedRequests, settle, unwrap } from "./served.ts";
+import { grpcErrorOf, type ServedCallers, type ServedMember, type ServedRequests, settle, unwrap } from "./served.ts";
 
 export interface LineOptions {
   readonly requests: ServedRequests;
   readonly leases: Pick<ServedLeases, "grant">;
   readonly watches: ServedMember["watches"];
-  readonly callers: ServedCallers;
+  readonly callers: ServedCallers & WaitingCallers;
+}
+
+/** For calls that wait, and must not outlive their token or permission. */
+interface WaitingCallers {
+  accessRefusal(call: ServerCall, access: "read" | "write", key: Uint8Array, rangeEnd: Uint8Array): EtcdError | null;
+  whenChanged(action: () => void): () => void;
 }
 
 export interface Place {
@@ -38,23 +45,28 @@ export interface Place {
   readonly revision: number;
   readonly lease: bigint;
   readonly header: ResponseHeader | null;
+  /** This call created the key. */
+  readonly isNew: boolean;
 }
 
 type Compare = TxnRequest["compare"][number];
 
 /** Who brings no lease gets one that nobody renews. */
 const TTL_SECONDS = 60;
+const NO_END = new Uint8Array(0);
 
 /** The line under one name, as one caller sees it. */
 export class Line {
   readonly #options: LineOptions;
   readonly #prefix: Buffer;
-  readonly #caller: Caller;
+  readonly #call: ServerCall;
+  /** The caller's own key, once it has one. */
+  #key: Uint8Array | null = null;
 
   constructor(options: LineOptions, name: Uint8Array, call: ServerCall) {
     this.#options = options;
     this.#prefix = Buffer.concat([name, Buffer.from("/")]);
-    this.#caller = options.callers.of(call);
+    this.#call = call;
   }
 
   /** Takes a place, or finds the one that the lease has already; `value` is what stands there in any case. */
@@ -71,34 +83,45 @@ export class Line {
     const revision = own?.createRevision ?? header?.revision ?? 0;
     if (own && Buffer.compare(own.value, value) !== 0)
       await this.txn({ compare: [madeAt(key, revision)], success: [put] });
-    return { key, revision, lease: id, header };
+    this.#key = key;
+    return { key, revision, lease: id, header, isNew: succeeded };
   }
 
   /** The place ends, unless somebody else has the key by now. */
-  async leave({ key, revision }: Pick<Place, "key" | "revision">): Promise<ResponseHeader | null> {
+  async leave({ key, revision }: Pick<Place, "key" | "revision">, caller?: Caller): Promise<ResponseHeader | null> {
     const success = [operation("requestDeleteRange", DeleteRangeRequest.create({ key }))];
-    return (await this.txn({ compare: [madeAt(key, revision)], success })).header;
+    return (await this.txn({ compare: [madeAt(key, revision)], success }, caller)).header;
   }
 
-  /** Waits until nobody is before it. A caller that gives up leaves the line. */
-  async turn(place: Place, call: ServerCall): Promise<void> {
-    const giveUp = (): Promise<unknown> => this.leave(place).catch(() => {});
-    call.whenCancelled(() => void giveUp());
+  /**
+   * Waits until the key is the oldest, and resolves with the header of the read that confirmed it; with null if the key is gone,
+   * as when its lease has expired. A call that fails or is cancelled leaves the queue.
+   */
+  async turn(place: Place): Promise<ResponseHeader | null> {
+    // The caller may have lost the right to delete the key, which would block the queue for as long as its lease lives.
+    const giveUp = (): Promise<unknown> => this.leave(place, place.isNew ? THE_SERVER : undefined).catch(() => {});
+    this.#call.whenCancelled(() => void giveUp());
     try {
-      await this.#wait(place, call);
+      await this.#wait(place);
+      const { key, revision } = place;
+      const { header, responses } = await this.txn({
+        success: [operation("requestRange", RangeRequest.create({ key }))],
+      });
+      this.#checkAccess();
+      return keysOf(responses[0])[0]?.createRevision === revision ? header : null;
     } catch (error) {
       await giveUp();
       throw error;
     }
   }
 
-  async #wait(place: Place, call: ServerCall): Promise<void> {
-    while (!call.cancelled) {
+  async #wait(place: Place): Promise<void> {
+    while (!this.#call.cancelled) {
       const { header, kvs } = await this.#one(SortOrder.DESCEND, place.revision - 1);
       const [before] = kvs;
       if (before === undefined) return;
       const gone = { key: before.key, startRevision: (header?.revision ?? 0) + 1, filters: [FilterType.NOPUT] };
-      for await (const { events } of this.changes(gone, call)) if (events.length > 0) break;
+      for await (const { events } of this.changes(gone)) if (events.length > 0) break;
     }
   }
 
@@ -107,8 +130,12 @@ export class Line {
     return this.#one(SortOrder.ASCEND, 0);
   }
 
-  /** What happens to keys, until the call is over or the store wants to be looked at again: some of it was compacted away. */
-  async *changes(request: Partial<WatchCreateRequest>, call: ServerCall): AsyncGenerator<WatchResponse> {
+  /**
+   * Watches keys until the call is over or a compaction cancels the watch. Throws GrpcError as soon as the caller's token or
+   * permission has ended.
+   */
+  async *changes(request: Partial<WatchCreateRequest>): AsyncGenerator<WatchResponse> {
+    const call = this.#call;
     const arrived: WatchResponse[] = [];
     let isOver = call.cancelled;
     let wake = (): void => {};
@@ -124,9 +151,11 @@ export class Line {
       isOver = true;
       wake();
     });
+    const unsubscribe = this.#options.callers.whenChanged(() => wake());
     try {
       stream.create(WatchCreateRequest.create(request));
       while (!isOver) {
+        this.#checkAccess();
         const response = arrived.shift();
         if (response?.canceled) return;
         if (response !== undefined) {
@@ -141,6 +170,7 @@ export class Line {
       }
     } finally {
       forget();
+      unsubscribe();
       stream.close();
     }
   }
@@ -153,8 +183,21 @@ export class Line {
     return { key: this.#prefix, rangeEnd };
   }
 
-  async txn(request: Partial<TxnRequest>): Promise<TxnResponse> {
-    const answer = await settle(this.#options.requests.txn(TxnRequest.create(request), this.#caller));
+  #checkAccess(): void {
+    const { callers } = this.#options;
+    const { key, rangeEnd } = this.keys;
+    const refusal =
+      callers.accessRefusal(this.#call, "read", key, rangeEnd) ??
+      (this.#key === null ? null : callers.accessRefusal(this.#call, "write", this.#key, NO_END));
+    if (refusal !== null) throw grpcErrorOf(refusal);
+  }
+
+  /** By default as the call's own caller, looked up each time: its token may have expired during a wait. */
+  async txn(request: Partial<TxnRequest>, caller?: Caller): Promise<TxnResponse> {
+    const { requests, callers } = this.#options;
+    const refusal = caller === undefined ? await callers.refusal(this.#call, null) : null;
+    if (refusal !== null) throw grpcErrorOf(refusal);
+    const answer = await settle(requests.txn(TxnRequest.create(request), caller ?? callers.of(this.#call)));
     return typeof answer === "function" ? answer() : answer;
   }
 

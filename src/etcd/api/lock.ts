@@ -1,8 +1,8 @@
 import type { GrpcServer } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
-import { DeleteRangeRequest, RangeRequest } from "../../proto/gen/etcdserverpb.ts";
+import { DeleteRangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Lock } from "../../proto/gen/rpc.ts";
-import { Line, type LineOptions, operation } from "./line.ts";
+import { Line, type LineOptions } from "./line.ts";
 import { settle } from "./served.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -13,15 +13,9 @@ export function serveLock(server: GrpcServer, options: LineOptions): void {
   server.unary(Lock.Lock, async ({ name, lease }, call) => {
     const line = new Line(options, name, call);
     const place = await line.take(lease, NOTHING);
-    await line.turn(place, call);
-    const { key } = place;
-    const { header, responses } = await line.txn({
-      success: [operation("requestRange", RangeRequest.create({ key }))],
-    });
-    const own = responses[0]?.response;
-    // Its lease may have run out while it waited.
-    if (own?.kind !== "responseRange" || own.value.kvs.length === 0) throw EXPIRED;
-    return { header, key };
+    const header = await line.turn(place);
+    if (header === null) throw EXPIRED;
+    return { header, key: place.key };
   });
   server.unary(Lock.Unlock, async ({ key }, call) => {
     const { requests, callers } = options;

@@ -61,13 +61,20 @@ export class SnapshotStreams {
       const refusal = await this.#callers.refusal(stream, "root");
       const file = refusal ?? (await this.#requests.snapshot(() => !stream.cancelled));
       if (isEtcdError(file)) stream.end(grpcErrorOf(file));
-      else await sendFile(stream, file, room).finally(() => file.close());
+      else await this.#sendIfPermitted(stream, file, room).finally(() => file.close());
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       // The store is being replaced, or its disk fails: this snapshot cannot be had, and the member has lost nothing by it.
       const message = error instanceof Error ? error.message : String(error);
       stream.end(error instanceof GrpcError ? error : new GrpcError(StatusCode.UNKNOWN, message));
     }
+  }
+
+  /** The file may hold a newer state than the one that the caller was first checked against. */
+  async #sendIfPermitted(stream: Stream, file: ServedFile, room: Room): Promise<void> {
+    const refusal = await this.#callers.refusal(stream, "root");
+    if (refusal !== null) throw grpcErrorOf(refusal);
+    await sendFile(stream, file, room);
   }
 }
 

@@ -5,6 +5,12 @@ import type { EtcdError } from "../errors.ts";
 
 /** Carries out a command about users and roles: null, or why not; undefined: it is about something else. */
 export function applyAuth(users: Users, command: InternalRaftRequest): EtcdError | null | undefined {
+  const refusal = change(users, command);
+  if (refusal === null) users.announce(command);
+  return refusal;
+}
+
+function change(users: Users, command: InternalRaftRequest): EtcdError | null | undefined {
   const { authUserAdd, authUserDelete, authUserChangePassword, authUserGrantRole, authUserRevokeRole } = command;
   const { authRoleAdd, authRoleDelete, authRoleGrantPermission, authRoleRevokePermission } = command;
   if (command.authEnable !== null) return users.enable();

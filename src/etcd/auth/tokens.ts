@@ -11,9 +11,16 @@ export interface Tokens {
 /** Who logs in gets one that he cannot use: where nobody but certificates say who calls. */
 export const NO_TOKENS: Tokens = { callerOf: () => null };
 
+/** Shared by all requests that showed one token, so that those still waiting see its end. */
+interface TokenHolder {
+  username: string;
+  readonly authRevision: number;
+  isRevoked: boolean;
+}
+
 interface Login {
-  readonly caller: Caller;
-  untilMs: number;
+  readonly caller: TokenHolder;
+  readonly untilMs: number;
 }
 
 /**
@@ -45,23 +52,36 @@ export class SimpleTokens implements Tokens, UserWatcher {
 
   loggedIn(username: string, token: string): void {
     this.#forgetOld();
-    this.#add(token, namedCaller(username, this.#revision));
+    const revision = this.#revision;
+    this.#add(token, {
+      username,
+      isRevoked: false,
+      get authRevision() {
+        return this.isRevoked ? 0 : revision();
+      },
+    });
   }
 
   loggedOut(name: string | null): void {
     for (const [token, { caller }] of this.#logins)
-      if (name === null || caller.username === name) this.#logins.delete(token);
+      if (name === null || caller.username === name) this.#revoke(token, caller);
   }
 
-  #add(token: string, caller: Caller): void {
+  #revoke(token: string, caller: TokenHolder): void {
+    this.#logins.delete(token);
+    caller.username = "";
+    caller.isRevoked = true;
+  }
+
+  #add(token: string, caller: TokenHolder): void {
     this.#logins.set(token, { caller, untilMs: this.#clock.monotonicMs() + this.#ttlMs });
   }
 
   #forgetOld(): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const [token, { untilMs }] of this.#logins) {
+    for (const [token, { caller, untilMs }] of this.#logins) {
       if (untilMs > nowMs) return;
-      this.#logins.delete(token);
+      this.#revoke(token, caller);
     }
   }
 }

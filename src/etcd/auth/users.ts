@@ -7,6 +7,7 @@
  *   load                            at start and after an installed snapshot
  */
 import { PermissionType, Role, User } from "../../proto/gen/authpb.ts";
+import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { Bucket, BucketReader } from "../backend/backend.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { type Caller, ROOT } from "../model.ts";
@@ -27,6 +28,9 @@ export interface UserWatcher {
   loggedOut(name: string | null): void;
 }
 
+/** Called with each applied change to users, roles or the auth state; with null when a snapshot has replaced them all. */
+export type ChangeListener = (command: InternalRaftRequest | null) => void;
+
 export type Permission = Role["keyPermission"][number];
 type Access = "read" | "write";
 
@@ -46,6 +50,7 @@ export class Users {
   readonly #roles = new Map<string, Role>();
   /** What each user's roles come to, as far as it was asked for since the last change. */
   readonly #access = new Map<string, Readonly<Record<Access, KeyRanges>>>();
+  readonly #listeners = new Set<ChangeListener>();
   #isEnabled = false;
   #revision = 1;
   #watcher: UserWatcher | null = null;
@@ -57,6 +62,17 @@ export class Users {
 
   watch(watcher: UserWatcher): void {
     this.#watcher = watcher;
+  }
+
+  /** Returns a function that unregisters `listener`. */
+  whenChanged(listener: ChangeListener): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Called by apply after each successful change. */
+  announce(command: InternalRaftRequest | null): void {
+    for (const listener of this.#listeners) listener(command);
   }
 
   /** Forgets everything and takes what `storage` holds. */
@@ -80,6 +96,7 @@ export class Users {
     this.#revision = revision === undefined ? 1 : Math.max(1, Number(Buffer.from(revision).readBigUInt64BE()));
     // Passwords may have changed in between.
     this.#watcher?.loggedOut(null);
+    this.announce(null);
   }
 
   // ------------------------------------------------------------------------------------------------------------- a look
@@ -116,8 +133,9 @@ export class Users {
   // -------------------------------------------------------------------------------------------------------- permissions
 
   /** Why a caller may not read or write all of a range; null: it may. */
-  check({ username, authRevision }: Caller, access: Access, range: KeyRange): EtcdError | null {
+  check({ username, authRevision, isRevoked }: Caller, access: Access, range: KeyRange): EtcdError | null {
     if (!this.#isEnabled) return null;
+    if (isRevoked) return ETCD_ERRORS.invalidAuthToken;
     if (authRevision === 0) return ETCD_ERRORS.userEmpty;
     if (authRevision < this.#revision) return ETCD_ERRORS.authOldRevision;
     const user = this.#users.get(username);
@@ -127,8 +145,9 @@ export class Users {
   }
 
   /** Why a caller may not do what takes the role `root`; null: it may. */
-  checkAdmin({ username }: Caller): EtcdError | null {
+  checkAdmin({ username, isRevoked }: Caller): EtcdError | null {
     if (!this.#isEnabled) return null;
+    if (isRevoked) return ETCD_ERRORS.invalidAuthToken;
     if (username === "") return ETCD_ERRORS.userEmpty;
     const user = this.#users.get(username);
     if (user === undefined) return ETCD_ERRORS.userNotFound;

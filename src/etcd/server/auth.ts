@@ -2,6 +2,8 @@
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { nodeClock } from "../../env/node/clock.ts";
+import type { Trace } from "../../env/trace.ts";
+import { AuditLog } from "../auth/audit.ts";
 import { JwtTokens, KeyError } from "../auth/jwt.ts";
 import { Passwords } from "../auth/passwords.ts";
 import { SimpleTokens } from "../auth/tokens.ts";
@@ -21,9 +23,9 @@ export interface Auth {
 }
 
 /** Throws `EnvironmentError`. */
-export function makeAuth({ tokens, bcryptCost, certificatesCount }: AuthConfig, member: Member): Auth {
+export function makeAuth({ tokens, bcryptCost, certificatesCount }: AuthConfig, member: Member, trace: Trace): Auth {
   const passwords = new Passwords(bcryptCost);
-  const options = { passwords, newToken };
+  const options = { passwords, newToken, audit: new AuditLog(trace, nodeClock) };
   if (tokens?.kind === "simple") {
     const simple = new SimpleTokens(nodeClock, tokens.ttlMs, () => member.users.revision);
     member.users.watch(simple);

@@ -59,7 +59,7 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
   const maxRequestBytes = config.requestMaxBytes + GRPC_OVERHEAD_BYTES;
   const maxBodyBytes = config.hasGateway ? gatewayBodyMaxBytes(maxRequestBytes) : maxRequestBytes;
   const options = { trace, clock: nodeClock, maxRequestBytes, maxBodyBytes, gunzip, survivesAssertions: true };
-  const { callers, requests: auth } = makeAuth(config.auth, member);
+  const { callers, requests: auth } = makeAuth(config.auth, member, trace);
   const clients = new ClientServer({
     ...{ ...options, callers },
     maxConcurrentStreams: config.streamsMax,
