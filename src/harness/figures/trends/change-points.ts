@@ -1,3 +1,4 @@
+import { median } from "./baseline.ts";
 import { studentTails } from "./student.ts";
 
 /** Nights on each side of a change, at least. */
@@ -10,6 +11,8 @@ const CANDIDATE_CHANCE_MAX = 1e-3;
 const SIZE_MIN = Math.log(1.03);
 /** Looked at together, in steps of half of it: in a long series a change that was taken back soon drowns. */
 const WINDOW = 50;
+/** A value is an outlier when it is so many typical differences between neighbours away from the values around it. */
+const OUTLIER_DIFFERENCES = 6;
 
 export interface ChangePoint {
   /** The first value after the change, as far as can be told: it lies somewhere near. */
@@ -35,7 +38,7 @@ interface Difference {
  * neighbouring segments as in Hunter (Fleming et al., ICPE 2023, section 3). Nothing in it is drawn by chance.
  */
 export function changePoints(values: readonly number[]): readonly ChangePoint[] {
-  const logs = Float64Array.from(values, Math.log);
+  const logs = withoutOutliers(values.map(Math.log));
   const places = new Set<number>();
   for (let start = 0; start === 0 || start + WINDOW / 2 < logs.length; start += WINDOW / 2)
     split(logs, start, Math.min(logs.length, start + WINDOW), places);
@@ -43,6 +46,21 @@ export function changePoints(values: readonly number[]): readonly ChangePoint[] 
     logs,
     [...places].sort((a, b) => a - b),
   );
+}
+
+/**
+ * Replaces each outlier by the median of the five values around it (a Hampel filter). One outlier would otherwise
+ * inflate the t-test's variance enough to hide any step. A level that holds for three values is its own median.
+ */
+function withoutOutliers(logs: readonly number[]): Float64Array {
+  const width = 2 * SIDE_MIN - 1;
+  if (logs.length < width) return Float64Array.from(logs);
+  const limit = OUTLIER_DIFFERENCES * median(logs.slice(1).map((log, i) => Math.abs(log - (logs[i] as number))));
+  return Float64Array.from(logs, (log, i) => {
+    const start = Math.max(0, Math.min(i - SIDE_MIN + 1, logs.length - width));
+    const around = median(logs.slice(start, start + width));
+    return Math.abs(log - around) > limit ? around : log;
+  });
 }
 
 /** Adds the best place to cut [from, to) if it may be a change, and those of both parts. */

@@ -67,6 +67,14 @@ test("a change that was taken back after ten nights is seen among three hundred,
   }
 });
 
+test("one old outlier does not hide a step of 30 %", () => {
+  const found = Array.from({ length: SERIES }, (_, seed) => {
+    const values = series(seed, 40, 0.05, [[30, 1.3]]).map((value, i) => (i === seed % 28 ? 10 * value : value));
+    return changePoints(values).some(({ index }) => Math.abs(index - 30) <= 1);
+  });
+  assert.ok(found.filter(Boolean).length >= 0.98 * SERIES, `${found.filter(Boolean).length}`);
+});
+
 test("less than 3 %, fewer than 3 nights on a side, and single spikes are no changes", () => {
   const exact = (...groups: readonly (readonly [number, number])[]): number[] =>
     groups.flatMap(([length, value]) => new Array<number>(length).fill(value));

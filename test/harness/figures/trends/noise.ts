@@ -18,3 +18,36 @@ export function series(
     return level * Math.exp(spread * normal(chance));
   });
 }
+
+/** Student's t with 5 degrees of freedom, scaled to deviation 1: tails as heavy as those of benchmark results. */
+function heavyTailed(rng: Prng): number {
+  let squares = 0;
+  for (let i = 0; i < 5; i++) squares += normal(rng) ** 2;
+  return normal(rng) / Math.sqrt(squares / 3);
+}
+
+/**
+ * One series for each of `spreads`, without any change of level, as a shared host measures them: heavy tails, each value
+ * correlated with the one before (0.3), a host whose speed varies by 2 % for all metrics together, and one suite run in
+ * 30 in which a noisy neighbour makes half of the metrics up to three times worse. Every tenth metric has a second mode,
+ * as an outage has that sometimes takes a second election.
+ */
+export function noisyHistory(seed: number, length: number, spreads: readonly number[]): number[][] {
+  const rng = new Prng(seed);
+  const correlated = (spread: number): number[] => {
+    let last = heavyTailed(rng);
+    return Array.from({ length }, () => {
+      last = 0.3 * last + Math.sqrt(1 - 0.3 ** 2) * heavyTailed(rng);
+      return spread * last;
+    });
+  };
+  const host = correlated(0.02).map((drift) => ({ drift, isNoisy: rng.float() < 1 / 30 }));
+  return spreads.map((spread, metric) =>
+    correlated(spread).map((own, i) => {
+      const { drift, isNoisy } = host[i] as (typeof host)[number];
+      const spike = isNoisy && rng.float() < 0.5 ? 1 + 2 * rng.float() : 1;
+      const mode = metric % 10 === 9 && rng.float() < 0.25 ? 1.6 : 1;
+      return 5e6 * Math.exp(own + drift) * spike * mode;
+    }),
+  );
+}

@@ -1,0 +1,224 @@
+/**
+ * Follows one metric from suite run to suite run: keeps its baseline and confirms regressions against it. The test is
+ * sequential, so what was reported for one suite run never changes with later ones.
+ */
+
+/** The baseline is the first values of a level, not a sliding window, which would absorb a regression or a slow drift. */
+const BASELINE_MAX = 30;
+/** Values that a baseline needs before a regression can be confirmed against it. */
+export const BASELINE_MIN = 3;
+/** Consecutive worse values that confirm a regression, and consecutive good ones that close it. */
+export const CONFIRMING_RUNS = 3;
+
+/** Every one of `runs` consecutive values must be beyond a limit. The simulation in the tests calibrates the numbers. */
+interface Test {
+  readonly runs: number;
+  /** The limit, in deviations of the baseline's values. */
+  readonly deviations: number;
+  /** A short baseline may have missed the metric's tail: the limit is at least this divided by its length ^ 1.5. */
+  readonly caution: number;
+}
+
+const FAST: Test = { runs: CONFIRMING_RUNS, deviations: 3.3, caution: 6.5 };
+const SLOW: Test = { runs: 5, deviations: 2.4, caution: 4 };
+/** An improvement takes longer: if a few lucky values became the baseline, the usual level would be a regression. */
+const IMPROVEMENT: Test = { ...FAST, runs: 8 };
+/** Smaller changes are never reported: 5 %, on the logarithmic scale. */
+const SIZE_MIN = Math.log(1.05);
+/** A baseline of fewer values may not have met a second mode, such as an outage that takes two elections. */
+const MODES_KNOWN_AFTER = 15;
+const MODE_SIZE_MAX = Math.log(2.5);
+/** A regression may have begun so many values before the ones that confirm it. */
+const LOOK_BACK = 10;
+
+/** A confirmed regression that is neither fixed nor accepted. Places count the values that were added, from 0. */
+export interface OpenRegression {
+  /** The place of its first value. */
+  readonly since: number;
+  /** The baseline and the present level, in the metric's unit. */
+  readonly before: number;
+  readonly after: number;
+}
+
+/** `cost`: the logarithm of a value, negated where higher is better, so that more is always worse. */
+interface Point {
+  readonly place: number;
+  readonly cost: number;
+}
+
+interface Level {
+  readonly median: number;
+  readonly deviation: number;
+  readonly costs: readonly number[];
+}
+
+interface Shift {
+  readonly level: Level;
+  readonly points: readonly Point[];
+}
+
+interface Episode {
+  readonly since: number;
+  readonly baseline: number;
+  /** A value up to this cost looks fixed. */
+  readonly fixedAt: number;
+  /** The latest costs that did not. */
+  worse: readonly number[];
+  /** The values since then. */
+  fixed: Point[];
+}
+
+/** The baseline of one series of positive values. Each `add` takes constant time and memory. */
+export class BaselineTracker {
+  readonly #sign: number;
+  #added = 0;
+  /** The first values of the present level, outside regressions. */
+  #first: Point[] = [];
+  /** The latest values outside regressions; these may be among the first ones, too. */
+  #latest: Point[] = [];
+  #episode: Episode | null = null;
+  #fullLevel: Level | null = null;
+
+  constructor(better: "lower" | "higher") {
+    this.#sign = better === "lower" ? 1 : -1;
+  }
+
+  /** The values of the baseline, oldest first. */
+  get baseline(): readonly number[] {
+    return this.#first.map(({ cost }) => this.#valueOf(cost));
+  }
+
+  /** Null where none is confirmed, or the latest value is back at the baseline. */
+  get regression(): OpenRegression | null {
+    const episode = this.#episode;
+    if (episode === null || episode.fixed.length > 0) return null;
+    const { since, baseline, worse } = episode;
+    return { since, before: this.#valueOf(baseline), after: this.#valueOf(median(worse)) };
+  }
+
+  /** Accepts whatever level follows: the next value begins a new baseline. */
+  restart(): void {
+    this.#beginLevel([]);
+  }
+
+  add(value: number): void {
+    const point = { place: this.#added++, cost: this.#sign * Math.log(value) };
+    if (this.#episode !== null) this.#follow(this.#episode, point);
+    else {
+      this.#keep(point);
+      this.#test();
+    }
+  }
+
+  #keep(point: Point): void {
+    if (this.#first.length < BASELINE_MAX) this.#first.push(point);
+    this.#latest.push(point);
+    if (this.#latest.length > IMPROVEMENT.runs + LOOK_BACK) this.#latest.shift();
+  }
+
+  #test(): void {
+    const fast = this.#shift(FAST, 1);
+    const worse = fast !== null && !mayBeSecondMode(fast) ? fast : this.#shift(SLOW, 1);
+    const better = this.#shift(IMPROVEMENT, -1);
+    if (worse !== null) this.#open(worse);
+    else if (better !== null) this.#beginLevel(better.points);
+  }
+
+  /** Null unless each of the latest values lies beyond the limit, in `direction`, of the baseline before them. */
+  #shift(test: Test, direction: 1 | -1): Shift | null {
+    const { runs } = test;
+    const points = this.#latest.slice(-runs);
+    const level = points.length < runs ? null : this.#levelBefore((points[0] as Point).place);
+    if (level === null) return null;
+    const limit = limitOf(level, test);
+    return points.every(({ cost }) => direction * (cost - level.median) > limit) ? { level, points } : null;
+  }
+
+  #levelBefore(place: number): Level | null {
+    const isFull = (this.#first[BASELINE_MAX - 1]?.place ?? place) < place;
+    if (isFull && this.#fullLevel !== null) return this.#fullLevel;
+    const costs = this.#first.filter((one) => one.place < place).map(({ cost }) => cost);
+    const level = costs.length < BASELINE_MIN ? null : levelOf(costs);
+    if (isFull) this.#fullLevel = level;
+    return level;
+  }
+
+  #open({ level, points }: Shift): void {
+    const worse = points.slice(-CONFIRMING_RUNS).map(({ cost }) => cost);
+    const size = median(worse) - level.median;
+    const since = onsetOf(this.#latest, level.median + size / 2);
+    this.#first = this.#first.filter(({ place }) => place < since);
+    this.#latest = [];
+    this.#fullLevel = null;
+    const fixedAt = level.median + Math.min(size / 2, limitOf(level, SLOW));
+    this.#episode = { since, baseline: level.median, fixedAt, worse, fixed: [] };
+  }
+
+  /** One good value suspends a regression, so that a fix shows at once; it takes several to close it. */
+  #follow(episode: Episode, point: Point): void {
+    if (point.cost > episode.fixedAt) {
+      episode.worse = [...episode.worse.slice(1), point.cost];
+      episode.fixed = [];
+    } else if (episode.fixed.push(point) === CONFIRMING_RUNS) {
+      this.#episode = null;
+      for (const one of episode.fixed) this.#keep(one);
+    }
+  }
+
+  #beginLevel(points: readonly Point[]): void {
+    this.#first = [...points];
+    this.#latest = [...points];
+    this.#episode = null;
+    this.#fullLevel = null;
+  }
+
+  #valueOf(cost: number): number {
+    return Math.exp(this.#sign * cost);
+  }
+}
+
+/**
+ * The deviation is the root mean square without the largest tenth, so that an outlier does not widen it. The median
+ * absolute deviation would also ignore the second mode of a metric such as an outage, which is no outlier.
+ */
+function levelOf(costs: readonly number[]): Level {
+  const middle = median(costs);
+  const squares = costs.map((cost) => (cost - middle) ** 2).sort((a, b) => a - b);
+  const kept = squares.slice(0, -Math.ceil(squares.length / 10));
+  const deviation = Math.sqrt(kept.reduce((sum, square) => sum + square, 0) / (kept.length - 1));
+  return { median: middle, deviation, costs };
+}
+
+/** How far from the baseline a value must be. Few values may agree by luck, so their deviation counts for more. */
+function limitOf({ deviation, costs: { length } }: Level, { deviations, caution }: Test): number {
+  return Math.max(SIZE_MIN, deviations * deviation * (1 + 12 / length), caution / length ** 1.5);
+}
+
+/**
+ * A metric's second mode can come three times in a row, so the slow test has to decide where the baseline has a value
+ * like the shifted ones, or is too short to show a mode of that size.
+ */
+function mayBeSecondMode({ level, points }: Shift): boolean {
+  const shifted = median(points.map(({ cost }) => cost));
+  const size = shifted - level.median;
+  if (level.costs.length < MODES_KNOWN_AFTER && size < MODE_SIZE_MAX) return true;
+  return level.costs.some((cost) => Math.abs(cost - shifted) < size / 4);
+}
+
+/** The place from which on the values lie furthest above `midpoint` in sum: the most likely start of a step (CUSUM). */
+function onsetOf(points: readonly Point[], midpoint: number): number {
+  let [sum, best, onset] = [0, Number.NEGATIVE_INFINITY, 0];
+  // The oldest point stays before the step: a regression always has a build before it.
+  for (const { place, cost } of points.slice(1).reverse()) {
+    // Clipped, so that an old outlier does not outweigh the good values after it.
+    sum += Math.sign(cost - midpoint);
+    if (sum > best) [best, onset] = [sum, place];
+  }
+  return onset;
+}
+
+/** Of at least one value. */
+export function median(values: readonly number[]): number {
+  const sorted = [...values].sort((a, b) => a - b);
+  return ((sorted[(sorted.length - 1) >> 1] as number) + (sorted[sorted.length >> 1] as number)) / 2;
+}

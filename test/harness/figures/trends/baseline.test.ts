@@ -1,0 +1,86 @@
+/** False alarms and detection rates of the regression test, on seeded histories with the noise of a shared host. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { BaselineTracker, type OpenRegression } from "../../../../src/harness/figures/trends/baseline.ts";
+import { noisyHistory } from "./noise.ts";
+
+/** What is reported after each value. */
+function reported(values: readonly number[], better: "lower" | "higher" = "lower"): (OpenRegression | null)[] {
+  const tracker = new BaselineTracker(better);
+  return values.map((value) => {
+    tracker.add(value);
+    return tracker.regression;
+  });
+}
+
+function levels(...groups: readonly (readonly [length: number, value: number])[]): number[] {
+  return groups.flatMap(([length, value]) => new Array<number>(length).fill(value));
+}
+
+function alarms(values: readonly number[]): number[] {
+  return reported(values).flatMap((one, i) => (one === null ? [] : [i]));
+}
+
+test("over 90 unchanged series, fewer than 1 % of suite runs report a regression, in the first month too", (t) => {
+  const spreads = Array.from({ length: 90 }, (_, i) => [0.01, 0.02, 0.03, 0.05, 0.1, 0.15, 0.25][i % 7] as number);
+  for (const [histories, length] of [
+    [50, 30],
+    [10, 365],
+  ] as const) {
+    let runs = 0;
+    for (let seed = 0; seed < histories; seed++)
+      runs += new Set(noisyHistory(1000 + seed, length, spreads).flatMap(alarms)).size;
+    t.diagnostic(`${runs} of ${histories * length} suite runs, in histories of ${length}`);
+    assert.ok(runs < 0.01 * histories * length, `${runs} in ${histories} histories of ${length}`);
+  }
+});
+
+test("a step after 30 values is found within 3 or 5 more, with or without an old outlier", (t) => {
+  for (const [ratio, spread, least3, least5] of [
+    [5, 0.25, 0.7, 0.95],
+    [2, 0.1, 0.7, 0.95],
+    [1.3, 0.05, 0.6, 0.9],
+    [1.15, 0.02, 0.6, 0.9],
+    [1.1, 0.02, 0.1, 0.35],
+  ] as const)
+    for (const outlier of [1, 10]) {
+      const delays = Array.from({ length: 200 }, (_, seed) => {
+        const [noise] = noisyHistory(seed, 35, [spread]) as [number[]];
+        const values = noise.map((value, i) => value * (i >= 30 ? ratio : i === seed % 30 ? outlier : 1));
+        return (alarms(values).find((i) => i >= 30) ?? Number.POSITIVE_INFINITY) - 29;
+      });
+      const [by3, by5] = [3, 5].map((most) => delays.filter((delay) => delay <= most).length / delays.length);
+      const text = `${ratio} times at a spread of ${spread}, outlier ${outlier}: ${by3} by 3, ${by5} by 5`;
+      t.diagnostic(text);
+      assert.ok((by3 as number) >= least3 && (by5 as number) >= least5, text);
+    }
+});
+
+test("a regression stays open however long it lasts, and through a partial fix", () => {
+  const values = levels([5, 100], [200, 500], [5, 150], [1, 100]);
+  const all = reported(values);
+  assert.deepEqual([alarms(values).length, alarms(values)[0]], [203, 7]);
+  const { since, before, after } = all[206] as OpenRegression;
+  assert.deepEqual([since, Math.round(before), Math.round(after)], [5, 100, 150]);
+});
+
+test("one good value suspends a regression, and three close it", () => {
+  assert.deepEqual(alarms(levels([30, 100], [3, 200], [2, 100], [1, 200])), [32, 35]);
+  assert.deepEqual(alarms(levels([30, 100], [3, 200], [3, 100], [2, 200])), [32]);
+});
+
+test("a slow drift is found, since the baseline does not follow it", () => {
+  const drifting = Array.from({ length: 150 }, (_, i) => 100 * 1.002 ** i);
+  assert.notEqual(reported(drifting).at(-1), null);
+});
+
+test("a lasting improvement becomes the baseline, and a short one does not", () => {
+  assert.deepEqual(alarms(levels([30, 100], [20, 50], [3, 100])), [52]);
+  assert.deepEqual(alarms(levels([30, 100], [5, 50], [20, 100])), []);
+});
+
+test("where higher is better, a fall is the regression; under 5 % and two values are none", () => {
+  assert.equal(reported(levels([30, 100], [3, 50]), "higher").at(-1)?.since, 30);
+  assert.equal(reported(levels([30, 100], [9, 200]), "higher").at(-1), null);
+  assert.deepEqual(alarms(levels([30, 100], [30, 104], [2, 900], [1, 100])), []);
+});
