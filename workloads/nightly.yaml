@@ -34,9 +34,13 @@ search: [faults]
 
 figures: [request.steady.cpu]
 
+# A confirmed regression in any of these metrics fails the suite until it is fixed, or listed here as the report suggests.
+regressions: fail
+accepted: []
+
 # Of Go etcd, by the numbers of its issues.
 known:
-  - { target: etcd, plan: kubernetes, check: watch, issue: 15220 }
+  - { target: etcd, plan: kubernetes, check: watch, rule: Bookmarkable, issue: 15220 }
   - { target: etcd, plan: bugs/etcd-15247, check: lease, issue: 15247 }
   - { target: etcd@3.7.3, plan: bugs/etcd-15247, check: lease, issue: 15247 }
 

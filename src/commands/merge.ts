@@ -1,3 +1,4 @@
+/** `faultline merge`. */
 import { cpSync, existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
@@ -6,28 +7,37 @@ import type { Night, NightRun } from "../harness/model/night.ts";
 import { writeIndex } from "../harness/report/nights/write.ts";
 import { checkReportsDir, makeRunFolder } from "../harness/run/folder.ts";
 import { mergeNights } from "../harness/series/suite/merge.ts";
-import { annotationsOfNight, junitOfNight, markdownOfNight } from "../harness/series/suite/outputs.ts";
+import { nightFiles } from "../harness/series/suite/night-file.ts";
 import { CommandError } from "./exit.ts";
-import { addOutputOptions, checkOutputs, type OutputOptions, writeTexts } from "./outputs.ts";
-import { print } from "./print.ts";
-import { nightText } from "./suite-text.ts";
+import { parseTime } from "./option-values.ts";
+import { addOutputOptions, type OutputOptions, publishResult } from "./outputs.ts";
+import { nightResult } from "./suite-text.ts";
 
 interface MergeOptions extends OutputOptions {
   readonly out: string;
-  readonly json?: true;
+  /** Milliseconds. */
+  readonly maxAge?: number;
 }
 
-/** `faultline merge <folders>`: the last night of each machine's reports becomes one night; the exit code is that of its worst run. */
+const HOUR_MS = 3_600_000;
+/** Well under a day, so that yesterday's result cannot stand in for a shard that failed to report. */
+const MAX_AGE_DEFAULT_MS = 12 * HOUR_MS;
+const MAX_AGE_MAX_MS = 8760 * HOUR_MS;
+
+/** `faultline merge <folders>`: combines the last suite run of each shard's folder, and adds the result to the history. */
 export function addMerge(program: Command, exit: (code: number) => void): void {
   addOutputOptions(program.command("merge"))
-    .argument("<reports...>", "folders that `faultline suite --shard i/n` wrote, the first machine's first")
-    .option("--out <dir>", "where the night's folder and the history go", "reports")
-    .option("--json", "print the night as JSON instead of the table")
+    .argument("<reports...>", "folders that `faultline suite --shard i/n` wrote, one for each shard")
+    .option("--out <dir>", "where the merged folder and the history go", "reports")
+    .option("--max-age <time>", "a shard that ended longer ago is stale (default: 12h)", (text) =>
+      parseTime(text, 1000, MAX_AGE_MAX_MS, "the age is 1s to 8760h"),
+    )
+    .option("--json", "print the merged suite run as JSON instead of the table")
     .action(async (folders: readonly string[], options: MergeOptions) => exit(await run(folders, options)));
 }
 
 async function run(folders: readonly string[], options: MergeOptions): Promise<number> {
-  const { out } = options;
+  const { out, maxAge: maxAgeMs = MAX_AGE_DEFAULT_MS } = options;
   const found = folders.map((folder) => ({ folder, last: lastNight(folder) }));
   const [first] = found as [(typeof found)[number]];
   const places = found.map(({ folder }) => realpathSync(folder));
@@ -37,22 +47,20 @@ async function run(folders: readonly string[], options: MergeOptions): Promise<n
       throw new CommandError(`${folder}: ${nameOf(last)}, and ${first.folder} has ${nameOf(first.last)}`);
   }
   checkReportsDir(out);
-  checkOutputs(options);
   const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
-  const moved = found.map(({ folder, last }, i) => ({
-    ...last,
-    runs: last.runs.map((one) => withReport(one, folder, last, out, join(name, `machine-${i + 1}`))),
-  }));
-  const night = mergeNights(name, moved);
+  const shards = found.map(({ folder, last }, i) => {
+    const runs = last.runs.map((one) => withReport(one, folder, last, out, join(name, `machine-${i + 1}`)));
+    return { folder, night: { ...last, runs }, unfinished: unfinishedAfter(last, folder) };
+  });
+  const night = mergeNights(shards, { name, now: new Date(), maxAgeMs, history: readNights(out).nights });
   appendNight(out, night);
   writeIndex(out);
-  writeTexts(
-    { junit: junitOfNight(night), markdown: markdownOfNight(night), annotations: annotationsOfNight(night) },
-    options,
-    process.env,
-  );
-  await print(options.json ? JSON.stringify(night, null, 2) : nightText(night, out));
-  return night.exitCode;
+  return await publishResult(nightResult(night, out), options);
+}
+
+/** A suite run that was killed or interrupted is not in the history, whose last line is then an older result. */
+function unfinishedAfter({ suite, startedAt }: Night, folder: string): string | null {
+  return nightFiles(folder, suite).find(({ header }) => header.startedAt > startedAt)?.night ?? null;
 }
 
 function lastNight(folder: string): Night {

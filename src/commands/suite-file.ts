@@ -20,16 +20,17 @@ export interface SuiteAsked {
   readonly budget?: number;
   /** A file. */
   readonly thresholds?: string;
+  readonly label?: string;
 }
 
 /** A suite from a file, from standard input ("-"), or by name from those that ship. Rejects with `CommandError`. */
 export async function loadSuite(argument: string, asked: SuiteAsked): Promise<Suite> {
-  const { target = null, against = null, budget, thresholds } = asked;
+  const { target = null, against = null, budget, thresholds, label = null } = asked;
   const file = findSuite(argument);
   if (file === null) throw new CommandError(noSuchSuite(argument));
   const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file));
   const parsed = await readFile(file, (text) => parseSuite(text, shownName(file), find, { targets: target, against }));
-  const suite = budget === undefined ? parsed : { ...parsed, budgetMs: budget };
+  const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label };
   if (thresholds === undefined) return suite;
   const judged = withThresholds(suite, await readThresholdFile(thresholds));
   if (judged.mistakes.length === 0) return judged.suite;

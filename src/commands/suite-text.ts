@@ -1,39 +1,39 @@
+/** The result of `suite` and `merge`, for the terminal and every other output. */
 import { join } from "node:path";
 import { NIGHTS_FILE } from "../harness/history/nights.ts";
-import { EXIT } from "../harness/model/exit.ts";
-import type { Night, NightRun } from "../harness/model/night.ts";
+import { type Evidence, evidenceOf } from "../harness/model/outcome.ts";
 import { formatDuration } from "../harness/report/format.ts";
 import { INDEX_FILE } from "../harness/report/nights/write.ts";
 import { machineText } from "../harness/series/suite/machine.ts";
-import { figureRows } from "../harness/series/suite/outputs.ts";
+import type { DecidedNight } from "../harness/series/suite/outcome.ts";
+import { buildsText, figureRows, markdownOfNight } from "../harness/series/suite/outputs.ts";
+import { evidenceLines, statusLine } from "./outcome-text.ts";
+import type { CommandResult } from "./outputs.ts";
 import { formatTable, paint } from "./table.ts";
 
-const COLOUR = { passed: "green", failed: "red", known: "yellow", inconclusive: "yellow", skipped: "yellow" } as const;
+/** `reportsDir`: where the history is. */
+export function nightResult(night: DecidedNight, reportsDir: string): CommandResult {
+  const { suite: name, outcome, headline } = night;
+  return { name, outcome, headline, markdown: markdownOfNight(night), text: nightText(night, reportsDir), json: night };
+}
 
-/** What a night prints at its end. */
-export function nightText(night: Night, reportsDir: string): string {
-  const { suite, headline, exitCode, runs, tookMs } = night;
-  const isRed = runs.some(({ outcome }) => outcome === "failed");
-  const [word, colour] = isRed
-    ? (["RED", "red"] as const)
-    : exitCode === EXIT.pass
-      ? (["GREEN", "green"] as const)
-      : (["UNDECIDED", "yellow"] as const);
+function nightText(night: DecidedNight, reportsDir: string): string {
+  const { suite, outcome, headline, runs, tookMs } = night;
+  const evidence = evidenceOf(outcome);
   const figures = figureRows(runs);
-  const machine = machineText(night);
+  const [builds, machine] = [buildsText(night), machineText(night)];
   return [
-    `${paint(word, colour)}  ${suite}, ${formatDuration(tookMs * 1e6)}: ${headline}`,
-    ...runs.flatMap(lines),
-    ...(machine === "" ? [] : [`  ${paint("the machine was not itself".padEnd(12), "yellow")}: ${machine}`]),
+    statusLine(outcome, `${suite}, ${formatDuration(tookMs * 1e6)}: ${headline}`),
+    ...evidenceLines(evidence).flatMap((line, i) => [line, ...detailLines(evidence[i] as Evidence)]),
+    ...(machine === "" ? [] : [`  ${paint("noisy host", "yellow")}: ${machine}`]),
     ...(figures.length > 1 ? ["", formatTable(figures), ""] : []),
-    `runs     ${join(reportsDir, night.night)}`,
-    `history  ${join(reportsDir, NIGHTS_FILE)}`,
-    `page     ${join(reportsDir, INDEX_FILE)}`,
+    ...(builds === "" ? [] : [`builds     ${builds}`]),
+    `runs       ${join(reportsDir, night.night)}`,
+    `history    ${join(reportsDir, NIGHTS_FILE)}`,
+    `dashboard  ${join(reportsDir, INDEX_FILE)}`,
   ].join("\n");
 }
 
-function lines({ outcome, plan, target, times, headline, command }: NightRun): readonly string[] {
-  const count = times === undefined ? "" : ` (${times} runs)`;
-  const line = `  ${paint(outcome.padEnd(12), COLOUR[outcome])} ${plan} on ${target}${count}: ${headline}`;
-  return outcome === "passed" || outcome === "known" ? [line] : [line, `               ${command}`];
+function detailLines({ kind, details = [] }: Evidence): readonly string[] {
+  return kind === "pass" || kind === "known" ? [] : details.map((detail) => `      ${detail}`);
 }

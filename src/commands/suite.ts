@@ -1,21 +1,20 @@
+/** `faultline suite`. */
 import { type Command, InvalidArgumentError } from "commander";
-import { EXIT } from "../harness/model/exit.ts";
+import type { Shard } from "../harness/model/night.ts";
 import { TARGET_FORMS } from "../harness/plan/target.ts";
 import { timeMachine } from "../harness/series/suite/machine.ts";
 import { runNight } from "../harness/series/suite/night.ts";
-import { annotationsOfNight, junitOfNight, markdownOfNight } from "../harness/series/suite/outputs.ts";
 import { runOnce } from "../harness/series/suite/run-once.ts";
-import { ALONE, parseShard, type Shard, shareOf } from "../harness/series/suite/shard.ts";
+import { ALONE, parseShard, shareOf } from "../harness/series/suite/shard.ts";
 import { CommandError } from "./exit.ts";
-import { Interrupt, stoppedBy } from "./interrupt.ts";
-import { addTo, checkTarget, drawSeed, parseSeed, parseTime } from "./option-values.ts";
-import { addOutputOptions, checkOutputs, type OutputOptions, writeTexts } from "./outputs.ts";
+import { Interrupt } from "./interrupt.ts";
+import { addTo, checkTarget, drawSeed, labelOption, parseSeed, parseTime } from "./option-values.ts";
+import { addOutputOptions, type OutputOptions, publishResult } from "./outputs.ts";
 import { faultlineVersion } from "./package.ts";
-import { print } from "./print.ts";
 import { programText } from "./program-text.ts";
 import { Progress } from "./progress.ts";
 import { loadSuite } from "./suite-file.ts";
-import { nightText } from "./suite-text.ts";
+import { nightResult } from "./suite-text.ts";
 
 interface SuiteOptions extends OutputOptions {
   readonly target?: readonly string[];
@@ -26,13 +25,13 @@ interface SuiteOptions extends OutputOptions {
   readonly thresholds?: string;
   readonly out: string;
   readonly new?: true;
-  readonly json?: true;
+  readonly label?: string;
 }
 
 const BUDGET_MIN_MS = 10_000;
 const BUDGET_MAX_MS = 7 * 24 * 3_600_000;
 
-/** `faultline suite <file>`: plans on targets for a night; the exit code is that of its worst run. */
+/** `faultline suite <file>`: runs plans on targets within a time budget, and compares them with the history. */
 export function addSuite(program: Command, exit: (code: number) => void): void {
   addOutputOptions(program.command("suite"))
     .argument("[suite]", "a file, or the name of a suite that ships: nightly, release")
@@ -50,6 +49,7 @@ export function addSuite(program: Command, exit: (code: number) => void): void {
     .option("--seed <n>", "repeat a night: the seeds of its runs are drawn from it", parseSeed)
     .option("--shard <i/n>", "search on n machines, this one is the i-th: the first also does what is timed", readShard)
     .option("--thresholds <file>", "a list of what figures must reach, beside the suite's own")
+    .addOption(labelOption())
     .option("--out <dir>", "where the night's folder and the history go", "reports")
     .option("--new", "begin a new night although the last one was interrupted")
     .option("--json", "print the night as JSON instead of the table")
@@ -58,10 +58,9 @@ export function addSuite(program: Command, exit: (code: number) => void): void {
 
 async function run(argument: string, options: SuiteOptions): Promise<number> {
   const shard = options.shard ?? ALONE;
-  const suite = shareOf(await loadSuite(argument, options), shard);
-  if (suite.entries.every(({ part }) => part === "mustFail"))
+  const suite = await loadSuite(argument, options);
+  if (shareOf(suite, shard).entries.every(({ part }) => part === "mustFail"))
     throw new CommandError(`${argument}: has no \`search\`, and only that is spread over machines`);
-  checkOutputs(options);
   const progress = new Progress();
   const interrupt = new Interrupt((signal) => progress.say(`${signal}: the run that is under way is ended`));
   try {
@@ -84,15 +83,9 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
       run: (wanted) => runOnce(wanted, here),
       probe: timeMachine,
     });
-    writeTexts(
-      { junit: junitOfNight(night), markdown: markdownOfNight(night), annotations: annotationsOfNight(night) },
-      options,
-      process.env,
-    );
-    await print(options.json ? JSON.stringify(night, null, 2) : nightText(night, options.out));
-    if (interrupt.by === null) return night.exitCode;
-    progress.say("interrupted: the same command goes on from here, with --new it begins anew");
-    return night.exitCode === EXIT.safety ? EXIT.safety : stoppedBy(interrupt.by);
+    const exitCode = await publishResult(nightResult(night, options.out), options);
+    if (interrupt.by !== null) progress.say("interrupted: the same command resumes from here, and --new starts over");
+    return exitCode;
   } finally {
     interrupt.close();
   }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { faultlineVersion } from "../../src/commands/package.ts";
 import type { Night } from "../../src/harness/model/night.ts";
 import { faultline, Workplace } from "../support/faultline.ts";
 
@@ -30,11 +31,13 @@ test("a threshold of the command line is missed in every output, and the exit co
   writeFileSync(thresholds, "- put.steady.p50 < 1us\n");
   const [junit, markdown] = [join(place.folder, "night.xml"), join(place.folder, "night.md")];
   const outputs = ["--junit", junit, "--markdown", markdown, "--github", "--json", "--thresholds", thresholds];
+  outputs.push("--label", "rc1");
   const { code, stdout, stderr } = await faultline("suite", suite, "--out", place.reports, ...outputs);
   assert.equal(code, 1, stderr + stdout);
 
-  const { runs, exitCode } = JSON.parse(stdout) as Night;
-  assert.equal(exitCode, 1);
+  const { runs, exitCode, outcome, label } = JSON.parse(stdout) as Night;
+  assert.deepEqual([exitCode, outcome?.status, label], [1, "FAIL", "rc1"]);
+  assert.equal(runs[0]?.build?.version, faultlineVersion());
   assert.deepEqual(
     runs.map(({ plan, target, outcome, times, headline }) => [plan, target, outcome, times, headline]),
     [["tiny.yaml", "ts", "failed", 3, "put.steady.p50 < 1us: missed in 3 of 3 runs"]],
@@ -44,17 +47,20 @@ test("a threshold of the command line is missed in every output, and the exit co
     [["put.steady.p50", true]],
   );
   const command = runs[0]?.command ?? "";
-  assert.match(command, /--threshold 'put\.steady\.p50 < 1us' --seed \d+$/);
+  assert.match(command, /--threshold 'put\.steady\.p50 < 1us' --label rc1 --seed \d+$/);
 
   assert.match(
     stderr,
-    /^::error title=faultline own%3A tiny\.yaml on ts::put\.steady\.p50 < 1us: missed in 3 of 3 runs/m,
+    /^::error title=faultline tiny\.yaml on ts::tiny\.yaml on ts: put\.steady\.p50 < 1us: missed in 3 of 3 runs/m,
   );
   const xml = readFileSync(junit, "utf8");
-  assert.match(xml, /<testsuite name="faultline own" tests="1" failures="1" errors="0" skipped="0">/);
-  assert.match(xml, /name="ts" time="0\.000"><failure message="put\.steady\.p50 &lt; 1us: missed in 3 of 3 runs">/);
+  assert.match(xml, /<testsuite name="faultline own" tests="1" failures="1" errors="0" skipped="0" /);
+  assert.match(
+    xml,
+    /name="tiny\.yaml on ts" time="[1-9][\d.]+"><failure message="tiny\.yaml on ts: put\.steady\.p50 &lt; 1us: missed in 3 of 3 runs">/,
+  );
   const text = readFileSync(markdown, "utf8");
-  assert.match(text, /^### ❌ own: 0 of 1 passed; 1 failed/);
+  assert.match(text, /^### ❌ FAIL: tiny\.yaml on ts: put\.steady\.p50 .*; 0 of 1 passed, 1 failed/);
   assert.match(text, /\| tiny\.yaml: put\.steady\.p50 \| [\d.,]+ [µm]s \|/);
-  assert.ok(text.includes(`\`\`\`\n${command}\n\`\`\``), text);
+  assert.ok(text.includes(`repeat: ${command}\n\`\`\``), text);
 });

@@ -47,7 +47,7 @@ test("what cannot run, or would judge nothing, is refused with its place before 
     /^4:14 thresholds\.0: no figure of these plans .* did you mean put\.steady\.p99/,
   );
   assert.match(
-    await refusal(`${head}plans: [steady]\nfigures: [put.steady.p98]\n`),
+    await refusal(`${head}plans: [steady]\nfigures: [put.stedy.p99]\n`),
     /^4:11 figures\.0: .* did you mean put\.steady\.p99/,
   );
   assert.match(
@@ -58,6 +58,27 @@ test("what cannot run, or would judge nothing, is refused with its place before 
   assert.match(await refusal(`${head}plans: [steady]\n`, { against: "ts" }), /nothing to do with --against/);
   assert.match(await refusal(`${head}upgrades: [steady]\n`, { against: "ts" }), /no upgrade among its faults/);
   assert.match(await refusal(`${head}reference: ts\nplans: [steady]\n`), /^3:1 reference: a build that stays the same/);
+});
+
+test("known failures, accepted regressions and thresholds on the baseline that can match nothing are refused", async () => {
+  const head = "name: own\nbudget: 5m\nplans: [steady]\n";
+  const known = (fields: string): string => `known: [{ target: ts, plan: steady, ${fields} }]`;
+  for (const [line, message] of [
+    [known("issue: 1"), /known\.0: name either the `check` that fails or a `crash` signature/],
+    [known("check: watch, crash: panic"), /name either/],
+    [known("crash: ' '"), /known\.0\.crash/],
+    [known("check: watch, rule: reliable"), /"reliable" is no rule of the check watch; did you mean Reliable/],
+    [known("check: linearizable, rule: Reliable"), /is no rule of the check linearizable/],
+    ["accepted: [{ since: 18.12.2026 }]", /accepted\.0\.since: "18\.12\.2026" is not a time/],
+    ["accepted: [{ since: 2026-12-18T02:00:00 }]", /is not a time/],
+    ["accepted: [{ since: 2026-12-18, plan: stedy }]", /did you mean steady/],
+    ["accepted: [{ since: 2026-12-18, metric: put.stedy.p99 }]", /did you mean put\.steady\.p99/],
+    ["thresholds: [put.steady.p99 < baseline + 10]", /write, for example, put\.steady\.p99 < baseline \+ 10%/],
+    ["thresholds: [put.steady.p99 > baseline - 100%]", /is not a threshold/],
+    ["thresholds: [put.stedy.p99 < baseline + 10%]", /did you mean put\.steady\.p99/],
+    ["search: [{ plan: short, thresholds: [put.steady.p99 < baseline] }]", /a search has no baseline/],
+  ] as const)
+    assert.match(await refusal(`${head}${line}\n`), message);
 });
 
 test("at most 30 figures are kept, those of all plans together", async () => {

@@ -47,9 +47,16 @@ export function parseThreshold(text: string, known: KnownFigures): Threshold | s
     const close = nearest(figure, [...known.keys()]);
     return `no figure of this plan is named "${figure}"${close === null ? "" : `; did you mean ${close}?`}`;
   }
+  if (refersToBaseline(text))
+    return `${figure}: a single run has no history and so no baseline; put this threshold in a suite file`;
   const limit = limitOf(limitText, unit);
   if (typeof limit === "string") return `${figure}: ${limit}`;
   return { text: text.trim(), figure, comparison: comparison as Threshold["comparison"], limit };
+}
+
+/** Whether the limit is relative to the history, as in `put.steady.p99 < baseline + 10%`. Only a suite has one. */
+export function refersToBaseline(text: string): boolean {
+  return /[<>]=?\s*baseline/i.test(text);
 }
 
 function limitOf(text: string, unit: FigureUnit): number | string {
@@ -145,7 +152,8 @@ function judgeLatency(threshold: Threshold, measure: string, population: Populat
   return mostFailed === null ? { ...result, verdict: "met", value } : { ...result, value, reason: mostFailed };
 }
 
-function holds({ comparison, limit }: Threshold, value: number): boolean {
+/** Whether `value` meets the threshold. */
+export function holds({ comparison, limit }: Pick<Threshold, "comparison" | "limit">, value: number): boolean {
   switch (comparison) {
     case "<":
       return value < limit;

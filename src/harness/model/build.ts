@@ -9,6 +9,11 @@ export interface BuildIdentity {
   readonly dirty: boolean;
 }
 
+/** Ignores `dirty`: a run's own output in a checkout can change it. */
+export function isSameBuild(a: BuildIdentity, b: BuildIdentity): boolean {
+  return a.version === b.version && a.commit === b.commit;
+}
+
 const SHORT_HASH_DIGITS = 7;
 
 /** "0.1.0 (f09421d)", "0.1.0 (f09421d-dirty)" or "3.7.3". */

@@ -1,5 +1,5 @@
 import type { FigureUnit } from "../../model/figure.ts";
-import type { Night, NightFigure, NightMachine, NightRun } from "../../model/night.ts";
+import { type Night, type NightFigure, type NightMachine, type NightRun, testedBuild } from "../../model/night.ts";
 import { type ChangePoint, changePoints } from "./change-points.ts";
 import { type MachineShare, machineShare } from "./machine.ts";
 
@@ -39,7 +39,7 @@ export interface VersionChange {
 }
 
 /** Figures at or below these count as this much: nothing has no logarithm, and the double of next to nothing is no news. */
-const FLOORS: Readonly<Record<FigureUnit, number>> = { ns: 1_000, share: 0.001, "per-second": 0.1, bytes: 1024 };
+export const FLOORS: Readonly<Record<FigureUnit, number>> = { ns: 1_000, share: 0.001, "per-second": 0.1, bytes: 1024 };
 
 /** A change is placed this many nights too early or too late at times. */
 const NEAR_NIGHTS = 3;
@@ -107,6 +107,8 @@ function stepsOnMachine(points: readonly TrendPoint[], { unit, better }: Trend["
 /** The change of version that is nearest to a step, of the target or else of faultline itself; null where none is near. */
 function versionChange(points: readonly TrendPoint[], index: number): VersionChange | null {
   const namings: readonly ((point: TrendPoint | undefined) => string | null)[] = [
+    // A build is written differently since it is recorded with its commit, which is no change of build.
+    (point) => (point?.run.build === undefined ? null : testedBuild(point.run, point.night)),
     (point) => point?.run.version ?? null,
     (point) => (point === undefined ? null : `faultline ${point.night.faultlineVersion}`),
   ];

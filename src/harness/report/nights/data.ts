@@ -1,4 +1,4 @@
-import type { NightFigure, NightRun } from "../../model/night.ts";
+import { type Night, type NightFigure, type NightRun, testedBuild } from "../../model/night.ts";
 import type { PageLinks } from "./links.ts";
 import type { RunRow, SuiteTable } from "./table.ts";
 import { momentOf } from "./text.ts";
@@ -28,14 +28,14 @@ export function indexData(folder: string, tables: readonly SuiteTable[], links: 
     folder,
     suites: tables.map(({ nights, rows }) => ({
       nights: nights.map(momentOf),
-      rows: rows.map((row) => rowData(row, links)),
+      rows: rows.map((row) => rowData(row, nights, links)),
     })),
   };
 }
 
-function rowData({ label, runs }: RunRow, links: PageLinks): RowData {
-  const all = <Value>(of: (run: NightRun) => Value): (Value | null)[] =>
-    runs.map((run) => (run === null ? null : of(run)));
+function rowData({ label, runs }: RunRow, nights: readonly Night[], links: PageLinks): RowData {
+  const all = <Value>(of: (run: NightRun, night: Night) => Value): (Value | null)[] =>
+    runs.map((run, column) => (run === null ? null : of(run, nights[column] as Night)));
   const figures = new Map<string, { readonly figure: NightFigure; readonly values: (number | null)[] }>();
   runs.forEach((run, column) => {
     for (const figure of run?.figures ?? []) {
@@ -46,7 +46,7 @@ function rowData({ label, runs }: RunRow, links: PageLinks): RowData {
   });
   return {
     label,
-    versions: all(({ version }) => version),
+    versions: all(testedBuild),
     headlines: all(({ headline }) => headline),
     commands: all(({ command }) => command),
     reports: all(({ report }) => (report !== null && links.has(report) ? report : null)),

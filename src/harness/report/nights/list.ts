@@ -1,7 +1,6 @@
-import type { Night, NightRun } from "../../model/night.ts";
+import { type Night, type NightRun, runSubject } from "../../model/night.ts";
 import { type Html, html } from "../html.ts";
 import { type PageLinks, pageLink } from "./links.ts";
-import { labelOf } from "./table.ts";
 import { countsOf, lengthOf, machineTrouble, momentOf, nightBadge } from "./text.ts";
 
 /** So many nights are seen at once; the others unfold. */
@@ -28,7 +27,7 @@ function nightItem(night: Night, failed: readonly NightRun[], hidden: number, li
   const trouble = machineTrouble(night);
   return html`<li>${nightBadge(night)} <b>${momentOf(night)}</b> <span class="soft">${night.suite}, ${lengthOf(night)}: ${countsOf(night)}${trouble === "" ? "" : `; machine: ${trouble}`}</span>
 ${night.exitCode === 0 ? null : html`<p>${night.headline}</p>`}${failed.map(
-  (run) => html`<p>${labelOf(run)}: ${run.headline} ${pageLink(run, links)}</p><pre>${run.command}</pre>
+  (run) => html`<p>${runSubject(run)}: ${run.headline} ${pageLink(run, links)}</p><pre>${run.command}</pre>
 `,
 )}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the table of runs</p>`}</li>
 `;

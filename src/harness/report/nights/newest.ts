@@ -1,4 +1,5 @@
-import type { Night, NightRun } from "../../model/night.ts";
+import { type Night, type NightRun, runSubject, testedBuild } from "../../model/night.ts";
+import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { type Html, html } from "../html.ts";
 import { type PageLinks, pageLink } from "./links.ts";
 import { type RunRow, type SuiteTable, streakOf } from "./table.ts";
@@ -16,13 +17,28 @@ ${nightBadge(night)} <span class="soft">${suite} · <time datetime="${night.star
 <h1>${night.headline}</h1>
 <p class="soft">${countsOf(night)} · took ${lengthOf(night)} · faultline ${night.faultlineVersion}</p>
 ${trouble === "" ? null : html`<p class="warning">The machine was not itself, against earlier nights: ${trouble}. Figures of this night say less.</p>`}
-${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, nights, links))}
+${findingsOf(night).map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, nights, links))}
 ${
   known.length === 0
     ? null
     : html`<details><summary>Known failures: ${known.length}</summary>${known.map((row) => runCard(row, nights, links))}</details>`
 }
 </header>
+`;
+}
+
+/** What no run's card shows: regressions, thresholds on the baseline, missing shards, and warnings. */
+function findingsOf({ outcome, runs }: Night): readonly Evidence[] {
+  const subjects = new Set(runs.filter((run) => run.outcome !== "skipped").map(runSubject));
+  return (outcome === undefined ? [] : evidenceOf(outcome)).filter(
+    ({ kind, subject }) => kind === "warning" || (statusOf(kind) !== "PASS" && !subjects.has(subject)),
+  );
+}
+
+function findingCard({ subject, kind, summary, details = [] }: Evidence): Html {
+  const word = kind === "warning" ? "Warning" : statusOf(kind);
+  return html`<article class="run ${word === "FAIL" ? "failed" : "inconclusive"}"><h2>${word}: ${subject}</h2>
+<p>${summary}</p>${details.length === 0 ? null : html`<pre>${details.join("\n")}</pre>`}</article>
 `;
 }
 
@@ -38,7 +54,8 @@ function since(row: RunRow, nights: readonly Night[]): Html | null {
   const streak = streakOf(row);
   if (streak === null) return null;
   const { failures, firstFailed, lastPassed } = streak;
-  const versionIn = (column: number): string => row.runs[column]?.version ?? "an unknown version";
+  const versionIn = (column: number): string =>
+    testedBuild(row.runs[column] as NightRun, nights[column] as Night) ?? "an unknown build";
   const first = dayOf(nights[firstFailed] as Night);
   const howLong = failures === 1 ? "New" : `Failed in ${failures} nights, since ${first}`;
   if (lastPassed === null) return html`<p class="soft">${howLong}; it never passed before.</p>`;

@@ -1,4 +1,4 @@
-import type { Night, NightRun } from "../../model/night.ts";
+import { type Night, type NightRun, runSubject } from "../../model/night.ts";
 
 /** A suite's nights, newest first, with a row for each plan on each target. */
 export interface SuiteTable {
@@ -39,18 +39,14 @@ function rowsOf(nights: readonly Night[]): readonly RunRow[] {
   nights.forEach((night, column) => {
     for (const run of night.runs) {
       // A plan that ran twice has two rows.
-      let label = labelOf(run);
-      for (let i = 2; rows.get(label)?.[column] != null; i++) label = `${labelOf(run)} (${i})`;
+      let label = runSubject(run);
+      for (let i = 2; rows.get(label)?.[column] != null; i++) label = `${runSubject(run)} (${i})`;
       const runs = rows.get(label) ?? new Array<NightRun | null>(nights.length).fill(null);
       rows.set(label, runs);
       runs[column] = run;
     }
   });
   return [...rows].map(([label, runs]) => ({ label, runs }));
-}
-
-export function labelOf({ plan, target }: NightRun): string {
-  return `${plan} on ${target}`;
 }
 
 /** Null where the newest run that said anything did not fail. What was skipped or inconclusive says nothing. */

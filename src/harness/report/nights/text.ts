@@ -1,5 +1,5 @@
-import { EXIT } from "../../model/exit.ts";
 import type { Night, NightRun } from "../../model/night.ts";
+import { kindOfExitCode, type Status, statusOf } from "../../model/outcome.ts";
 import type { VerdictKind } from "../../model/verdict.ts";
 import { formatChange, isLarge } from "../format.ts";
 import { type Html, html } from "../html.ts";
@@ -36,16 +36,12 @@ export function lengthOf({ tookMs }: Night): string {
   return tookMs < 120_000 ? `${Math.round(tookMs / 1e3)} s` : `${Math.round(tookMs / 60_000)} min`;
 }
 
-/** What became of a night, in the words and colours of its badge. */
-export function nightBadge({ exitCode, runs }: Night): Html {
-  const failed = runs.filter(({ outcome }) => outcome === "failed").length;
-  const [kind, text]: readonly [VerdictKind, string] =
-    exitCode === EXIT.pass
-      ? ["valid", "passed"]
-      : exitCode === EXIT.gate || exitCode === EXIT.safety
-        ? ["invalid", failed === 0 ? "failed" : `${failed} failed`]
-        : ["unknown", exitCode === EXIT.inconclusive ? "inconclusive" : "not finished"];
-  return html`<span class="badge ${kind}">${text}</span>`;
+const BADGES: Readonly<Record<Status, VerdictKind>> = { PASS: "valid", FAIL: "invalid", INCONCLUSIVE: "unknown" };
+
+/** The status of a suite run. Lines of earlier releases have only its exit code. */
+export function nightBadge({ outcome, exitCode }: Night): Html {
+  const status = outcome?.status ?? statusOf(kindOfExitCode(exitCode));
+  return html`<span class="badge ${BADGES[status]}">${status}</span>`;
 }
 
 /** "24 passed, 2 failed, 3 known" */

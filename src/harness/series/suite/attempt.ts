@@ -1,7 +1,11 @@
+/** One run of a suite as it ended. Everything that is said of a suite run is derived from these records. */
+import type { BuildIdentity } from "../../model/build.ts";
 import type { NightFigure } from "../../model/night.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { thresholdSubject } from "../../model/verdict.ts";
 import type { Part } from "./suite.ts";
 
-/** One run as it ended: a line of the night's own file, from which all that is said of a night is made. */
+/** A line of the suite run's own file. */
 export interface Attempt {
   readonly part: Part;
   /** `SuitePlan.name`. */
@@ -12,17 +16,28 @@ export interface Attempt {
   readonly tookMs: number;
   readonly exitCode: number;
   readonly headline: string;
-  /** Repeats it. */
+  /** Reproduces the run. */
   readonly command: string;
-  /** By the target's own word; null: there was nothing to ask. */
+  /** As the target reports it; null where no single build ran. */
   readonly version: string | null;
-  /** Name of its folder in the night's; null: it left none, or none that was worth keeping. */
+  readonly build: BuildIdentity | null;
+  /** The name of its folder in the suite run's; null where it left none, or none worth keeping. */
   readonly folder: string | null;
-  /** Checks that found a broken promise. */
+  /** The run's evidence other than passes. */
+  readonly evidence: readonly Evidence[];
+  /** Checks that found a violation. */
   readonly broken: readonly string[];
-  /** Members that ended by themselves. */
-  readonly crashed: readonly string[];
-  /** Thresholds, as they were written. */
+  /** The violated rules of those checks that have several. */
+  readonly rules: Readonly<Record<string, readonly string[]>>;
+  /** The signature of each crash; null for one without. */
+  readonly crashes: readonly (string | null)[];
+  /** Missed thresholds, as they were written. */
   readonly missed: readonly string[];
   readonly figures: readonly NightFigure[];
+}
+
+/** The evidence that no further run can take back: all but missed thresholds, which are measured again. */
+export function lastingEvidence({ evidence, missed }: Attempt): readonly Evidence[] {
+  const subjects = missed.map(thresholdSubject);
+  return evidence.filter(({ kind, subject }) => kind !== "threshold" || !subjects.includes(subject));
 }

@@ -4,6 +4,7 @@ import { text } from "node:stream/consumers";
 import type { StopSignal } from "../../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import type { Figure } from "../../model/figure.ts";
+import type { Outcome } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Interruption } from "../../run/handed-in.ts";
@@ -14,6 +15,11 @@ export interface RunReport {
   readonly samples: Samples;
   readonly verdict: Verdict;
   readonly figures: readonly Figure[];
+}
+
+/** What any command prints with `--json` when it ends without a result. */
+export interface ErrorReport {
+  readonly outcome: Outcome;
 }
 
 export interface ChildOptions {
@@ -31,7 +37,7 @@ export interface ChildOptions {
 export interface ChildEnd {
   readonly exitCode: number;
   /** Null: it ended without. */
-  readonly report: RunReport | Comparison | null;
+  readonly report: RunReport | (Comparison & ErrorReport) | ErrorReport | null;
   /** What it said first that was no progress, or why it said nothing; for one without a report. */
   readonly error: string;
 }

@@ -1,22 +1,18 @@
+/** Turns a suite's attempts into the lines of its history, each with its evidence. */
+import { buildText, isSameBuild } from "../../model/build.ts";
 import { EXIT } from "../../model/exit.ts";
-import type { NightRun } from "../../model/night.ts";
-import type { Attempt } from "./attempt.ts";
+import type { NightRun, Shard } from "../../model/night.ts";
+import { type Evidence, headlineOf } from "../../model/outcome.ts";
+import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../model/verdict.ts";
+import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { middleFigures } from "./figures.ts";
-import { isFinal, isFound, MEASURED_AGAIN, type Pair, pairsOf } from "./schedule.ts";
-import type { Shard } from "./shard.ts";
-import type { KnownFailure, Suite } from "./suite.ts";
+import { knownOf, knownText } from "./known.ts";
+import { outcomeOfLine } from "./outcome.ts";
+import { isFound, MEASURED_AGAIN, type Pair, pairsOf, trialsOf } from "./schedule.ts";
+import type { Suite } from "./suite.ts";
+import { trackedMetrics } from "./thresholds.ts";
 import { commandLine, seedOf, wordsOf } from "./words.ts";
 
-/** What the night makes of one run or of several. */
-interface Judged {
-  /** The run to look at. */
-  readonly one: Attempt;
-  readonly outcome: NightRun["outcome"];
-  readonly exitCode: number;
-  readonly headline: string;
-}
-
-/** Of a night, beside what its runs were: for the lines about them. */
 export interface NightFacts {
   readonly suite: Suite;
   readonly seed: number;
@@ -25,44 +21,126 @@ export interface NightFacts {
   readonly program: string;
   readonly attempts: readonly Attempt[];
   readonly isInterrupted: boolean;
-  /** Where a run's page lies, null when it is gone. */
+  /** The path of a run's report; null when it is gone. */
   readonly reportOf: (attempt: Attempt) => string | null;
 }
 
-/** First what people look for: the first line of a plan and a target is the one that is followed from night to night. */
+/** The dashboard follows the first line of a plan and target from run to run, so that is the worst. */
 const WORST_OUTCOMES: readonly NightRun["outcome"][] = ["failed", "known", "inconclusive", "passed"];
+const MAJORITY = Math.ceil(MEASURED_AGAIN / 2);
 
-/** What the night makes of its runs: a line for each measured plan on each target, and one for each way in which a search's runs ended. */
+/** A line for each measured plan on each target, and one for each way in which a search's runs ended. */
 export function runsOfNight(facts: NightFacts): readonly NightRun[] {
-  const { suite, attempts } = facts;
-  return pairsOf(suite, attempts).flatMap((pair) => {
-    // Of the machine, not of a target.
+  return pairsOf(facts.suite, facts.attempts).flatMap((pair) => {
+    // These measure the host, not a target.
     if (pair.part === "before" || pair.part === "after") return [];
     if (pair.ended.length === 0) return [skipped(pair, facts)];
-    if (pair.part === "mustFail") return [lineOf(mustFailed(pair.ended), pair.ended, facts)];
-    if (pair.part !== "search") {
-      const judged = measured(pair.ended, suite.known);
-      return [lineOf(judged.outcome === "passed" ? withAbsent(judged, suite.known) : judged, pair.ended, facts)];
-    }
-    const alike = new Map<string, Attempt[]>();
-    for (const one of pair.ended) {
-      const kind = [judgeOne(one, suite.known).outcome, ...one.broken].join(" ");
-      alike.set(kind, [...(alike.get(kind) ?? []), one]);
-    }
-    return [...alike.values()]
-      .map((ended) => lineOf(judgeOne(ended[0] as Attempt, suite.known), ended, facts))
-      .sort((a, b) => WORST_OUTCOMES.indexOf(a.outcome) - WORST_OUTCOMES.indexOf(b.outcome));
+    if (pair.part === "mustFail") return [mustFailed(pair, facts)];
+    if (pair.part !== "search") return [withAbsentKnown(measured(pair, pair.ended, facts), facts.suite)];
+    const lines = trialsOf(pair).map((trial) => measured(pair, trial, facts));
+    return joinAlike(lines).toSorted((a, b) => WORST_OUTCOMES.indexOf(a.outcome) - WORST_OUTCOMES.indexOf(b.outcome));
   });
 }
 
-function lineOf({ one, ...judged }: Judged, ended: readonly Attempt[], { reportOf }: NightFacts): NightRun {
-  const { plan, target, version, seed, command, broken } = one;
+/** One line for all that ended alike. Lines with different kinds of evidence stay apart, so that none is lost. */
+export function joinAlike(lines: readonly NightRun[]): readonly NightRun[] {
+  const alike = new Map<string, [NightRun, ...NightRun[]]>();
+  for (const line of lines) {
+    const { plan, target, outcome, exitCode, broken, isTolerable, evidence = [] } = line;
+    // The summary of a crash is its signature; other summaries differ in their numbers alone.
+    const kinds = evidence.map(({ subject, kind, summary }) => [subject, kind, kind === "crash" ? summary : ""]);
+    const key = JSON.stringify([plan, target, outcome, exitCode, broken, isTolerable, kinds]);
+    const same = alike.get(key);
+    if (same === undefined) alike.set(key, [line]);
+    else same.push(line);
+  }
+  return [...alike.values()].map((same) => {
+    const shown = same.find(({ report }) => report !== null) ?? same[0];
+    if (same.length === 1 || shown.outcome === "skipped") return shown;
+    const sum = (of: (line: NightRun) => number): number => same.reduce((total, line) => total + of(line), 0);
+    const [times, tookMs] = [sum(({ times = 1 }) => times), sum(({ tookMs = 0 }) => tookMs)];
+    return { ...shown, figures: middleFigures(same), times, tookMs };
+  });
+}
+
+/** `ended`: one run, and those that measured its missed thresholds again. */
+function measured(pair: Pair, ended: readonly Attempt[], facts: NightFacts): NightRun {
+  const lasting = ended.flatMap((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
+  const isNew = (one: Evidence, i: number): boolean =>
+    lasting.findIndex(({ subject, kind }) => subject === one.subject && kind === one.kind) === i;
+  const evidence = [...lasting.filter(isNew), ...thresholdEvidence(ended)];
+  const [reason] = outcomeOfLine(evidence).reasons;
+  const shown = ended.findLast((one) =>
+    reason === undefined
+      ? one.missed.length === 0
+      : one.evidence.some(({ subject, kind }) => subject === reason.subject && kind === reason.kind),
+  );
+  const line = lineOf(pair, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts);
+  return pair.part === "search" && isTolerable(ended, evidence) ? { ...line, isTolerable: true } : line;
+}
+
+/** A threshold fails when most measurements miss it. One that refers to the baseline is judged with the history. */
+function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
+  return [...new Set(ended.flatMap(({ missed }) => missed))].flatMap((text): readonly Evidence[] => {
+    const subject = thresholdSubject(text);
+    const misses = ended.filter(({ missed }) => missed.includes(text));
+    const details = misses.flatMap(({ evidence }) =>
+      evidence.flatMap((one) => (one.subject === subject ? [one.summary] : [])),
+    );
+    const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
+    if (misses.length >= MAJORITY) return details.length > 0 ? [{ subject, kind: "threshold", summary, details }] : [];
+    if (ended.length >= MEASURED_AGAIN) return [{ subject, kind: "warning", summary, details }];
+    return [{ subject, kind: "inconclusive", summary: `${summary}, and not measured again`, details }];
+  });
+}
+
+/** A suite run that is resumed after a rebuild has tested only part of its plans on the new build. */
+function replacedBuild({ target, build }: Attempt, attempts: readonly Attempt[]): readonly Evidence[] {
+  if (build === null) return [];
+  const latest = attempts.findLast((one) => one.target === target && one.build !== null)?.build ?? build;
+  const summary = `Ran on ${buildText(build)}, but the target was then replaced by ${buildText(latest)}`;
+  return isSameBuild(build, latest) ? [] : [{ subject: "build", kind: "inconclusive", summary }];
+}
+
+/** Inconclusive without a sign of a bad build: a fault had no effect, or a check or a threshold had too little data. */
+function isTolerable(ended: readonly Attempt[], evidence: readonly Evidence[]): boolean {
+  const { reasons } = outcomeOfLine(evidence);
+  const isHarmless = ({ kind, subject }: Evidence): boolean =>
+    kind === "inconclusive" &&
+    (subject === RUN_SUBJECT || [checkSubject(""), thresholdSubject("")].some((prefix) => subject.startsWith(prefix)));
+  return reasons.length > 0 && reasons.every(isHarmless) && ended.every(({ missed }) => missed.length === 0);
+}
+
+function lineOf(
+  { part, entry }: Pair,
+  shown: Attempt,
+  ended: readonly Attempt[],
+  evidence: readonly Evidence[],
+  { reportOf }: NightFacts,
+): NightRun {
+  const { plan, target, version, build, seed, command, broken } = shown;
+  const outcome = outcomeOfLine(evidence);
+  const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
+  const passed = known.length > 0 ? "known" : "passed";
+  const figures = middleFigures(ended);
+  const unmeasured = trackedMetrics(entry).filter((name) => !figures.some((one) => one.name === name));
   return {
-    ...{ plan, target, version, seed, command, ...judged },
-    // What is broken on purpose is no news.
-    broken: one.part === "mustFail" ? [] : broken,
-    report: reportOf(one),
-    figures: middleFigures(ended),
+    plan,
+    target,
+    part,
+    version,
+    ...(build === null ? {} : { build }),
+    seed,
+    command,
+    outcome: ({ PASS: passed, FAIL: "failed", INCONCLUSIVE: "inconclusive" } as const)[outcome.status],
+    exitCode: outcome.status === "PASS" && known.length > 0 ? shown.exitCode : outcome.exitCode,
+    headline: headlineOf(outcome, known.join("; ") || shown.headline),
+    evidence,
+    broken,
+    report: reportOf(shown),
+    figures,
+    ...(unmeasured.length > 0 ? { unmeasured } : {}),
+    tookMs: ended.reduce((sum, { tookMs }) => sum + tookMs, 0),
     ...(ended.length > 1 ? { times: ended.length } : {}),
   };
 }
@@ -70,119 +148,34 @@ function lineOf({ one, ...judged }: Judged, ended: readonly Attempt[], { reportO
 function skipped(pair: Pair, { suite, seed: nightSeed, shard, program, isInterrupted }: NightFacts): NightRun {
   const seed = seedOf(nightSeed, pair, shard);
   return {
-    ...{ plan: pair.entry.name, target: pair.target, version: null, seed },
-    ...{
-      outcome: "skipped",
-      exitCode: EXIT.inconclusive,
-      headline: isInterrupted ? "The night was interrupted" : "The time was over",
-    },
-    command: commandLine(program, wordsOf(pair, suite.against, seed)),
-    ...{ report: null, broken: [], figures: [] },
+    plan: pair.entry.name,
+    target: pair.target,
+    part: pair.part,
+    version: null,
+    seed,
+    outcome: "skipped",
+    exitCode: EXIT.inconclusive,
+    headline: isInterrupted ? "Not run: the suite was interrupted" : "Not run: it did not fit into the time budget",
+    command: commandLine(program, wordsOf(pair, suite, seed)),
+    report: null,
+    broken: [],
+    figures: [],
   };
 }
 
-/** A server that is broken on purpose passes when a run finds it. */
-function mustFailed(ended: readonly Attempt[]): Judged {
+/** A deliberately broken server passes when a run finds its violation. */
+function mustFailed(pair: Pair, facts: NightFacts): NightRun {
+  const { ended } = pair;
   const found = ended.find(isFound);
-  if (found !== undefined)
-    return {
-      one: found,
-      outcome: "passed",
-      exitCode: EXIT.pass,
-      headline: `Broken on purpose, and found: ${found.headline}`,
-    };
-  const headline = `Broken on purpose, and not found in ${ended.length} runs: this night proves nothing`;
-  return { one: ended.at(-1) as Attempt, outcome: "inconclusive", exitCode: EXIT.inconclusive, headline };
+  const summary = `Broken on purpose, and not found in ${ended.length} runs: the suite proves nothing`;
+  const evidence = found === undefined ? [{ subject: RUN_SUBJECT, kind: "inconclusive", summary } as const] : [];
+  const line = lineOf(pair, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
+  return { ...line, broken: [], headline: found ? `Broken on purpose, and found: ${found.headline}` : summary };
 }
 
-/** A broken promise, a crash and a run without a verdict count at once; a missed threshold when it was missed in two of three runs. */
-function measured(ended: readonly Attempt[], known: readonly KnownFailure[]): Judged {
-  const hard = ended.find((one) => isFinal(one));
-  if (hard !== undefined) return hardOutcome(hard, known);
-  const decided = ended.filter(({ exitCode }) => exitCode !== EXIT.inconclusive);
-  const last = (decided.at(-1) ?? ended.at(-1)) as Attempt;
-  if (decided.length === 0)
-    return { one: last, outcome: "inconclusive", exitCode: last.exitCode, headline: last.headline };
-  const times = new Map<string, number>();
-  for (const text of decided.flatMap(({ missed }) => missed)) times.set(text, (times.get(text) ?? 0) + 1);
-  const said = (least: number): string =>
-    [...times]
-      .flatMap(([text, count]) => (count >= least ? [`${text}: missed in ${count} of ${decided.length} runs`] : []))
-      .join("; ");
-  const twice = said(2);
-  if (twice !== "") {
-    const one = decided.findLast(({ missed }) => missed.some((text) => (times.get(text) as number) > 1)) as Attempt;
-    return { one, outcome: "failed", exitCode: EXIT.gate, headline: twice };
-  }
-  if (times.size === 0) return { one: last, outcome: "passed", exitCode: EXIT.pass, headline: last.headline };
-  if (decided.length < MEASURED_AGAIN)
-    return {
-      one: last,
-      outcome: "inconclusive",
-      exitCode: EXIT.inconclusive,
-      headline: `${said(1)}, and no time for more`,
-    };
-  const one = decided.findLast(({ missed }) => missed.length === 0) ?? last;
-  return { one, outcome: "passed", exitCode: EXIT.pass, headline: `${one.headline} (${said(1)})` };
-}
-
-/** One run, but for its thresholds: a search looks for broken promises and crashes, and how fast its runs were is no matter. */
-export function judgeOne(one: Attempt, known: readonly KnownFailure[]): Judged {
-  if (isFinal(one)) return hardOutcome(one, known);
-  const { headline } = one;
-  const outcome = one.exitCode === EXIT.inconclusive ? "inconclusive" : "passed";
-  return { one, outcome, exitCode: outcome === "passed" ? EXIT.pass : EXIT.inconclusive, headline };
-}
-
-function hardOutcome(one: Attempt, known: readonly KnownFailure[]): Judged {
-  const { exitCode, headline, broken, crashed } = one;
-  const issues = broken.map((check) =>
-    known.find((each) => each.check === check && each.plan === one.plan && each.target === one.target),
-  );
-  if (broken.length === 0 || crashed.length > 0 || issues.includes(undefined))
-    return { one, outcome: "failed", exitCode, headline };
-  const where = issues.flatMap((each) => each?.issue ?? []);
-  const named = where.length === 0 ? "known" : `known, issue ${[...new Set(where)].join(", ")}`;
-  return { one, outcome: "known", exitCode, headline: `${headline} (${named})` };
-}
-
-/** Says which known failure did not come: when that goes on, its line in the suite is out of date. */
-function withAbsent(judged: Judged, known: readonly KnownFailure[]): Judged {
-  const { plan, target } = judged.one;
-  const absent = known.filter((each) => each.plan === plan && each.target === target);
-  if (absent.length === 0) return judged;
-  const named = absent.map(({ check, issue }) => (issue === null ? check : `${check}, issue ${issue}`)).join("; ");
-  return { ...judged, headline: `${judged.headline} (the known failure did not come: ${named})` };
-}
-
-/** Of a whole night. What is proven comes before what could not be judged. */
-const WORST_FIRST: readonly number[] = [
-  EXIT.safety,
-  EXIT.gate,
-  EXIT.bug,
-  EXIT.usage,
-  EXIT.environment,
-  EXIT.inconclusive,
-];
-
-/** The exit code that a night's runs ask for. One that decided nothing is no matter where others of the same plan and target did. */
-export function exitCodeOfRuns(runs: readonly NightRun[]): number {
-  const codes = runs.flatMap(({ plan, target, outcome, exitCode }) => {
-    if (outcome === "passed" || outcome === "known") return [];
-    const decided = runs.some((one) => one.plan === plan && one.target === target && one.outcome === "passed");
-    return outcome === "inconclusive" && decided ? [] : [exitCode];
-  });
-  return WORST_FIRST.find((code) => codes.includes(code)) ?? codes[0] ?? EXIT.pass;
-}
-
-/** One sentence for people. */
-export function headlineOfRuns(runs: readonly NightRun[]): string {
-  const named = (outcome: NightRun["outcome"]): string =>
-    runs.flatMap((one) => (one.outcome === outcome ? [`${one.plan} on ${one.target}`] : [])).join(", ");
-  const said = (["failed", "inconclusive", "skipped", "known"] as const).flatMap((outcome) => {
-    const count = runs.filter((one) => one.outcome === outcome).length;
-    return count === 0 ? [] : [`${count} ${outcome} (${named(outcome)})`];
-  });
-  const passed = runs.filter(({ outcome }) => outcome === "passed").length;
-  return [`${passed} of ${runs.length} passed`, ...said].join("; ");
+/** Says which known failure did not occur: if that goes on, its entry in the suite is out of date. */
+function withAbsentKnown(line: NightRun, { known }: Suite): NightRun {
+  const absent = line.outcome === "passed" ? knownOf(known, line) : [];
+  if (absent.length === 0) return line;
+  return { ...line, headline: `${line.headline} (known failure not seen: ${absent.map(knownText).join("; ")})` };
 }

@@ -73,7 +73,7 @@ export function machineText(night: Night): string {
     return isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : [];
   });
   return [
-    ...(trouble === "" ? [] : [`${trouble} against other nights`]),
-    ...(changed.length === 0 ? [] : [`${changed.join(", ")} from the night's begin to its end`]),
+    ...(trouble === "" ? [] : [`${trouble} against earlier suite runs`]),
+    ...(changed.length === 0 ? [] : [`${changed.join(", ")} from the start of the suite to its end`]),
   ].join("; ");
 }

@@ -1,9 +1,10 @@
 import { nearest as nearestWord } from "../../../base/nearest.ts";
 import { knownFigures } from "../../figures/known.ts";
-import { readThresholds } from "../../figures/thresholds.ts";
 import type { Mistake } from "../../plan/text.ts";
+import { rulesOfCheck } from "./known.ts";
 import { FIGURES_MAX, LISTS, type SuiteSettings } from "./schema.ts";
 import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
+import { thresholdMistake } from "./thresholds.ts";
 
 /** What a suite says of plans that are not so. */
 export function mistakesInSuite(data: SuiteSettings, suite: Suite, overrides: SuiteOverrides): readonly Mistake[] {
@@ -14,15 +15,15 @@ export function mistakesInSuite(data: SuiteSettings, suite: Suite, overrides: Su
   return [
     ...listed.flatMap(({ part, entries }) =>
       entries.flatMap((entry, i): readonly Mistake[] => {
-        const { name, plan, thresholds } = entry;
+        const { name, thresholds } = entry;
         const twice = names.has(name);
         names.add(name);
         return [
           ...(twice ? [{ path: [part, i], message: `${name} stands here twice: give one of them a \`name\`` }] : []),
-          ...readThresholds({ ...plan, thresholds }).mistakes.map(({ place, message }) => ({
-            path: [part, i, "thresholds", place],
-            message,
-          })),
+          ...thresholds.flatMap((text, place) => {
+            const message = thresholdMistake(text, [entry]);
+            return message === null ? [] : [{ path: [part, i, "thresholds", place], message }];
+          }),
         ];
       }),
     ),
@@ -32,6 +33,7 @@ export function mistakesInSuite(data: SuiteSettings, suite: Suite, overrides: Su
       all.filter(({ part }) => part === "plans"),
     ),
     ...knownMistakes(all, suite, overrides.targets !== null),
+    ...acceptedMistakes(all, suite, overrides.targets !== null),
   ];
 }
 
@@ -61,12 +63,41 @@ function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): reado
 /** A failure that can never happen here is a slip, and would hide nothing that it is meant to hide. */
 function knownMistakes(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly Mistake[] {
   const names = all.map(({ name }) => name);
-  return known.flatMap(({ target, plan, check }, i) => {
+  return known.flatMap(({ target, plan, check, rules, crash }, i) => {
     const entry = all.find(({ name }) => name === plan);
     if (entry === undefined) return notOneOf(["known", i, "plan"], "plan", plan, names);
+    if ((check === null) === (crash === null))
+      return [{ path: ["known", i], message: "name either the `check` that fails or a `crash` signature" }];
+    const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
     return [
       ...(otherTargets ? [] : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets)),
-      ...notOneOf(["known", i, "check"], "check of that plan", check, entry.plan.checks),
+      ...(check === null ? [] : notOneOf(["known", i, "check"], "check of that plan", check, entry.plan.checks)),
+      ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? ""))),
+    ];
+  });
+}
+
+/** An entry that matches no metric would accept nothing, without saying so. */
+function acceptedMistakes(all: readonly SuitePlan[], { accepted }: Suite, otherTargets: boolean): readonly Mistake[] {
+  return accepted.flatMap(({ plan, target, metric }, i) => {
+    const entries = all.filter(({ name }) => name === (plan ?? name));
+    const oneOf = (key: string, what: string, word: string | undefined, words: readonly string[]) =>
+      word === undefined ? [] : notOneOf(["accepted", i, key], what, word, words);
+    if (entries.length === 0)
+      return oneOf(
+        "plan",
+        "plan",
+        plan,
+        all.map(({ name }) => name),
+      );
+    const of = plan === undefined ? "of these plans" : "of that plan";
+    const [targets, metrics] = [
+      entries.flatMap((one) => one.targets),
+      entries.flatMap((one) => [...knownFigures(one.plan).keys()]),
+    ];
+    return [
+      ...(otherTargets ? [] : oneOf("target", `target ${of}`, target, targets)),
+      ...oneOf("metric", `metric ${of}`, metric, metrics),
     ];
   });
 }

@@ -1,26 +1,33 @@
+/** Leads a suite run: picks each next run, records how it ended, and adds the result to the history. */
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { appendNight, readNights } from "../../history/nights.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
-import type { Night } from "../../model/night.ts";
+import type { HistoryGate, Night } from "../../model/night.ts";
+import { interruptEvidence, statusOf } from "../../model/outcome.ts";
 import { writeIndex } from "../../report/nights/write.ts";
-import type { Attempt } from "./attempt.ts";
-import { exitCodeOfRuns, headlineOfRuns, runsOfNight } from "./judge.ts";
+import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
+import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { runsOfNight } from "./judge.ts";
 import { packData, tidyNights } from "./keep.ts";
+import { withKnown } from "./known.ts";
 import { type ProbeTimes, probesOf } from "./machine.ts";
 import { addAttempt, addProbe, leaveNight } from "./night-file.ts";
-import { type NightOptions, type OpenNight, openNight } from "./open.ts";
+import { digestOf, type NightOptions, type OpenNight, openNight } from "./open.ts";
+import { type DecidedNight, decideNight, outcomeOfLine } from "./outcome.ts";
 import { howFar, nextRun, type Pair } from "./schedule.ts";
-import type { Part } from "./suite.ts";
+import { shareOf } from "./shard.ts";
+import { OWN_CHECKS, type Part, type Suite } from "./suite.ts";
 import { attemptText } from "./text.ts";
+import { baselineThresholds } from "./thresholds.ts";
 import { commandLine, seedOf, wordsOf } from "./words.ts";
 
 /**
  * Runs a suite until everything has run or its time is over, and adds the night to the history. One that is interrupted is not added: the
  * next call goes on with it. Rejects with `RunError` where folders cannot be made, or another process leads the same suite.
  */
-export async function runNight(options: NightOptions): Promise<Night> {
+export async function runNight(options: NightOptions): Promise<DecidedNight> {
   const { reportsDir, interruption, suite } = options;
   const lead = new Lead(options, openNight(options));
   const night = await lead.go();
@@ -31,11 +38,25 @@ export async function runNight(options: NightOptions): Promise<Night> {
   return night;
 }
 
-const OWN_CHECKS: readonly Part[] = ["before", "mustFail", "after"];
+/** Of a run that the suite's interruption cut short, only a proven failure is kept. Null: it is run again on resuming. */
+function salvaged(attempt: Attempt): Attempt | null {
+  const evidence = lastingEvidence(attempt).filter(({ kind }) => statusOf(kind) === "FAIL");
+  if (evidence.length === 0) return null;
+  return { ...attempt, evidence, exitCode: outcomeOfLine(evidence).exitCode, missed: [], figures: [] };
+}
+
+/** A signal to the whole process group can also end a tool that the run has started, and then looks like an error. */
+function wasCutShort({ exitCode, evidence }: Attempt): boolean {
+  return exitCode >= EXIT.usage || evidence.some(({ kind }) => kind in SIGNAL_EXITS);
+}
 
 /** Owns a night while this process leads it. */
 class Lead {
   readonly #options: NightOptions;
+  /** What this shard runs. */
+  readonly #share: Suite;
+  readonly #gate: HistoryGate;
+  readonly #history: readonly Night[];
   readonly #opened: OpenNight;
   readonly #attempts: Attempt[];
   readonly #probes: ProbeTimes[];
@@ -44,6 +65,10 @@ class Lead {
 
   constructor(options: NightOptions, opened: OpenNight) {
     this.#options = options;
+    this.#share = shareOf(options.suite, options.shard);
+    const { failsOnRegression, accepted, entries } = options.suite;
+    this.#gate = { failsOnRegression, accepted, thresholds: entries.flatMap(baselineThresholds) };
+    this.#history = readNights(options.reportsDir).nights;
     this.#opened = opened;
     this.#attempts = [...opened.attempts];
     this.#probes = [...opened.probes];
@@ -51,7 +76,7 @@ class Lead {
     this.#startedMs = performance.now() - this.#attempts.reduce((sum, { tookMs }) => sum + tookMs, 0);
   }
 
-  async go(): Promise<Night> {
+  async go(): Promise<DecidedNight> {
     try {
       await this.#runAll();
     } finally {
@@ -62,15 +87,15 @@ class Lead {
   }
 
   async #runAll(): Promise<void> {
-    const { suite, interruption } = this.#options;
+    const { interruption } = this.#options;
     if (this.#probes.length === 0) this.#probe();
     while (interruption.by === null) {
-      const pair = nextRun(suite, this.#attempts, this.#leftMs());
+      const pair = nextRun(this.#share, this.#attempts, this.#leftMs());
       if (pair === null) break;
-      const attempt = await this.#run(pair);
-      // One that was told to stop has decided nothing, unless a promise was broken by then.
-      if (interruption.by !== null && Object.values(SIGNAL_EXITS).includes(attempt.exitCode)) this.#forget(attempt);
-      else await this.#add(attempt);
+      const attempt = this.#judged(await this.#run(pair));
+      const kept = interruption.by !== null && wasCutShort(attempt) ? salvaged(attempt) : attempt;
+      if (kept === null) this.#forget(attempt);
+      else await this.#add(kept);
     }
     if (interruption.by === null) this.#probe();
   }
@@ -81,26 +106,48 @@ class Lead {
     addProbe(this.#folder, times);
   }
 
-  #night(): Night {
-    const { suite, shard, program, reportsDir, interruption } = this.#options;
+  /** Adds what only the suite knows: its known failures, and its thresholds on the baseline. */
+  #judged(attempt: Attempt): Attempt {
+    if (OWN_CHECKS.includes(attempt.part)) return attempt;
+    const { suite, startedAt, machine } = this.#opened.header;
+    const night = { suite, startedAt, machine: { ...machine, probes: [] }, runs: [] };
+    return {
+      ...attempt,
+      evidence: withKnown(attempt, this.#share.known),
+      missed: [...attempt.missed, ...missedAgainstBaseline(attempt, night, this.#gate, this.#history)],
+    };
+  }
+
+  #night(): DecidedNight {
+    const { suite, shard, program, reportsDir, interruption, now } = this.#options;
     const isInterrupted = interruption.by !== null;
-    const { night, header } = this.#opened;
+    const { night: name, header } = this.#opened;
     const { startedAt, faultlineVersion, machine, seed } = header;
     const reportOf = ({ folder }: Attempt): string | null => {
-      const report = folder === null ? null : join(night, folder, RUN_FILES.report);
+      const report = folder === null ? null : join(name, folder, RUN_FILES.report);
       return report !== null && existsSync(join(reportsDir, report)) ? report : null;
     };
-    const runs = runsOfNight({ suite, seed, shard, program, attempts: this.#attempts, isInterrupted, reportOf });
-    return {
-      ...{ format: 1, night, suite: suite.name, seed, startedAt, tookMs: this.#tookMs(), faultlineVersion },
-      machine: {
-        ...machine,
-        probes: probesOf(this.#timesOf(0, "before"), this.#timesOf(1, "after"), machine, readNights(reportsDir).nights),
-      },
-      exitCode: exitCodeOfRuns(runs),
-      headline: headlineOfRuns(runs),
-      runs,
-    };
+    const probes = probesOf(this.#timesOf(0, "before"), this.#timesOf(1, "after"), machine, this.#history);
+    const attempts = this.#attempts;
+    const night = {
+      format: 1,
+      night: name,
+      suite: suite.name,
+      seed,
+      startedAt,
+      endedAt: now().toISOString(),
+      tookMs: this.#tookMs(),
+      faultlineVersion,
+      shard,
+      digest: digestOf(suite),
+      ...(suite.label === null ? {} : { label: suite.label }),
+      gate: this.#gate,
+      machine: { ...machine, probes },
+      runs: runsOfNight({ suite: this.#share, seed, shard, program, attempts, isInterrupted, reportOf }),
+    } as const;
+    // Shards are compared with the history by `merge`, which keeps it.
+    const ofHistory = isInterrupted || shard.of > 1 ? [] : historyEvidence(night, this.#gate, this.#history);
+    return decideNight(night, [], [...interruptEvidence("suite", interruption.by), ...ofHistory]);
   }
 
   /** What the machine took, with the CPU of the fixed build. */
@@ -112,8 +159,8 @@ class Lead {
   async #run(pair: Pair): Promise<Attempt> {
     const { suite, shard, program, progress, interruption, run } = this.#options;
     const seed = seedOf(this.#opened.header.seed, pair, shard);
-    const words = wordsOf(pair, suite.against, seed);
-    const far = howFar(suite, this.#attempts, this.#leftMs());
+    const words = wordsOf(pair, suite, seed);
+    const far = howFar(this.#share, this.#attempts, this.#leftMs());
     return await run({
       ...{ pair, seed, words, command: commandLine(program, words), folder: this.#folder, interruption },
       show: (text) => progress.show(`${far}: ${pair.entry.name} on ${pair.target}: ${text}`),
@@ -128,7 +175,7 @@ class Lead {
     const bare = isKept ? attempt : { ...attempt, folder: null };
     this.#attempts.push(bare);
     addAttempt(this.#folder, bare);
-    progress.say(attemptText(bare, suite.known));
+    progress.say(attemptText(bare));
     if (bare.folder === null) return this.#forget(attempt);
     if (!passed) await packData(join(this.#folder, bare.folder));
     tidyNights(reportsDir, suite.name, suite.keep);

@@ -1,7 +1,9 @@
+import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { filesystemOf, inspectMachine } from "../../cluster/environment.ts";
 import { readNights } from "../../history/nights.ts";
+import type { Shard } from "../../model/night.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { Interruption, Progress } from "../../run/handed-in.ts";
@@ -9,14 +11,13 @@ import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./machine.ts";
 import { beginNight, leadNight, type NightFile, type NightHeader, nightFiles } from "./night-file.ts";
 import type { RunWanted } from "./run-once.ts";
-import type { Shard } from "./shard.ts";
 import type { Suite } from "./suite.ts";
-import { wordsOf } from "./words.ts";
 
 /** For so long after its last run a night is gone on with; an older one has seen other builds. */
 const GOES_ON_MS = 12 * 3_600_000;
 
 export interface NightOptions {
+  /** The whole suite, of which `shard` runs its share. */
   readonly suite: Suite;
   readonly reportsDir: string;
   /** Null: whatever the night that is gone on with has, or a drawn one. */
@@ -44,11 +45,7 @@ export type OpenNight = Pick<NightFile, "night" | "header" | "attempts" | "probe
 export function openNight(options: NightOptions): OpenNight {
   const { suite, reportsDir, seed, shard, drawSeed, now, anew, version, progress } = options;
   checkReportsDir(reportsDir);
-  const asked = suite.entries.map((entry) => [
-    entry.targets,
-    wordsOf({ part: entry.part, entry, target: "" }, suite.against, 0),
-  ]);
-  const asks = JSON.stringify([asked, shard]);
+  const asks = JSON.stringify([digestOf(suite), suite.label, shard]);
   const last = nightFiles(reportsDir, suite.name).at(-1);
   if (last?.isLed === true)
     throw new RunError(
@@ -77,4 +74,11 @@ export function openNight(options: NightOptions): OpenNight {
   };
   beginNight(folder, header);
   return { night, header, attempts: [], probes: [] };
+}
+
+/** A hash of all that decides what runs and what passes. The budget and the paths of plans may differ between machines. */
+export function digestOf({ entries, against, known, failsOnRegression, accepted }: Suite): string {
+  const plans = entries.map(({ argument: _, ...entry }) => entry);
+  const text = JSON.stringify([plans, against, known, failsOnRegression, accepted]);
+  return createHash("sha256").update(text).digest("hex").slice(0, 16);
 }

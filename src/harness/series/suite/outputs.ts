@@ -1,58 +1,26 @@
+/** What Markdown and the terminal show of a suite run besides its outcome. */
+import { buildText } from "../../model/build.ts";
 import type { Night, NightRun } from "../../model/night.ts";
 import { formatFigure } from "../../report/format.ts";
-import { ANNOTATIONS_MAX, annotation } from "../../report/github.ts";
-import { junitXml } from "../../report/junit.ts";
 import { plain, table } from "../../report/markdown.ts";
 import { machineText } from "./machine.ts";
 
-const MARKS = { passed: "✅", failed: "❌", known: "☑️", inconclusive: "❔", skipped: "⏭️" } as const;
-const TROUBLES = { passed: "", failed: "failure", known: "skipped", inconclusive: "error", skipped: "error" } as const;
-
-/** A test for each plan on each target. */
-export function junitOfNight({ suite, runs }: Night): string {
-  const cases = runs.map(({ plan, target, outcome, headline, command }) => ({
-    className: `faultline.${suite}.${plan}`,
-    name: target,
-    seconds: 0,
-    trouble: TROUBLES[outcome],
-    message: headline,
-    details: [`repeat: ${command}`],
-  }));
-  return junitXml([{ name: `faultline ${suite}`, cases }]);
+/** "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1"; empty where no run recorded a build. */
+export function buildsText({ runs, label }: Night): string {
+  const builds = runs.flatMap(({ target, build, part }) =>
+    build === undefined || part === "mustFail" ? [] : [`${target}: ${buildText(build)}`],
+  );
+  return [...new Set(builds), ...(label === undefined ? [] : [`label ${label}`])].join(", ");
 }
 
 export function markdownOfNight(night: Night): string {
-  const { suite, headline, exitCode, runs } = night;
-  const red = runs.filter(({ outcome }) => outcome === "failed");
-  const figures = figureRows(runs);
-  const machine = machineText(night);
+  const [head = [], ...rows] = figureRows(night.runs);
+  const [builds, machine] = [buildsText(night), machineText(night)];
   return [
-    `### ${exitCode === 0 ? MARKS.passed : red.length > 0 ? MARKS.failed : MARKS.inconclusive} ${plain(`${suite}: ${headline}`)}`,
-    table(
-      ["", "plan", "target", ""],
-      runs.map((one) => [MARKS[one.outcome], one.plan, one.version ?? one.target, one.headline]),
-    ),
-    ...(machine === "" ? [] : [plain(`The machine was not itself: ${machine}`)]),
-    ...(figures.length < 2 ? [] : [table(figures[0] as readonly string[], figures.slice(1))]),
-    ...red.map(({ command }) => `\`\`\`\n${command}\n\`\`\``),
+    ...(builds === "" ? [] : [plain(`Builds: ${builds}`)]),
+    ...(machine === "" ? [] : [plain(`Noisy host: ${machine}`)]),
+    ...(rows.length === 0 ? [] : [table(head, rows)]),
   ].join("\n\n");
-}
-
-/** What GitHub shows beside the change: failures as errors, what decided nothing as warnings. */
-export function annotationsOfNight({ suite, runs }: Night): readonly string[] {
-  return runs
-    .flatMap(({ outcome, plan, target, headline, command }) =>
-      outcome === "passed" || outcome === "known"
-        ? []
-        : [
-            annotation(
-              outcome === "failed" ? "error" : "warning",
-              `faultline ${suite}: ${plan} on ${target}`,
-              `${headline}\n${command}`,
-            ),
-          ],
-    )
-    .slice(0, ANNOTATIONS_MAX);
 }
 
 /** The night's figures, a column for each target; the first row names them. None where there are no figures. */

@@ -36,9 +36,19 @@ export async function parseSuite(
   }
   // All else would only say again that a plan is not there.
   if (missing.length > 0) throw written.refusal(missing);
-  const { name, description, budget: budgetMs, known } = data;
   const { total: totalBytes, ...keep } = data.keep;
-  const suite = { name, description, budgetMs, against, entries, known, keep: { ...keep, totalBytes } };
+  const suite: Suite = {
+    name: data.name,
+    description: data.description,
+    budgetMs: data.budget,
+    against,
+    entries,
+    known: data.known.map(({ rule, ...rest }) => ({ ...rest, rules: rule })),
+    failsOnRegression: data.regressions === "fail",
+    accepted: data.accepted.map(({ since, plan, target, metric }) => ({ since, plan, target, metric })),
+    label: null,
+    keep: { ...keep, totalBytes },
+  };
   const asked = withThresholds(suite, data.thresholds);
   const mistakes = [
     ...mistakesInSuite(data, suite, overrides),

@@ -1,6 +1,7 @@
 import { parseDurationMs } from "../../../base/duration.ts";
 import { EXIT } from "../../model/exit.ts";
-import type { Attempt } from "./attempt.ts";
+import { statusOf } from "../../model/outcome.ts";
+import { type Attempt, lastingEvidence } from "./attempt.ts";
 import type { Part, Suite, SuitePlan } from "./suite.ts";
 
 /** Launching, healing, closing reads, checking and the report, until a plan has shown what it takes. */
@@ -9,8 +10,6 @@ const AROUND_THE_LOAD_MS = 15_000;
 export const MEASURED_AGAIN = 3;
 /** So often a server that is broken on purpose may go unnoticed. */
 const MUST_FAIL_WITHIN = 3;
-/** A run that decides nothing is tried once more. */
-const UNDECIDED_MAX = 2;
 /** A search is given up for a target that gives no verdicts. */
 const WITHOUT_VERDICT_MAX = 3;
 
@@ -73,26 +72,36 @@ export function expectedMs({ part, name, plan, scale }: SuitePlan, attempts: rea
   return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, AROUND_THE_LOAD_MS);
 }
 
-/** Whether it has shown too little so far; a search never does. A broken promise is never tried again. */
-function asksForRun({ part, ended }: Pair): boolean {
-  if (part === "search") return false;
+/** Whether the pair needs another run before time is spent on fresh seeds. */
+function asksForRun(pair: Pair): boolean {
+  const { part, ended } = pair;
+  if (part === "search") return needsMeasuringAgain(trialsOf(pair).at(-1) ?? []);
   if (part === "before" || part === "after") return ended.length === 0;
   if (part === "mustFail") return !ended.some(isFound) && ended.length < MUST_FAIL_WITHIN;
-  if (ended.some(isFinal)) return false;
-  const decided = ended.filter(({ exitCode }) => exitCode !== EXIT.inconclusive);
-  if (ended.length - decided.length >= UNDECIDED_MAX) return false;
-  return decided.length === 0 || (decided.some(({ missed }) => missed.length > 0) && decided.length < MEASURED_AGAIN);
+  return ended.length === 0 || needsMeasuringAgain(ended);
+}
+
+/** Only a missed threshold is measured again, and only while the plan has not failed in another way. */
+export function needsMeasuringAgain(ended: readonly Attempt[]): boolean {
+  const isFinal = (one: Attempt): boolean =>
+    hasNoVerdict(one) || lastingEvidence(one).some(({ kind }) => statusOf(kind) === "FAIL");
+  return ended.length < MEASURED_AGAIN && ended.some(({ missed }) => missed.length > 0) && !ended.some(isFinal);
+}
+
+/** The runs of a search, each with those that measured it again. */
+export function trialsOf({ ended }: Pair): readonly (readonly Attempt[])[] {
+  const trials: Attempt[][] = [];
+  for (const one of ended) {
+    const last = trials.at(-1);
+    if (last?.[0]?.seed === one.seed) last.push(one);
+    else trials.push([one]);
+  }
+  return trials;
 }
 
 /** Of a server that is broken on purpose: whether the run showed it. */
 export function isFound({ exitCode }: Attempt): boolean {
   return exitCode === EXIT.safety;
-}
-
-/** A failure that no other run can take back: a comparison has measured as often as it takes, a single run has not. */
-export function isFinal(one: Attempt): boolean {
-  const isSlower = one.part === "compare" && one.exitCode === EXIT.gate;
-  return isSlower || one.exitCode === EXIT.safety || one.crashed.length > 0 || hasNoVerdict(one);
 }
 
 function hasNoVerdict({ exitCode }: Attempt): boolean {

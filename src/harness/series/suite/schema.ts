@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { durationMistake, parseDurationMs } from "../../../base/duration.ts";
 import { nearest as nearestWord } from "../../../base/nearest.ts";
+import type { Acceptance } from "../../model/night.ts";
 import { duration } from "../../plan/duration.ts";
 import { mistakeOf, withoutExtensions } from "../../plan/plan.ts";
 import { parseTarget, targetMistake } from "../../plan/target.ts";
@@ -38,7 +39,9 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly mustFail: { readonly plan: string; readonly target: string } | null;
   readonly thresholds: readonly string[];
   readonly figures: readonly string[];
-  readonly known: readonly KnownFailure[];
+  readonly known: readonly (Omit<KnownFailure, "rules"> & { readonly rule: readonly string[] })[];
+  readonly regressions: "warn" | "fail";
+  readonly accepted: readonly Acceptance[];
   readonly keep: { readonly nights: number; readonly failedOfAKind: number; readonly total: number };
 }
 
@@ -47,6 +50,8 @@ export const FIGURES_MAX = 30;
 const PLANS_MAX = 100;
 const TARGETS_MAX = 20;
 const KNOWN_MAX = 500;
+const RULES_MAX = 20;
+const ACCEPTED_MAX = 200;
 const THRESHOLDS_MAX = 200;
 const NIGHTS_MAX = 10_000;
 
@@ -100,9 +105,36 @@ function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<r
 const known = z.strictObject({
   target,
   plan: z.string(),
-  check: z.string(),
+  check: z.string().describe("The check that reports the violation.").nullable().default(null),
+  rule: z
+    .union([z.string().transform((rule) => [rule]), z.array(z.string()).max(RULES_MAX)])
+    .describe("The violated rules of the check `watch`: Ordered, Reliable, ...")
+    .default([]),
+  crash: z
+    .string()
+    .trim()
+    .min(1)
+    .describe("Instead of `check`: a part of the crash signature.")
+    .nullable()
+    .default(null),
   issue: z.union([z.string(), z.number()]).transform(String).nullable().default(null),
 });
+
+const accepted = z.strictObject({
+  since: z
+    .string()
+    .refine(isMoment, { error: ({ input }) => `"${input}" is not a time: write 2026-12-18 or 2026-12-18T02:00:00Z` })
+    .describe("Suite runs from this date (UTC) or time on form the new baseline."),
+  plan: z.string().describe("Default: every plan.").optional(),
+  target: target.describe("Default: every target.").optional(),
+  metric: z.string().describe("Default: every metric.").optional(),
+  reason: z.string().max(500).describe("For readers of the suite file.").optional(),
+});
+
+/** A time needs its zone: it would otherwise mean something else on each machine. */
+function isMoment(text: string): boolean {
+  return z.iso.date().safeParse(text).success || z.iso.datetime({ offset: true }).safeParse(text).success;
+}
 
 const mustFail = z.strictObject({
   plan: z.string().min(1).default("promises"),
@@ -135,7 +167,12 @@ const suiteSchema = z.strictObject({
   search: listOf(entry).describe("Run with fresh seeds for as long as there is time."),
   thresholds,
   figures: figures.describe("What the history keeps of each plan that has them: at most 30 charts."),
-  known: z.array(known).max(KNOWN_MAX).describe("Failures that are shown apart and make no night red.").default([]),
+  known: z.array(known).max(KNOWN_MAX).describe("Violations and crashes that do not fail the suite.").default([]),
+  regressions: z
+    .enum(["warn", "fail"])
+    .describe("`fail`: a confirmed regression fails the suite until it is fixed or listed under `accepted`.")
+    .default("warn"),
+  accepted: z.array(accepted).max(ACCEPTED_MAX).describe("Regressions that become the new baseline.").default([]),
   keep: keep
     .describe("Folders of so many nights, of failed runs of a kind, and bytes; the history keeps every line.")
     .default(keep.parse({})),
@@ -150,6 +187,7 @@ const SETTINGS: Readonly<Record<string, readonly string[]>> = {
   search: Object.keys(entry.shape),
   mustFail: Object.keys(mustFail.shape),
   known: Object.keys(known.shape),
+  accepted: Object.keys(accepted.shape),
   keep: Object.keys(keep.shape),
 };
 

@@ -1,10 +1,6 @@
+/** Spreads a suite over several machines. */
+import type { Shard } from "../../model/night.ts";
 import type { Suite } from "./suite.ts";
-
-/** One of several machines that search together, counted from 1. */
-export interface Shard {
-  readonly index: number;
-  readonly of: number;
-}
 
 export const ALONE: Shard = { index: 1, of: 1 };
 

@@ -1,3 +1,4 @@
+import type { Acceptance } from "../../model/night.ts";
 import type { Plan } from "../../model/plan.ts";
 
 /**
@@ -7,6 +8,9 @@ import type { Plan } from "../../model/plan.ts";
  */
 export const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "search", "after"] as const;
 export type Part = (typeof PARTS)[number];
+
+/** The parts that check the host and the harness, not a target. */
+export const OWN_CHECKS: readonly Part[] = ["before", "mustFail", "after"];
 
 /** What a file of `faultline suite` says: plans, each on several targets, within a time. */
 export interface Suite {
@@ -20,6 +24,11 @@ export interface Suite {
   /** In the order of their parts. */
   readonly entries: readonly SuitePlan[];
   readonly known: readonly KnownFailure[];
+  /** Whether a confirmed regression fails the suite until it is accepted; otherwise it is a warning. */
+  readonly failsOnRegression: boolean;
+  readonly accepted: readonly Acceptance[];
+  /** From `--label`. */
+  readonly label: string | null;
   readonly keep: Keep;
 }
 
@@ -50,12 +59,16 @@ export interface PlanScale {
   readonly budget?: string;
 }
 
-/** A failure that nobody wants to be told of again: shown apart, and no reason for a red night. */
+/** A violation or a crash that is shown, but does not fail the suite. Exactly one of `check` and `crash` is set. */
 export interface KnownFailure {
   readonly target: string;
   /** `SuitePlan.name`. */
   readonly plan: string;
-  readonly check: string;
+  readonly check: string | null;
+  /** Of a check that has several. None: those that `issue` implies. */
+  readonly rules: readonly string[];
+  /** A part of the crash signature. */
+  readonly crash: string | null;
   /** Where it is written about: a number, or any text. */
   readonly issue: string | null;
 }

@@ -1,20 +1,20 @@
+/** The progress line of each run that has ended. */
 import { formatDuration } from "../../report/format.ts";
-import type { Attempt } from "./attempt.ts";
-import { judgeOne } from "./judge.ts";
+import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { outcomeOfLine } from "./outcome.ts";
 import { isFound } from "./schedule.ts";
-import type { KnownFailure } from "./suite.ts";
 
-/** How a run ended, in a line of the progress. */
-export function attemptText(attempt: Attempt, known: readonly KnownFailure[]): string {
+export function attemptText(attempt: Attempt): string {
   const { plan, target, tookMs, headline, command } = attempt;
-  const word = wordOf(attempt, known);
-  const repeat = ["passed", "found", "known"].includes(word) ? "" : `\n         repeat: ${command}`;
+  const word = wordOf(attempt);
+  const repeat = ["PASS", "FOUND", "KNOWN"].includes(word) ? "" : `\n         repeat: ${command}`;
   return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${headline}${repeat}`;
 }
 
-function wordOf(attempt: Attempt, known: readonly KnownFailure[]): string {
-  if (attempt.part === "mustFail") return isFound(attempt) ? "found" : "NOT FOUND";
-  const { outcome } = judgeOne(attempt, known);
-  if (outcome === "failed") return "FAILED";
-  return attempt.part !== "search" && attempt.missed.length > 0 ? "missed" : outcome;
+function wordOf(attempt: Attempt): string {
+  if (attempt.part === "mustFail") return isFound(attempt) ? "FOUND" : "NOT FOUND";
+  const { status, notes } = outcomeOfLine(lastingEvidence(attempt));
+  if (status !== "PASS") return status;
+  if (attempt.missed.length > 0) return "MISSED";
+  return notes.some(({ kind }) => kind === "known") ? "KNOWN" : "PASS";
 }

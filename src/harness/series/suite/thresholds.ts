@@ -1,32 +1,71 @@
+/** Hands a suite's thresholds to its plans. Those that refer to the baseline stay with the suite, which has the history. */
+import { nearest } from "../../../base/nearest.ts";
 import { knownFigures } from "../../figures/known.ts";
-import { parseThreshold } from "../../figures/thresholds.ts";
-import type { Part, Suite } from "./suite.ts";
+import { parseThreshold, refersToBaseline } from "../../figures/thresholds.ts";
+import type { BaselineThreshold } from "../../model/night.ts";
+import type { Part, Suite, SuitePlan } from "./suite.ts";
 
-/** One that is no threshold, or no plan of the suite has its figure: its place in the list, and why. */
+/** A threshold that does not parse, or whose metric no plan has: its place in the list, and why. */
 export interface ThresholdMistake {
   readonly place: number;
   readonly message: string;
 }
 
-/** A comparison has limits of its own, and the suite's own checks are not there to be fast. */
+/** A comparison has limits of its own, and the suite's self-checks are not there to be fast. */
 const JUDGED: readonly Part[] = ["upgrades", "plans", "search"];
 
-/** The suite with more thresholds: each is asked of every plan that has its figure. */
+const ON_BASELINE = /^\s*([^\s<>]+)\s*(<=|>=|<|>)\s*baseline\s*(?:([+-])\s*(\d+(?:\.\d+)?)\s*%\s*)?$/i;
+
+/** The suite with more thresholds: each applies to every plan that has its metric. */
 export function withThresholds(
   suite: Suite,
   texts: readonly string[],
 ): { readonly suite: Suite; readonly mistakes: readonly ThresholdMistake[] } {
   const judged = suite.entries.filter(({ part }) => JUDGED.includes(part));
-  const all = new Map(judged.flatMap(({ plan }) => [...knownFigures(plan)]));
   const mistakes = texts.flatMap((text, place) => {
-    const read = parseThreshold(text, all);
-    return typeof read === "string" ? [{ place, message: read.replace("of this plan", "of these plans") }] : [];
+    const message = thresholdMistake(text, judged);
+    return message === null ? [] : [{ place, message: message.replace("of this plan", "of these plans") }];
   });
   const entries = suite.entries.map((entry) => {
     if (!judged.includes(entry)) return entry;
-    const known = knownFigures(entry.plan);
-    const own = texts.filter((text) => typeof parseThreshold(text, known) !== "string");
+    const own = texts.filter((text) => thresholdMistake(text, [entry]) === null);
     return { ...entry, thresholds: [...entry.thresholds, ...own] };
   });
   return { suite: { ...suite, entries }, mistakes };
+}
+
+/** Why none of `entries` can have this threshold; null where one can. */
+export function thresholdMistake(text: string, entries: readonly SuitePlan[]): string | null {
+  const metricsOf = (some: readonly SuitePlan[]) => new Map(some.flatMap(({ plan }) => [...knownFigures(plan)]));
+  const read = parseThreshold(text, metricsOf(entries));
+  if (typeof read !== "string") return null;
+  if (!refersToBaseline(text)) return read;
+  const metric = parseOnBaseline(text)?.metric;
+  if (metric === undefined)
+    return `"${text}" is not a threshold; write, for example, put.steady.p99 < baseline + 10% or put.steady.throughput > baseline - 10%`;
+  if (metricsOf(entries.filter(({ part }) => part !== "search")).has(metric)) return null;
+  if (metricsOf(entries).has(metric))
+    return `${metric}: a search has no baseline, as each of its runs has another seed`;
+  const close = nearest(metric, [...metricsOf(entries).keys()]);
+  return `the history can keep no metric named "${metric}" of this plan${close === null ? "" : `; did you mean ${close}?`}`;
+}
+
+/** The thresholds of one plan that refer to the baseline. */
+export function baselineThresholds({ name, thresholds }: SuitePlan): readonly BaselineThreshold[] {
+  return [...new Set(thresholds)].flatMap((text) => {
+    const read = parseOnBaseline(text);
+    return read === null ? [] : [{ plan: name, ...read }];
+  });
+}
+
+/** The metrics of one plan that the history keeps: those it names, and those that need a baseline. */
+export function trackedMetrics(entry: SuitePlan): readonly string[] {
+  return [...new Set([...entry.figures, ...baselineThresholds(entry).map(({ metric }) => metric)])];
+}
+
+function parseOnBaseline(text: string): Omit<BaselineThreshold, "plan"> | null {
+  const [, metric, comparison, sign, percent = "0"] = ON_BASELINE.exec(text) ?? [];
+  const factor = 1 + (sign === "-" ? -Number(percent) : Number(percent)) / 100;
+  if (metric === undefined || factor <= 0) return null;
+  return { text: text.trim(), metric, comparison: comparison as BaselineThreshold["comparison"], factor };
 }

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
 import { type ChildEnd, runChild } from "../../../../src/harness/series/suite/child.ts";
+import { evidenceOfChild } from "../../../../src/harness/series/suite/run-once.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-child-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -75,4 +76,10 @@ test("a program that is not there is an answer, too", async () => {
   const end = await runChild({ ...rest, program: [join(folder, "gone")] });
   assert.deepEqual([end.exitCode, end.report], [69, null]);
   assert.match(end.error, /ENOENT/);
+});
+
+test("an exit code without an outcome is never a pass, and never a missed threshold", () => {
+  const kindsOf = (exitCode: number): readonly string[] =>
+    evidenceOfChild({ exitCode, report: null, error: "" }).map(({ kind }) => kind);
+  assert.deepEqual([0, 1, 2, 69, 134].flatMap(kindsOf), ["bug", "bug", "violation", "environment", "bug"]);
 });

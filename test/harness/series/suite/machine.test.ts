@@ -33,7 +33,7 @@ test("the machine and one fixed build are measured before a night and after it, 
   );
   assert.equal(machineText(usual), "");
   place.machine = { cpu: 1_200_000 };
-  assert.match(machineText(await night(1_000)), /^cpu \+20 % against other nights$/);
+  assert.match(machineText(await night(1_000)), /^cpu \+20 % against earlier suite runs$/);
 });
 
 test("a machine that changes on the way is told without earlier nights", async (t) => {
@@ -43,7 +43,7 @@ test("a machine that changes on the way is told without earlier nights", async (
     place.machine = { cpu: 1_500_000 };
     return {};
   });
-  assert.equal(machineText(night), "cpu +50 % from the night's begin to its end");
+  assert.equal(machineText(night), "cpu +50 % from the start of the suite to its end");
 });
 
 test("the check at the end is as short as it is, also beside a long plan of its name", async (t) => {

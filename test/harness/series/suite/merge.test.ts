@@ -1,44 +1,112 @@
+/** A merge passes only on every shard of one suite run. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import type { Night, NightRun } from "../../../../src/harness/model/night.ts";
+import { type TestContext, test } from "node:test";
+import type { Night } from "../../../../src/harness/model/night.ts";
+import type { Attempt } from "../../../../src/harness/series/suite/attempt.ts";
 import { mergeNights } from "../../../../src/harness/series/suite/merge.ts";
 import { parseShard, shareOf } from "../../../../src/harness/series/suite/shard.ts";
 import { seedOf } from "../../../../src/harness/series/suite/words.ts";
-import { suiteOf } from "./puppet.ts";
+import { type Fate, nights, suiteOf } from "./puppet.ts";
 
-function lineOf(plan: string, outcome: NightRun["outcome"], more: Partial<NightRun> = {}): NightRun {
-  return {
-    ...{ plan, target: "ts", version: null, seed: 1, outcome, exitCode: outcome === "passed" ? 0 : 3 },
-    ...{ headline: outcome, command: "faultline", report: null, broken: [], figures: [], ...more },
-  };
+const SUITE = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nsearch: [short]\n";
+const TODAY_MS = Date.UTC(2026, 11, 23, 2);
+const DAY_MS = 86_400_000;
+
+interface Asked {
+  readonly of?: number;
+  readonly suite?: string;
+  readonly label?: string;
+  readonly startMs?: number;
+  readonly fate?: Fate;
 }
 
-function nightOf(tookMs: number, ...runs: readonly NightRun[]): Night {
-  const machine = { cpu: "a", cores: 2, node: "v20", filesystem: "ext4", probes: [] };
-  return {
-    ...{ format: 1, night: "n", suite: "own", startedAt: `2026-12-23T0${tookMs}:00:00Z`, tookMs, machine },
-    ...{ faultlineVersion: "1", exitCode: 0, headline: "", runs },
-  };
+/** Three runs on build aaaaaaa, each with a p99 of 5 ms. */
+async function shard(t: TestContext, index: number, asked: Asked = {}): Promise<Night> {
+  const { of = 3, suite = SUITE, label = null, startMs = TODAY_MS, fate } = asked;
+  const place = nights(t);
+  place.startMs = startMs;
+  const fateOf = (_: string, count: number): Fate => ({
+    ...builtAt("aaaaaaa"),
+    ...withP99(5e6),
+    tookMs: count === 3 ? 10_000_000 : 1,
+    ...fate,
+  });
+  return await place.night({ ...(await suiteOf(suite)), label }, fateOf, { shard: { index, of } });
 }
 
-test("what machines found together is one night, and what one had no time for another may have done", () => {
-  const broken = { exitCode: 2, broken: ["watch"] };
-  const merged = mergeNights("together", [
-    nightOf(3, lineOf("steady", "passed"), lineOf("faults", "passed", { times: 4 })),
-    nightOf(2, lineOf("faults", "passed", { times: 5 }), lineOf("faults", "failed", { ...broken, report: "a" })),
-    nightOf(5, lineOf("faults", "failed", broken), lineOf("faults", "skipped")),
-  ]);
+function builtAt(commit: string): Fate {
+  return { build: { version: "1", commit, dirty: false } };
+}
+
+function withP99(value: number): Fate {
+  return { figures: [{ name: "put.steady.p99", value, unit: "ns", better: "lower" }] };
+}
+
+function merge(shards: readonly Night[], history: readonly Night[] = [], nowMs: number = TODAY_MS): Night {
+  const results = shards.map((night, i) => ({ folder: `dir${i + 1}`, night, unfinished: null }));
+  return mergeNights(results, { name: "merged", now: new Date(nowMs), maxAgeMs: DAY_MS / 2, history });
+}
+
+test("all shards, in any order, pass; one that had no time for the search is covered by the others", async (t) => {
+  const short = SUITE.replace("10m", "10s");
+  const merged = merge([await shard(t, 2), await shard(t, 3, { suite: short }), await shard(t, 1)]);
+  assert.equal(merged.exitCode, 0, merged.headline);
   assert.deepEqual(
-    merged.runs.map(({ plan, outcome, times, report }) => [plan, outcome, times, report]),
+    merged.runs.map(({ plan, outcome, times }) => [plan, outcome, times]),
     [
-      ["steady", "passed", undefined, null],
-      ["faults", "passed", 9, null],
-      ["faults", "failed", 2, "a"],
+      ["steady", "passed", undefined],
+      ["short", "passed", 5],
     ],
   );
-  assert.deepEqual([merged.night, merged.exitCode, merged.tookMs], ["together", 2, 5]);
-  assert.equal(merged.startedAt, "2026-12-23T02:00:00Z");
-  assert.equal(mergeNights("x", [nightOf(1, lineOf("a", "skipped")), nightOf(1, lineOf("a", "skipped"))]).exitCode, 3);
+  const none = merge([await shard(t, 1, { of: 2, suite: short }), await shard(t, 2, { of: 2, suite: short })]);
+  assert.equal(none.exitCode, 3);
+});
+
+test("a shard that is missing or does not belong makes the merge inconclusive, and is named", async (t) => {
+  const [one, two, three] = [await shard(t, 1), await shard(t, 2), await shard(t, 3)];
+  const { shard: _, ...released } = three;
+  const cases: readonly (readonly [readonly Night[], RegExp])[] = [
+    [[two], /^No result for shard 1\/3 \(and 1 more\)/],
+    [[one, two], /^No result for shard 3\/3;/],
+    [[one, two, two], /^shard 2\/3 in dir3 is a duplicate of the one in dir2/],
+    [[one, two, three, three], /^shard 3\/3 in dir4 is a duplicate/],
+    [[one, two, await shard(t, 3, { of: 4 })], /^shard 3\/4 in dir3 does not fit dir1/],
+    [[one, two, await shard(t, 3, { suite: `${SUITE}thresholds: [put.steady.p99 < 1s]` })], /another suite file/],
+    [[one, two, await shard(t, 3, { fate: builtAt("bbbbbbb") })], /another build of ts: 1 \(bbbbbbb\), and dir1 1 \(a/],
+    [[one, two, await shard(t, 3, { label: "rc2" })], /has the label rc2/],
+    [[one, two, await shard(t, 3, { startMs: TODAY_MS - DAY_MS })], /^shard 3\/3 in dir3 is stale/],
+    [[one, two, released], /^dir3 does not say which shard it is/],
+    [[released], /^dir1 does not say which shard it is/],
+    [[merge([two])], /^dir1 does not say which shard it is/],
+  ];
+  for (const [shards, cause] of cases) {
+    const { exitCode, headline } = merge(shards);
+    assert.match(headline, cause);
+    assert.equal(exitCode, 3, headline);
+  }
+  const lastWeek = merge([one, two, three], [], TODAY_MS + 7 * DAY_MS);
+  assert.match(lastWeek.headline, /^shard 1\/3 in dir1 is stale/);
+  assert.deepEqual(
+    lastWeek.runs.flatMap(({ figures }) => figures),
+    [],
+  );
+});
+
+test("a violation on one shard counts even where another is missing", async (t) => {
+  const broken = await shard(t, 2, { fate: { exitCode: 2, broken: ["watch"] } });
+  assert.equal(merge([await shard(t, 1), broken]).exitCode, 2);
+});
+
+test("the merge judges the shards against its own history, in which a repeated merge counts once", async (t) => {
+  const suite = `${SUITE}regressions: fail\n`;
+  const history: Night[] = [];
+  for (const [day, p99] of [5e6, 5e6, 5e6, 5e6, 25e6, 25e6, 25e6].entries()) {
+    const asked = { of: 2, suite, startMs: TODAY_MS + day * DAY_MS, fate: withP99(p99) };
+    const shards = [await shard(t, 1, asked), await shard(t, 2, asked)];
+    history.push(merge(shards, history, asked.startMs));
+    history.push(merge(shards, history, asked.startMs));
+  }
+  assert.deepEqual(history.map(({ exitCode }) => exitCode).slice(-6), [0, 0, 0, 0, 1, 1]);
 });
 
 test("machines that search together never run the same seed, and only the first measures", async () => {
@@ -51,9 +119,12 @@ test("machines that search together never run the same seed, and only the first 
     );
     const entry = share.entries.find(({ part }) => part === "search");
     assert.ok(entry);
-    return Array.from({ length: 20 }, (_, count) =>
-      seedOf(7, { part: "search", entry, target: "ts", ended: Array(count) }, { index, of: 3 }),
-    );
+    const ended: Attempt[] = [];
+    while (ended.length < 20) {
+      const seed = seedOf(7, { part: "search", entry, target: "ts", ended }, { index, of: 3 });
+      ended.push({ seed, missed: [] } as Partial<Attempt> as Attempt);
+    }
+    return ended.map(({ seed }) => seed);
   });
   assert.equal(new Set(seeds).size, 60);
   for (const text of ["0/3", "4/3", "1/0", "1", "a/b", "-1/2"]) assert.equal(parseShard(text), null, text);

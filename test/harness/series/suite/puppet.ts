@@ -1,11 +1,15 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { TestContext } from "node:test";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
-import type { Night } from "../../../../src/harness/model/night.ts";
+import type { Shard } from "../../../../src/harness/model/night.ts";
+import { type Evidence, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
+import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../../../src/harness/model/verdict.ts";
 import type { Attempt } from "../../../../src/harness/series/suite/attempt.ts";
 import type { ProbeTimes } from "../../../../src/harness/series/suite/machine.ts";
 import { runNight } from "../../../../src/harness/series/suite/night.ts";
+import type { DecidedNight } from "../../../../src/harness/series/suite/outcome.ts";
 import { parseSuite } from "../../../../src/harness/series/suite/parse.ts";
 import type { RunWanted } from "../../../../src/harness/series/suite/run-once.ts";
 import { ALONE } from "../../../../src/harness/series/suite/shard.ts";
@@ -18,21 +22,43 @@ export type Fate = Partial<Attempt>;
 /** Asked with "plan on target" and the run's number, from 1; may stop the night. */
 export type FateOf = (run: string, count: number, stop: (by: StopSignal) => void) => Fate;
 
+interface Asked {
+  readonly anew?: boolean;
+  readonly version?: string;
+  readonly seed?: number | null;
+  readonly shard?: Shard;
+}
+
+const DAY_MS = 86_400_000;
+
+/** The evidence that a real run would give for the other fields. */
+function evidenceImplied({ broken, crashes, missed, exitCode, headline: summary }: Attempt): readonly Evidence[] {
+  const evidence: Evidence[] = [
+    ...broken.map((check) => ({ subject: checkSubject(check), kind: "violation", summary }) as const),
+    ...(crashes.length > 0 ? [{ subject: RUN_SUBJECT, kind: "crash", summary: "n1 crashed" } as const] : []),
+    ...missed.map((text) => ({ subject: thresholdSubject(text), kind: "threshold", summary }) as const),
+  ];
+  return exitCode > 2 ? [...evidence, { subject: RUN_SUBJECT, kind: kindOfExitCode(exitCode), summary }] : evidence;
+}
+
 /** Nights whose runs end as a test says, in a folder of its own. */
 export class PuppetNights {
   readonly reports: string = mkdtempSync(join(tmpdir(), "faultline-nights-"));
   /** "plan target seed" of each run so far. */
   readonly ran: string[] = [];
   readonly said: string[] = [];
-  #day = 0;
+  /** When the next suite run starts; each is a day after the one before. */
+  startMs: number = Date.UTC(2026, 0, 1, 2);
   /** What its probes say. */
   machine: ProbeTimes = { cpu: 1_000_000 };
 
   async night(
     suite: Suite,
     fateOf: FateOf,
-    { anew = false, version = "1", seed = null }: { anew?: boolean; version?: string; seed?: number | null } = {},
-  ): Promise<Night> {
+    { anew = false, version = "1", seed = null, shard = ALONE }: Asked = {},
+  ): Promise<DecidedNight> {
+    const now = new Date(this.startMs);
+    this.startMs += DAY_MS;
     const controller = new AbortController();
     let by: StopSignal | null = null;
     const stop = (signal: StopSignal): void => {
@@ -40,17 +66,15 @@ export class PuppetNights {
       controller.abort();
     };
     return await runNight({
-      ...{
-        suite,
-        reportsDir: this.reports,
-        seed,
-        shard: ALONE,
-        drawSeed: () => 5,
-        now: () => this.#nextNight(),
-        anew,
-        version,
-        program: "faultline",
-      },
+      suite,
+      reportsDir: this.reports,
+      seed,
+      shard,
+      drawSeed: () => 5,
+      now: () => now,
+      anew,
+      version,
+      program: "faultline",
       progress: { say: (text) => void this.said.push(text), show: () => undefined, end: () => undefined },
       interruption: {
         signal: controller.signal,
@@ -63,7 +87,9 @@ export class PuppetNights {
         const { pair } = wanted;
         const run = `${pair.entry.name} on ${pair.target}`;
         this.ran.push(`${run} ${wanted.seed}`);
-        return { ...this.#passed(wanted), ...fateOf(run, this.ran.length, stop) };
+        const fate = fateOf(run, this.ran.length, stop);
+        const attempt = { ...this.#passed(wanted), ...fate };
+        return { ...attempt, evidence: fate.evidence ?? evidenceImplied(attempt) };
       },
       probe: () => this.machine,
     });
@@ -71,11 +97,6 @@ export class PuppetNights {
 
   remove(): void {
     rmSync(this.reports, { recursive: true, force: true });
-  }
-
-  #nextNight(): Date {
-    this.#day++;
-    return new Date(Date.UTC(2026, 0, this.#day));
   }
 
   #passed({ pair, seed, command, folder }: RunWanted): Attempt {
@@ -86,9 +107,16 @@ export class PuppetNights {
     return {
       ...{ part: pair.part, plan: pair.entry.name, target: pair.target, seed, command, tookMs: 1, exitCode: 0 },
       ...{ headline: "Every promise was kept", version: `${pair.target} 1.0`, folder: name },
-      ...{ broken: [], crashed: [], missed: [], figures: [] },
+      ...{ build: null, evidence: [], broken: [], rules: {}, crashes: [], missed: [], figures: [] },
     };
   }
+}
+
+/** Removed after the test. */
+export function nights(t: TestContext): PuppetNights {
+  const made = new PuppetNights();
+  t.after(() => made.remove());
+  return made;
 }
 
 export function suiteOf(text: string): Promise<Suite> {

@@ -1,0 +1,139 @@
+/** Evidence from a suite's history: confirmed regressions, and thresholds that refer to the baseline. */
+import { BASELINE_MIN } from "../../figures/trends/baseline.ts";
+import {
+  comparableNights,
+  figureNamed,
+  judgeAgainstBaseline,
+  type Regression,
+  type Series,
+  type SeriesNight,
+  type SeriesPoint,
+  type Standing,
+  standingOf,
+} from "../../figures/trends/standing.ts";
+import {
+  type BaselineThreshold,
+  type HistoryGate,
+  type Night,
+  type NightRun,
+  runSubject,
+  testedBuild,
+} from "../../model/night.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { formatChange, formatFigure } from "../../report/format.ts";
+import type { Attempt } from "./attempt.ts";
+
+/** Judges the measured plans of `night` against `history`, which is every suite run of the folder. */
+export function historyEvidence(night: SeriesNight, gate: HistoryGate, history: readonly Night[]): readonly Evidence[] {
+  const earlier = comparableNights(night, history);
+  const tracked = night.runs
+    // Each run of a search has other faults, so its metrics are no series.
+    .filter(({ part }) => part !== "search")
+    .flatMap((run) =>
+      [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
+        const series = { plan: run.plan, target: run.target, metric };
+        return { run, series, ...standingOf(series, night, earlier, gate.accepted) };
+      }),
+    );
+  const regressions = tracked
+    .flatMap(({ run, series, regression }) => (regression === null ? [] : [{ run, series, regression }]))
+    .sort((a, b) => sizeOf(b.regression) - sizeOf(a.regression))
+    .map(({ run, series, regression }) => regressionEvidence(run, series, regression, gate));
+  const thresholds = tracked.flatMap(({ run, series, baseline }) =>
+    gate.thresholds
+      .filter(({ plan, metric }) => plan === series.plan && metric === series.metric)
+      .map((threshold) => thresholdEvidence(threshold, run, night, baseline)),
+  );
+  const unchecked = tracked.filter(
+    ({ run, series, baseline }) => baseline.length < BASELINE_MIN || run.unmeasured?.includes(series.metric),
+  );
+  return [
+    ...regressions,
+    ...thresholds,
+    ...(gate.failsOnRegression ? uncheckedWarning(unchecked, tracked.length) : []),
+  ];
+}
+
+/** The thresholds on the baseline that one run missed, so that it is measured again like any other miss. */
+export function missedAgainstBaseline(
+  { plan, target, figures }: Attempt,
+  night: SeriesNight,
+  gate: HistoryGate,
+  history: readonly Night[],
+): readonly string[] {
+  return gate.thresholds.flatMap((threshold) => {
+    const figure = threshold.plan === plan ? figureNamed(figures, threshold.metric) : undefined;
+    if (figure === undefined) return [];
+    const series = { plan, target, metric: threshold.metric };
+    const { baseline } = standingOf(series, night, comparableNights(night, history), gate.accepted);
+    return judgeAgainstBaseline(threshold, figure, baseline)?.isMet === false ? [threshold.text] : [];
+  });
+}
+
+function sizeOf({ before, after }: Regression): number {
+  return Math.abs(Math.log(after / before));
+}
+
+function regressionEvidence(run: NightRun, series: Series, regression: Regression, gate: HistoryGate): Evidence {
+  const { last, first, before, after, host } = regression;
+  const level = (value: number): string => formatFigure({ value, unit: first.figure.unit });
+  const size = `${formatChange(after / before)} (${level(before)} to ${level(after)})`;
+  const [from, to] = [buildOf(last), buildOf(first)];
+  const builds = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
+  const hostNote =
+    host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
+  const day = first.night.startedAt.slice(0, 10);
+  // A host that got slower may or may not explain it: a person has to decide.
+  const failure = hostNote === "" ? "regression" : "inconclusive";
+  return {
+    subject: `${series.metric} of ${runSubject(run)}`,
+    kind: gate.failsOnRegression ? failure : "warning",
+    summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${builds}${hostNote}`,
+    details: [acceptanceText(series, first.night), `repeat: ${run.command}`],
+  };
+}
+
+function buildOf({ run, night }: SeriesPoint): string {
+  return testedBuild(run, night) ?? "an unknown build";
+}
+
+/** The entry of `accepted` that makes the level from `night` on the new baseline. */
+function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesNight): string {
+  const fields = Object.entries({ plan, target, metric, since: startedAt.replace(/\.\d+Z$/, "Z") });
+  const yaml = (text: string): string => (/^\w[\w./@=:-]*\w$/.test(text) ? text : JSON.stringify(text));
+  return `to accept it, add to \`accepted\`: { ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
+}
+
+function thresholdEvidence(
+  threshold: BaselineThreshold,
+  run: NightRun,
+  night: SeriesNight,
+  earlier: Standing["baseline"],
+): Evidence {
+  const { text, metric } = threshold;
+  const subject = `${runSubject(run)}: ${text}`;
+  const figure = figureNamed(run.figures, metric);
+  const repeat = `repeat: ${run.command}`;
+  if (figure === undefined)
+    return { subject, kind: "inconclusive", summary: `${subject}: not measured`, details: [repeat] };
+  const result = judgeAgainstBaseline(threshold, figure, earlier);
+  if (result === null) {
+    const summary = `${subject}: no baseline yet on this kind of host; this run begins one`;
+    return { subject, kind: "inconclusive", summary };
+  }
+  const level = (value: number): string => formatFigure({ value, unit: figure.unit });
+  const values = `${level(figure.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;
+  if (result.isMet) return { subject, kind: "pass", summary: `${subject}: met with ${values}` };
+  const details = [acceptanceText({ plan: run.plan, target: run.target, metric }, night), repeat];
+  return { subject, kind: "threshold", summary: `${subject}: missed with ${values}`, details };
+}
+
+/** A CI job that loses its history would otherwise never report a regression, and never say so. */
+function uncheckedWarning(unchecked: readonly { readonly series: Series }[], all: number): readonly Evidence[] {
+  const [first] = unchecked;
+  if (first === undefined) return [];
+  const summary =
+    `${unchecked.length} of ${all} metrics were not checked for regressions, such as ${first.series.metric} of ` +
+    `${runSubject(first.series)}: not measured, or fewer than ${BASELINE_MIN} earlier values on this kind of host`;
+  return [{ subject: "regressions", kind: "warning", summary }];
+}

@@ -1,0 +1,92 @@
+/** Matches a run's violations and crashes against the suite's known failures. Nothing else can be known. */
+import { CHECK_KINDS } from "../../checks/catalogue.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { checkSubject, RUN_SUBJECT } from "../../model/verdict.ts";
+import type { Attempt } from "./attempt.ts";
+import type { KnownFailure } from "./suite.ts";
+
+/** The watch rules that etcd's issues violate, for entries that name an issue but no rule. */
+const RULES_OF_ISSUE: ReadonlyMap<string, readonly string[]> = new Map([
+  ["15220", ["Bookmarkable"]],
+  ["15271", ["Ordered", "Unique"]],
+  ["17529", ["Reliable"]],
+  ["18089", ["Resumable", "Reliable"]],
+  ["19179", ["Resumable", "Reliable"]],
+  ["20221", ["Resumable"]],
+]);
+
+/** Violations of these mean lost events, which an entry has to name: it may have been written for a lesser bug. */
+const LOSS_RULES: readonly string[] = ["Reliable", "Resumable"];
+
+/** The rules of a check; none where the check is a single rule. */
+export function rulesOfCheck(check: string): readonly string[] {
+  return CHECK_KINDS.find(({ name }) => name === check)?.rules ?? [];
+}
+
+/** The suite's entries for one plan on one target. */
+export function knownOf(
+  known: readonly KnownFailure[],
+  { plan, target }: Pick<Attempt, "plan" | "target">,
+): readonly KnownFailure[] {
+  return known.filter((one) => one.plan === plan && one.target === target);
+}
+
+/** "watch, issue 15220" or 'crash "index out of range"'. */
+export function knownText({ check, crash, issue }: KnownFailure): string {
+  return `${check ?? `crash "${crash}"`}${issue === null ? "" : `, issue ${issue}`}`;
+}
+
+/** The run's evidence, with each violation and crash that the entries cover in full turned into a known failure. */
+export function withKnown(attempt: Attempt, known: readonly KnownFailure[]): readonly Evidence[] {
+  const entries = knownOf(known, attempt);
+  const crash = knownCrashes(attempt, entries);
+  return attempt.evidence.flatMap((one): readonly Evidence[] => {
+    if (one.kind === "violation") return judgeViolation(one, attempt, entries);
+    if (crash === null) return [one];
+    if (one.kind === "crash") return [asKnown(one, crash)];
+    // A dead member can neither take a fault nor be checked: without this, no run with a known crash could pass.
+    const followsFromCrash = one.subject === RUN_SUBJECT || one.subject.startsWith(checkSubject(""));
+    return [one.kind === "inconclusive" && followsFromCrash ? { ...one, kind: "warning" } : one];
+  });
+}
+
+/** The entries that match; null unless there was a crash and every crash has a listed signature. */
+function knownCrashes({ crashes }: Attempt, entries: readonly KnownFailure[]): readonly KnownFailure[] | null {
+  const matches = crashes.flatMap(
+    (signature) => entries.find(({ crash }) => crash !== null && signature?.includes(crash)) ?? [],
+  );
+  return crashes.length > 0 && matches.length === crashes.length ? matches : null;
+}
+
+function judgeViolation(violation: Evidence, attempt: Attempt, all: readonly KnownFailure[]): readonly Evidence[] {
+  const check = attempt.broken.find((name) => checkSubject(name) === violation.subject);
+  const entries = all.filter((one) => one.check === check);
+  if (check === undefined || entries.length === 0) return [violation];
+  if (rulesOfCheck(check).length === 0) return [asKnown(violation, entries)];
+  const violated = attempt.rules[check] ?? rulesOfCheck(check);
+  const unlisted = violated.filter((rule) => !entries.some((one) => rulesCovered(one).includes(rule)));
+  if (unlisted.length > 0) {
+    const summary = `Consistency violation (${check}: ${unlisted.join(", ")}), which is not listed as known`;
+    return [{ ...violation, summary, details: [violation.summary, ...(violation.details ?? [])] }];
+  }
+  const matches = entries.filter((one) => rulesCovered(one).some((rule) => violated.includes(rule)));
+  const advice = `The known failure of ${check} names no rule and may hide other bugs: add \`rule: [${violated.join(", ")}]\``;
+  const isVague = matches.some((one) => rulesNamed(one) === undefined);
+  const warnings = isVague ? [{ subject: violation.subject, kind: "warning", summary: advice } as const] : [];
+  return [asKnown(violation, matches), ...warnings];
+}
+
+/** By the entry itself or by its issue: "15220", "#15220" or a link to it. */
+function rulesNamed({ rules, issue }: KnownFailure): readonly string[] | undefined {
+  return rules.length > 0 ? rules : RULES_OF_ISSUE.get(/\d+$/.exec(issue ?? "")?.[0] ?? "");
+}
+
+function rulesCovered(entry: KnownFailure): readonly string[] {
+  return rulesNamed(entry) ?? rulesOfCheck(entry.check ?? "").filter((rule) => !LOSS_RULES.includes(rule));
+}
+
+function asKnown(failure: Evidence, entries: readonly KnownFailure[]): Evidence {
+  const issues = [...new Set(entries.flatMap(({ issue }) => issue ?? []))];
+  const note = issues.length === 0 ? "known" : `known, issue ${issues.join(", ")}`;
+  return { ...failure, kind: "known", summary: `${failure.summary} (${note})` };
+}
