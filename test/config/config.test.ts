@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../src/base/ids.ts";
+import { checkInitialCluster } from "../../src/etcd/config/cluster.ts";
 import { type Config, parseConfig } from "../../src/etcd/config/config.ts";
 import { addressesOf } from "../../src/etcd/config/dialling.ts";
 
@@ -118,21 +119,13 @@ test("what is wrong is refused with the flag's name and what to do", () => {
     [["--nmae=a"], /unknown flag --nmae: --help lists the flags/],
     [["serve"], /unexpected argument "serve"/],
     [["--name"], /--name needs a value/],
-    [["--name=a b"], /--name/],
+    [["--name=a,b"], /--name/],
     [["--listen-peer-urls=http://example.com:1"], /must name an IP address or localhost/],
     [["--listen-peer-urls=127.0.0.1:1"], /not of the form http:\/\/HOST:PORT/],
     [["--listen-peer-urls=http://127.0.0.1:1/x"], /not of the form/],
     [["--listen-peer-urls=http://127.0.0.1:65536"], /no valid port/],
     [["--listen-peer-urls=ftp://127.0.0.1:1"], /has the scheme ftp: use http, https, unix or unixs/],
     [["--listen-client-urls=http://127.0.0.1:1"], /--advertise-client-urls is required/],
-    [["--initial-cluster=b=http://localhost:2380"], /no entry for --name default/],
-    [["--initial-cluster=default=http://localhost:1"], /--initial-cluster lacks default=http:\/\/localhost:2380/],
-    [
-      [...OWN, "--initial-cluster=a=http://127.0.0.1:1,a=http://127.0.0.1:9"],
-      /advertise-peer-urls lacks http:\/\/127.0.0.1:9/,
-    ],
-    [[...OWN, "--initial-cluster=a=http://127.0.0.1:1,b=http://127.0.0.1:1"], /share the URL/],
-    [["--initial-cluster=http://localhost:2380"], /not of the form NAME=/],
     [["--initial-cluster-state=old"], /none of new, existing/],
     [["--heartbeat-interval=1e2"], /not a whole number/],
     [["--heartbeat-interval=0"], /above 0/],
@@ -146,6 +139,21 @@ test("what is wrong is refused with the flag's name and what to do", () => {
     const message = refusal(argv);
     assert.match(message, pattern);
     assert.ok(!message.includes("\n"), "one line");
+  }
+});
+
+test("an initial cluster that does not fit this member is parsed, and refused by the check of a first start", () => {
+  const refused: readonly (readonly [string, RegExp])[] = [
+    ["b=http://127.0.0.1:1", /no entry for --name a/],
+    ["a=http://127.0.0.1:2", /--initial-cluster lacks a=http:\/\/127.0.0.1:1/],
+    ["a=http://127.0.0.1:1,a=http://127.0.0.1:9", /advertise-peer-urls lacks http:\/\/127.0.0.1:9/],
+    ["a=http://127.0.0.1:1,b=http://127.0.0.1:1", /share the URL/],
+    ["http://127.0.0.1:1", /not of the form NAME=/],
+  ];
+  checkInitialCluster(config(OWN));
+  for (const [cluster, message] of refused) {
+    const parsed = config([...OWN, `--initial-cluster=${cluster}`]);
+    assert.throws(() => checkInitialCluster(parsed), { name: "ConfigError", message });
   }
 });
 
@@ -163,7 +171,7 @@ test("batches of the backend: 0 means the default, as in etcd, whose limit is la
   assert.deepEqual(limits(["--backend-batch-interval=0", "--backend-batch-limit=0"]), [100, 2500]);
   assert.deepEqual(limits(["--backend-batch-interval=1m500ms", "--backend-batch-limit=7"]), [60_500, 7]);
   assert.match(refusal(["--backend-batch-interval=100"]), /is not a duration/);
-  assert.match(refusal(["--backend-batch-limit=-1"]), /above 0/);
+  assert.match(refusal(["--backend-batch-limit=-1"]), /below 0/);
 });
 
 test("a retention is a duration, or a number of hours or of revisions; without one the cluster compacts nothing", () => {

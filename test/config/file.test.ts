@@ -78,17 +78,87 @@ test("what has no effect is said, and what would guard the store is refused, und
   assert.match(refusal("peer-transport-security:\n  auto-tls: true"), /^etcd.yaml: --peer-auto-tls asks for TLS/);
   assert.match(refusal("client-transport-security:\n  alowed-cn: [x]"), /"alowed-cn" is none of cert-file,/);
   assert.match(
-    refusal("discovery-config:\n  client: { nonsense: x }"),
-    /"client.nonsense" is none of token, client.end/,
+    refusal("discovery-config:\n  client: { secure: { server-name: x } }"),
+    /"client.secure.server-name" is none of/,
   );
 });
 
 test("what is no such file is told in a line", () => {
-  assert.match(refusal("name: a\nname: b"), /^etcd.yaml: Map keys must be unique at line 2, column 1$/);
   assert.match(refusal("name: [a"), /^etcd.yaml: .* at line 1/);
   assert.equal(read("constructor: a").warnings.length, 1);
   assert.match(refusal("- name"), /flags and their values are expected/);
   assert.match(refusal("election-timeout: soon"), /^etcd.yaml: --election-timeout: "soon" is not a whole number/);
+});
+
+const PEERS = `listen-peer-urls: https://127.0.0.1:1
+peer-transport-security:
+  cert-file: c
+  key-file: k
+`;
+const TRUSTING = `${PEERS}  trusted-ca-file: ca\n`;
+
+test("keys that Go etcd overlooks are warnings where the protection is there anyway, and errors where it is not", () => {
+  for (const line of ["peer-client-cert-auth: true", "ca-file: ca", "peer-cert-file: c", "unknown: false"]) {
+    const { config, warnings } = read(`${TRUSTING}  ${line}`);
+    assert.deepEqual([config.peerTls?.requireClientCert, warnings.length], [true, 1], line);
+  }
+  assert.equal(read(`${PEERS}  peer-client-cert-auth: no`).config.peerTls?.requireClientCert, false);
+  assert.equal(read("socket-options: { linger: 1 }\nclient-transport-security: { ca-file: }").warnings.length, 1);
+  const refused: readonly (readonly [string, RegExp])[] = [
+    [`${PEERS}  peer-client-cert-auth: yes`, /has no effect in etcd: write "client-cert-auth"/],
+    [`${PEERS}  ca-file: ca`, /write "trusted-ca-file"/],
+    [`${TRUSTING}  crl-file: list`, /"crl-file" is none of/],
+    [`${TRUSTING}  client-cert-auth: true\n  client-cert-auth: false`, /--peer-client-cert-auth is set twice/],
+    [`${TRUSTING}peer-trusted-ca-file: other`, /--peer-trusted-ca-file is set twice/],
+    [`${PEERS}---\npeer-transport-security: { trusted-ca-file: ca }`, /in a second YAML document/],
+  ];
+  for (const [text, pattern] of refused) assert.match(refusal(text), pattern);
+  assert.equal(read(`${PEERS}Peer-Transport-Security: { Trusted-CA-File: ca }`).config.peerTls?.caFile, "ca");
+});
+
+test("YAML is read as Go etcd reads it", () => {
+  const { config } = read(`
+base: &base { name: merged, election-timeout: 2000 }
+<<: *base
+name: no
+force-new-cluster: No
+strict-reconfig-check: off
+enable-grpc-gateway: y
+max-txn-ops: 5
+max-txn-ops: 1_000
+quota-backend-bytes: 8.589934592e+09
+max-request-bytes: 9223372036854775807
+snapshot-count: 0
+max-concurrent-streams: 0
+grpc-keepalive-min-time: -1
+log-level: WARN
+experimental-watch-progress-notify-interval: 5000000000
+watch-progress-notify-interval: 5000000000
+experimental-initial-corrupt-check: true
+feature-gates: InitialCorruptCheck=true
+---
+max-txn-ops: 7
+`);
+  assert.deepEqual([config.name, config.electionMs, config.txnOperationsMax], ["no", 2000, 1000]);
+  assert.deepEqual([config.forceNewCluster, config.strictReconfigCheck, config.hasGateway], [false, false, true]);
+  assert.deepEqual([config.quotaBytes, config.requestMaxBytes], [2 ** 33, Number.MAX_SAFE_INTEGER]);
+  assert.deepEqual([config.snapshotCount, config.streamsMax, config.pingMinMs], [10_000, 2 ** 32 - 1, null]);
+  assert.deepEqual([config.logLevel, config.watchProgressMs, config.corruption.atStart], ["warn", 5000, true]);
+  const suites = "cipher-suites: [TLS_RSA_WITH_3DES_EDE_CBC_SHA, TLS_RSA_WITH_AES_128_GCM_SHA256]";
+  assert.deepEqual(read(PEERS + suites).config.peerTls?.ciphers, ["AES128-GCM-SHA256"]);
+});
+
+test("discovery's TLS settings and user are read, and any TLS setting makes a bare endpoint https", () => {
+  const of = (client: string): unknown => {
+    const { discovery } = read(`discovery-config: { token: t, client: { endpoints: ["a:1"], ${client} } }`).config;
+    return discovery?.kind === "etcd" && [discovery.scheme, discovery.user?.password];
+  };
+  assert.deepEqual(of("dial-timeout: 5, auth: { username: 'u:p:q' }, secure: { insecure-transport: true }"), [
+    "http",
+    "p:q",
+  ]);
+  for (const secure of ["cacert: ca", "cert: c, key: k", "insecure-transport: false", "insecure-skip-tls-verify: true"])
+    assert.deepEqual(of(`secure: { ${secure} }`), ["https", undefined], secure);
 });
 
 test("a file stands for all flags and the environment", () => {

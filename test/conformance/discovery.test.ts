@@ -71,3 +71,16 @@ test("a domain's records name the founders; whoever has an address of this membe
   );
   await assert.rejects(withFounders(parsed.config, SILENT, { ...names, resolveSrv: async () => [] }), /no SRV records/);
 });
+
+test("at a first start the advertised URL may be another spelling of this member's entry, if it resolves alike", async () => {
+  const names = { resolveSrv: async () => [], lookup: async () => ({ address: "127.0.0.7" }) };
+  const start = async (advertised: string): Promise<readonly string[]> => {
+    const flags = ["--name=me", "--initial-cluster=me=http://me.test:1", `--initial-advertise-peer-urls=${advertised}`];
+    const parsed = parseConfig(flags, {});
+    assert.ok(parsed.kind === "config");
+    return (await withFounders(parsed.config, SILENT, names)).advertisePeerUrls;
+  };
+  assert.deepEqual(await start("http://127.0.0.7:1"), ["http://me.test:1"]);
+  for (const other of ["http://127.0.0.8:1", "http://127.0.0.7:2", "https://127.0.0.7:1"])
+    await assert.rejects(start(other), /--initial-cluster lacks/);
+});

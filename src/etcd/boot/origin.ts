@@ -9,7 +9,7 @@ import { foundingOf } from "../cluster/founding.ts";
 import { clusterIdOf, memberIdOf } from "../cluster/ids.ts";
 import { joinCluster, whyNotFound } from "../cluster/joining.ts";
 import { foundingMember } from "../cluster/members.ts";
-import type { ClusterConfig } from "../config/cluster.ts";
+import { type ClusterConfig, checkInitialCluster } from "../config/cluster.ts";
 import type { Config } from "../config/config.ts";
 import { addressesOf } from "../config/dialling.ts";
 import type { Url } from "../config/url.ts";
@@ -31,8 +31,11 @@ export interface Origin {
 const JOINING_ASK_MS = 5_000;
 const FOUNDING_ASK_MS = 1_000;
 
-/** `log`: whose log the data directory holds. Rejects with `EnvironmentError`. */
+/** `log`: whose log the data directory holds. Rejects with `EnvironmentError` or `ConfigError`. */
 export async function originOf(config: Config, log: Identity | null): Promise<Origin> {
+  // A log folder without a log passes for a restart until here.
+  if (log === null) checkInitialCluster(config);
+  else if (!config.initialCluster.has(config.name)) return { identity: log, members: [], founding: null };
   const founder = foundersIdentity(config);
   const isFounding = config.initialClusterState === "new";
   if (log !== null && !(isFounding && isSame(log, founder))) return { identity: log, members: [], founding: null };
@@ -86,9 +89,11 @@ async function describeAll(config: Config, timeoutMs: number): Promise<readonly 
   return answers.filter((answer) => answer !== null);
 }
 
+/** `config` must have an entry for this member. */
 export function foundersIdentity(config: ClusterConfig): Identity {
   const ids = foundersOf(config).map(({ id }) => id);
-  return { cluster: clusterIdOf(ids), member: memberIdOf(config.advertisePeerUrls, config.initialClusterToken) };
+  const own = textsOf(config.initialCluster.get(config.name) ?? []);
+  return { cluster: clusterIdOf(ids), member: memberIdOf(own, config.initialClusterToken) };
 }
 
 export function foundersOf(config: ClusterConfig): readonly ClusterMember[] {

@@ -97,6 +97,7 @@ const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3;
 const DEFAULT_WATCH_PROGRESS_MS = 600_000;
 const WATCH_PROGRESS_MIN_MS = 100;
 const DEFAULT_BATCH_INTERVAL_MS = 100;
+const DEFAULT_COMPACT_HASH_CHECK_MS = 60_000;
 const ELECTION_MAX_MS = 50_000;
 const TICKS_PER_ELECTION_MIN = 5;
 const HOUR_MS = 3_600_000;
@@ -138,7 +139,7 @@ export function orError(make: () => ConfigResult): ConfigResult {
 
 /** Throws `ConfigError`. */
 export function configOf(flags: FlagValues): ConfigResult {
-  return { kind: "config", config: buildConfig(new Values(flags)), warnings: flags.warnings };
+  return { kind: "config", config: buildConfig(new Values(flags)), warnings: [...new Set(flags.warnings)] };
 }
 
 function buildConfig(values: Values): Config {
@@ -178,16 +179,16 @@ function buildConfig(values: Values): Config {
     logOutputs: outputs,
     logRotation: logRotation(values, outputs),
     strictReconfigCheck: values.bool("strict-reconfig-check", true),
-    learnersMax: values.positive("max-learners", 1),
-    snapshotCount: values.positive("snapshot-count", DEFAULTS.snapshotCount),
-    catchUpEntries: values.positive("snapshot-catchup-entries", DEFAULTS.catchUpEntries),
+    learnersMax: values.natural("max-learners", 1),
+    snapshotCount: values.positiveOrDefault("snapshot-count", DEFAULTS.snapshotCount),
+    catchUpEntries: values.positiveOrDefault("snapshot-catchup-entries", DEFAULTS.catchUpEntries),
     quotaBytes: quotaBytes(values),
     retention: retention(values),
     corruption: {
       atStart: values.bool("experimental-initial-corrupt-check", false),
       everyMs: values.durationMs("corrupt-check-time", "0") || null,
       afterCompactionsMs: values.bool("experimental-compact-hash-check-enabled", false)
-        ? values.durationMs("compact-hash-check-time", "1m")
+        ? values.durationMs("compact-hash-check-time", "0") || DEFAULT_COMPACT_HASH_CHECK_MS
         : null,
     },
     requestMaxBytes: values.positive("max-request-bytes", DEFAULTS.requestBytes),
@@ -200,10 +201,7 @@ function buildConfig(values: Values): Config {
       values.natural("bootstrap-defrag-threshold-megabytes", 0) * 1024 ** 2 || Number.POSITIVE_INFINITY,
     // 0: the default, as in etcd; so with the next ones.
     backendCommitMs: values.durationMs("backend-batch-interval", "0") || DEFAULT_BATCH_INTERVAL_MS,
-    backendOperationsMax:
-      values.text("backend-batch-limit", "0") === "0"
-        ? DEFAULTS.batchOperations
-        : values.positive("backend-batch-limit", 0),
+    backendOperationsMax: values.positiveOrDefault("backend-batch-limit", DEFAULTS.batchOperations),
     watchProgressMs: watchProgressMs(values),
   };
 }
@@ -254,7 +252,7 @@ function retention(values: Values): Retention | null {
 
 /** As many as HTTP/2 can say. */
 function streamsMax(values: Values): number {
-  const count = values.positive("max-concurrent-streams", DEFAULTS.streams);
+  const count = values.positiveOrDefault("max-concurrent-streams", DEFAULTS.streams);
   if (count <= DEFAULTS.streams) return count;
   throw new ConfigError(`--max-concurrent-streams: "${count}" must be at most ${DEFAULTS.streams}`);
 }

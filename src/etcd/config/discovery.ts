@@ -15,6 +15,9 @@ export type Discovery =
       readonly certFile: string;
       readonly keyFile: string;
       readonly isUnchecked: boolean;
+      /** Of endpoints that name none: https with any TLS setting. */
+      readonly scheme: "http" | "https";
+      readonly user: { readonly username: string; readonly password: string } | undefined;
     };
 
 /** Null: the flags name the founders. */
@@ -29,7 +32,7 @@ export function discoveryOf(values: Values): Discovery | null {
       "--initial-cluster, --discovery-srv and --discovery-endpoints exclude each other: choose one",
     );
   if (domain !== "") return { kind: "dns", domain, suffix: suffix === "" ? "" : `-${suffix}` };
-  if (suffix !== "") throw new ConfigError("--discovery-srv-name needs --discovery-srv");
+  if (suffix !== "" && given.length === 0) throw new ConfigError("--discovery-srv-name needs --discovery-srv");
   if (token === "" && endpoints.length === 0) return null;
   if (token === "" || endpoints.length === 0)
     throw new ConfigError("--discovery-token and --discovery-endpoints go together");
@@ -37,5 +40,17 @@ export function discoveryOf(values: Values): Discovery | null {
     values.text(flag, ""),
   ) as [string, string, string];
   const isUnchecked = values.bool("discovery-insecure-skip-tls-verify", false);
-  return { kind: "etcd", token, endpoints, caFile, certFile, keyFile, isUnchecked };
+  if ((certFile === "") !== (keyFile === "")) throw new ConfigError("--discovery-cert and --discovery-key go together");
+  const hasTls = caFile !== "" || certFile !== "" || isUnchecked || !values.bool("discovery-insecure-transport", true);
+  const scheme = hasTls ? "https" : "http";
+  return { kind: "etcd", token, endpoints, caFile, certFile, keyFile, isUnchecked, scheme, user: userOf(values) };
+}
+
+function userOf(values: Values): { readonly username: string; readonly password: string } | undefined {
+  const [user, password] = [values.text("discovery-user", ""), values.text("discovery-password", "")];
+  if (user === "") return undefined;
+  if (password !== "") return { username: user, password };
+  const colon = user.indexOf(":");
+  if (colon === -1) throw new ConfigError("--discovery-user needs --discovery-password, or the form NAME:PASSWORD");
+  return { username: user.slice(0, colon), password: user.slice(colon + 1) };
 }

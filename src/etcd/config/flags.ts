@@ -4,6 +4,11 @@ import { type FlagRow, GATES, ONCE_EXPERIMENTAL, type OtherFlag, TABLE } from ".
 /** What a user got wrong: the message says what, where, and what to do. */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
+
+  /** Messages quote the user's text, whose line breaks and other control characters are escaped. */
+  constructor(message: string) {
+    super(message.replace(/\p{Cc}/gu, (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`));
+  }
 }
 
 export interface FlagValues {
@@ -18,12 +23,13 @@ const FLAGS: ReadonlyMap<string, string> = new Map([
   ...ONCE_EXPERIMENTAL.map((flag) => [`experimental-${flag}`, flag] as const),
 ]);
 
-/** Values by the names they were given by, of `isFlag`. */
+/** Values by the names they were given by, which `flagNamed` knows. */
 export type GivenFlags = Map<string, readonly string[]>;
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-export function isFlag(name: string): boolean {
-  return FLAGS.has(name);
+/** The flag that `name` is, or is an alias of. */
+export function flagNamed(name: string): string | undefined {
+  return FLAGS.get(name);
 }
 
 /**
@@ -63,7 +69,7 @@ export function variableOf(flag: string): string {
 
 /** Throws `ConfigError`. */
 export function readArguments(argv: readonly string[]): GivenFlags {
-  const given: GivenFlags = new Map();
+  const given = new Map<string, string[]>();
   for (let at = 0; at < argv.length; at++) {
     const argument = argv[at] as string;
     const match = /^--?([A-Za-z][^=]*)(?:=(.*))?$/s.exec(argument);
@@ -74,7 +80,7 @@ export function readArguments(argv: readonly string[]): GivenFlags {
     const row = TABLE[flag] as FlagRow;
     const value = match[2] ?? (row.isSwitch ? "true" : argv[++at]);
     if (value === undefined) throw new ConfigError(`--${name} needs a value: --${name}=${placeholderOf(row)}`);
-    given.set(name, [...(given.get(name) ?? []), value]);
+    if (given.get(name)?.push(value) === undefined) given.set(name, [value]);
   }
   return given;
 }

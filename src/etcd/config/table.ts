@@ -32,6 +32,7 @@ export const DEFAULTS = {
   txnReadBytes: 134_217_728,
   streams: 4_294_967_295,
 } as const;
+export const CONFIG_FILE_MAX_BYTES: number = 256 * 1024;
 export const LOG_LEVELS = ["debug", "info", "warn", "error", "panic", "fatal"] as const;
 
 type Values = readonly string[];
@@ -47,7 +48,6 @@ const ANCIENT = idleIfOn("etcd overlooks it, too");
 const CHECKPOINTS = switched(idle("what is left of long leases is always recorded", "true"));
 const FILES = "files go when nothing needs them";
 const NO_DISCOVERY = "discovery asks until it is answered";
-const NO_LOGIN = "nobody logs in for discovery";
 const NO_PROXY = "etcd-ts is no proxy";
 const NO_DIALLING = "etcd-ts does not dial itself";
 const NO_TRACES = "etcd-ts sends no traces";
@@ -119,13 +119,15 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "discovery-request-timeout": idle(NO_DISCOVERY),
   "discovery-keepalive-time": idle(NO_DISCOVERY),
   "discovery-keepalive-timeout": idle(NO_DISCOVERY),
-  "discovery-insecure-transport": switched(idle(NO_DISCOVERY, "true")),
+  "discovery-insecure-transport": switched(
+    works("BOOL", "false: use TLS for endpoints without a scheme, even without TLS files (true)"),
+  ),
   "discovery-insecure-skip-tls-verify": switched(works("BOOL", "believe anybody there (false)")),
   "discovery-cert": works("FILE", "this member's certificate for them"),
   "discovery-key": works("FILE", "the key of that"),
   "discovery-cacert": works("FILE", "whose certificates count there"),
-  "discovery-user": refused(NO_LOGIN, ""),
-  "discovery-password": refused(NO_LOGIN, ""),
+  "discovery-user": works("NAME[:PASSWORD]", "the user that logs in there (none)"),
+  "discovery-password": works("PASSWORD", "that user's password"),
 
   // ----------------------------------------------------------------------------------------------------------- history
   "auto-compaction-mode": works("periodic|revision", "what --auto-compaction-retention counts (periodic)"),
@@ -322,6 +324,13 @@ export const SECTIONS: ReadonlyMap<string, ReadonlyMap<string, string>> = new Ma
     new Map([
       ["token", "discovery-token"],
       ["client.endpoints", "discovery-endpoints"],
+      ["client.secure.cert", "discovery-cert"],
+      ["client.secure.key", "discovery-key"],
+      ["client.secure.cacert", "discovery-cacert"],
+      ["client.secure.insecure-transport", "discovery-insecure-transport"],
+      ["client.secure.insecure-skip-tls-verify", "discovery-insecure-skip-tls-verify"],
+      ["client.auth.username", "discovery-user"],
+      ["client.auth.password", "discovery-password"],
     ]),
   ],
 ]);

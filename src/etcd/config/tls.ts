@@ -106,7 +106,7 @@ export function tlsConfig(
     allowedNames,
     allowedHosts,
     ...versions(values),
-    ciphers: values.list("cipher-suites").map(opensslName),
+    ciphers: cipherSuites(values),
   };
 }
 
@@ -122,7 +122,7 @@ function selfSignedFor(values: Values, prefix: string, urls: readonly Url[]): Se
   const isNamed = values.text(`${prefix}cert-file`, "") !== "" || values.text(`${prefix}key-file`, "") !== "";
   if (!values.bool(`${prefix}auto-tls`, false) || isNamed) return null;
   const hosts = urls.filter(({ path }) => path === undefined).map(({ host }) => host);
-  return { hosts: [...new Set(hosts)], years: values.positive("self-signed-cert-validity", 1) };
+  return { hosts: [...new Set(hosts)], years: values.positiveOrDefault("self-signed-cert-validity", 1) };
 }
 
 function dialling(
@@ -143,9 +143,16 @@ function versions(values: Values): Pick<TlsConfig, "minVersion" | "maxVersion"> 
   return { minVersion, maxVersion };
 }
 
+/** Go still knows RC4 and 3DES, and Node does not. Leaving them out only narrows the list, unless nothing would remain. */
+function cipherSuites(values: Values): readonly string[] {
+  const named = values.list("cipher-suites");
+  const usable = named.filter((suite) => !/_WITH_(RC4_128|3DES_EDE_CBC)_SHA$/.test(suite));
+  return (usable.length > 0 ? usable : named).map(opensslName);
+}
+
 /** Go names suites as the standards do: TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256. TLS 1.3's have one name everywhere. */
 function opensslName(suite: string): string {
-  const match = /^TLS_(?:(.+)_)?WITH_(.+)$/.exec(suite);
+  const match = /^TLS_(?:(.+)_)?WITH_(.+)$/s.exec(suite);
   if (match === null) return suite;
   const exchange = match[1] === "RSA" ? "" : `${match[1]}-`;
   const cipher = (match[2] as string)

@@ -11,7 +11,7 @@ export interface Url {
   readonly secure: boolean;
 }
 
-const UNIX_SHAPE = /^(unixs?):\/\/([^\s?#,]+)$/;
+const UNIX_SHAPE = /^(unixs?):(?:\/\/|(?!\/\/))([^\s?#,]+)$/;
 const URL_SHAPE = /^([a-z]+):\/\/(\[[0-9A-Fa-f:.%a-z]+\]|[^\s/?#:[\]@]+):([0-9]{1,5})$/;
 
 /** A comma-separated list of at least one URL. */

@@ -37,7 +37,7 @@ export class Values {
 
   oneOf<Choice extends string>(flag: string, choices: readonly Choice[], otherwise: Choice): Choice {
     const text = this.text(flag, otherwise);
-    const choice = choices.find((candidate) => candidate === text);
+    const choice = choices.find((candidate) => candidate.toLowerCase() === text.toLowerCase());
     if (choice === undefined) throw new ConfigError(`--${flag}: "${text}" is none of ${choices.join(", ")}`);
     return choice;
   }
@@ -45,9 +45,10 @@ export class Values {
   integer(flag: string, otherwise: number): number {
     const text = this.text(flag, String(otherwise));
     const value = Number(text);
-    if (!/^-?\d+$/.test(text) || !Number.isSafeInteger(value))
+    if (!/^-?\d+$/.test(text) || Math.abs(value) > 2 ** 64)
       throw new ConfigError(`--${flag}: "${text}" is not a whole number`);
-    return value;
+    // People write Go's largest integer for "no limit".
+    return Math.max(Number.MIN_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
   }
 
   /** Not below 0. */
@@ -61,6 +62,11 @@ export class Values {
     const value = this.integer(flag, otherwise);
     if (value <= 0) throw new ConfigError(`--${flag}: "${value}" must be above 0`);
     return value;
+  }
+
+  /** Above 0; as in etcd, 0 stands for the default. */
+  positiveOrDefault(flag: string, otherwise: number): number {
+    return this.natural(flag, otherwise) || otherwise;
   }
 
   /** As Go writes it, not below 0. In milliseconds. */

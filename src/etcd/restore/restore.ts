@@ -18,7 +18,7 @@ import { EnvironmentError, isNoSpace, isSystemError, messageOf } from "../boot/e
 import { MEMBER_FOLDER, STORE_FILE, UNFINISHED_FOLDER } from "../boot/folders.ts";
 import { foundersIdentity, foundersOf } from "../boot/origin.ts";
 import { foundingOf } from "../cluster/founding.ts";
-import { type ClusterConfig, clusterConfig } from "../config/cluster.ts";
+import { type ClusterConfig, checkInitialCluster, clusterConfig } from "../config/cluster.ts";
 import { ConfigError, type GivenFlags, settleFlags } from "../config/flags.ts";
 import { Values } from "../config/values.ts";
 import type { LogBase } from "../model.ts";
@@ -54,6 +54,7 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
   const values = new Values(settleFlags(options.flags, []));
   if (values.text("wal-dir", "") !== "") throw new ConfigError("--wal-dir: the log lies in --data-dir: leave it out");
   const cluster = clusterConfig(values);
+  checkInitialCluster(cluster);
   const dataDir = values.text("data-dir", "") || `${cluster.name}.etcd`;
   const isNew = !existsSync(dataDir);
   if (!isNew && readdirSync(dataDir).length > 0)

@@ -1,19 +1,22 @@
 /** Finds out who founds a cluster: by DNS SRV records, or by another etcd (its server/etcdserver/api/v3discovery), as etcd does. */
 import { lookup, resolveSrv } from "node:dns/promises";
-import { readFileSync } from "node:fs";
+import { isIP } from "node:net";
 import { hex } from "../../base/ids.ts";
 import { EtcdClient } from "../../client/client.ts";
+import { withDefaultScheme } from "../../client/endpoints.ts";
 import { makePrng } from "../../env/node/chance.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import { readClientFiles } from "../../env/node/pem.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import { tlsStreams } from "../../env/node/streams-tls.ts";
 import type { Trace } from "../../env/trace.ts";
 import { EnvironmentError, messageOf } from "../boot/environment.ts";
 import { hasLog } from "../boot/log-directory.ts";
 import { memberIdOf } from "../cluster/ids.ts";
-import { withCluster } from "../config/cluster.ts";
+import { checkInitialCluster, withCluster } from "../config/cluster.ts";
 import type { Config } from "../config/config.ts";
 import type { Discovery } from "../config/discovery.ts";
+import { parseUrl } from "../config/url.ts";
 
 type Of<Kind> = Discovery & { readonly kind: Kind };
 
@@ -26,22 +29,53 @@ export interface Names {
   lookup(host: string): Promise<{ readonly address: string }>;
 }
 
-/** The configuration with all founders in it. Only who has no log yet asks for them. Rejects with `EnvironmentError`. */
+/**
+ * The configuration with a complete and valid initial cluster. A member that has a log gets `config` back unchecked: the
+ * --initial-* flags and discovery count at the first start only. Rejects with `ConfigError` or `EnvironmentError`.
+ */
 export async function withFounders(
   config: Config,
   trace: Trace,
   names: Names = { resolveSrv, lookup },
 ): Promise<Config> {
   const { discovery } = config;
-  if (discovery === null || hasLog(config)) return config;
+  if (hasLog(config)) return config;
+  if (discovery === null) return validated(config, names);
   const found =
     discovery.kind === "dns" ? await askDns(config, discovery, names) : await askEtcd(config, discovery, trace);
   trace.info("found out who founds the cluster", { "initial-cluster": found });
   try {
-    return withCluster(config, found, discovery.kind === "etcd" ? discovery.token : config.initialClusterToken);
+    const token = discovery.kind === "etcd" ? discovery.token : config.initialClusterToken;
+    return await validated(withCluster(config, found, token), names);
   } catch (error) {
     throw new EnvironmentError(`the founders that were found are ${found}: ${messageOf(error)}`);
   }
+}
+
+/**
+ * As in etcd, the advertised URLs may spell this member's entry differently, say by IP address instead of by name, if both resolve
+ * alike. The entry's spelling is then used, because the other members compute this member's id from it.
+ */
+async function validated(config: Config, names: Names): Promise<Config> {
+  const listed = config.initialCluster.get(config.name)?.map(({ text }) => text) ?? [];
+  const resolve = async (text: string): Promise<string> => {
+    const { host, port, path, secure } = parseUrl("initial-cluster", text);
+    if (path !== undefined) return text;
+    // As when listening, localhost is the IPv4 loopback whatever the resolver would put first.
+    const known = host === "localhost" ? "127.0.0.1" : isIP(host) !== 0 ? host : null;
+    const address = known ?? (await names.lookup(host).catch(() => ({ address: host }))).address;
+    return `${secure} ${address} ${port}`;
+  };
+  const joined = (texts: readonly string[]): string => texts.toSorted().join();
+  const resolved = async (texts: readonly string[]): Promise<string> => joined(await Promise.all(texts.map(resolve)));
+  const advertised = config.advertisePeerUrls;
+  const isRespelled =
+    listed.length === advertised.length &&
+    joined(listed) !== joined(advertised) &&
+    (await resolved(listed)) === (await resolved(advertised));
+  const result = isRespelled ? { ...config, advertisePeerUrls: listed } : config;
+  checkInitialCluster(result);
+  return result;
 }
 
 /** Whoever has an address of this member's is this member; the others get numbers for names. */
@@ -99,12 +133,17 @@ async function askEtcd(config: Config, discovery: Of<"etcd">, trace: Trace): Pro
   }
 }
 
-function clientFor({ endpoints, caFile, certFile, keyFile, isUnchecked }: Of<"etcd">): EtcdClient {
+function clientFor(discovery: Of<"etcd">): EtcdClient {
+  const { caFile, certFile, keyFile, isUnchecked, scheme, user } = discovery;
   try {
-    const files = Object.entries({ ca: caFile, cert: certFile, key: keyFile }).filter(([, path]) => path !== "");
-    const secrets = Object.fromEntries(files.map(([name, path]) => [name, readFileSync(path, "utf8")]));
-    const secureNetwork = tlsStreams({ ...secrets, verifyServer: !isUnchecked });
-    return new EtcdClient({ endpoints, network: nodeStreams, secureNetwork, clock: nodeClock, prng: makePrng() });
+    return new EtcdClient({
+      endpoints: discovery.endpoints.map((text) => withDefaultScheme(text, scheme)),
+      network: nodeStreams,
+      secureNetwork: tlsStreams({ ...readClientFiles(caFile, certFile, keyFile), verifyServer: !isUnchecked }),
+      clock: nodeClock,
+      prng: makePrng(),
+      user,
+    });
   } catch (error) {
     throw new EnvironmentError(`--discovery-endpoints: ${messageOf(error)}`);
   }

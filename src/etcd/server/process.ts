@@ -1,6 +1,5 @@
 /** What the process of one server is told -> a server, and what it says and leaves when that ends. */
-import { readFileSync } from "node:fs";
-import { readText, TextError } from "../../base/text.ts";
+import { TextError } from "../../base/text.ts";
 import { nodeTrace } from "../../env/node/trace.ts";
 import type { Trace } from "../../env/trace.ts";
 import { CLUSTER_VERSION, SERVER_VERSION } from "../api/version.ts";
@@ -9,6 +8,8 @@ import { clearCopies, disksOf } from "../boot/data-directory.ts";
 import { EnvironmentError, messageOf, storageFailure } from "../boot/environment.ts";
 import { tellSystemd } from "../boot/systemd.ts";
 import { type Config, type ConfigResult, parseConfig } from "../config/config.ts";
+import { ConfigError } from "../config/flags.ts";
+import { CONFIG_FILE_MAX_BYTES } from "../config/table.ts";
 import type { Wraps } from "../wraps.ts";
 import { type RunningServer, startServer } from "./server.ts";
 import { startFields } from "./start-line.ts";
@@ -45,6 +46,7 @@ function start(parsed: ConfigResult, wraps: Wraps): void {
       process.on("uncaughtException", (error) => end(EXIT_BUG, `a bug: ${error.stack ?? error.message}`));
       run(parsed.config, trace, wraps).catch((error: unknown) => {
         if (error instanceof EnvironmentError) end(EXIT_ENVIRONMENT, error.message);
+        else if (error instanceof ConfigError) end(EXIT_USAGE, error.message);
         else end(EXIT_BUG, `a bug: ${error instanceof Error ? error.stack : String(error)}`);
       });
     }
@@ -54,14 +56,13 @@ function start(parsed: ConfigResult, wraps: Wraps): void {
 /** Few need what reads YAML. */
 async function readFile(path: string, others: readonly string[]): Promise<ConfigResult> {
   const { parseConfigFile } = await import("../config/file.ts");
+  const { readTextFile } = await import("../../env/node/text-files.ts");
   let text: string;
   try {
-    text = readText(readFileSync(path));
+    text = await readTextFile(path, CONFIG_FILE_MAX_BYTES);
   } catch (error) {
-    return end(
-      error instanceof TextError ? EXIT_USAGE : EXIT_ENVIRONMENT,
-      `--config-file ${path}: ${messageOf(error)}`,
-    );
+    if (error instanceof TextError) return end(EXIT_USAGE, `--config-file ${error.message}`);
+    return end(EXIT_ENVIRONMENT, `--config-file ${path}: ${messageOf(error)}`);
   }
   const result = parseConfigFile(text, path);
   if (result.kind !== "config" || others.length === 0) return result;

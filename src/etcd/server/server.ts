@@ -62,7 +62,8 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
   const { identity, members, storage, startNumber } = await openData(config, events, trace, wraps);
   await defragment(storage, config.defragmentFromBytes, trace);
   trace.info("local member", { "local-member-id": hex(identity.member), "cluster-id": hex(identity.cluster) });
-  const transport = makeTransport(config, identity, peerNetwork, durations, trace);
+  let ownPeerUrls = (): readonly string[] => config.advertisePeerUrls;
+  const transport = makeTransport(config, identity, () => ownPeerUrls(), peerNetwork, durations, trace);
   const options: MemberOptions = {
     identity,
     name: config.name,
@@ -96,6 +97,7 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
   };
   const member = new Member(wraps.member?.(options) ?? options);
   failed = (error) => member.fail(error);
+  ownPeerUrls = () => member.members.get(identity.member)?.peerUrls ?? config.advertisePeerUrls;
   const requests = makeRequests(config, member, transport);
   const corruption = makeCorruptionCheck(config, member, requests, peerNetwork, trace);
   const peerServer = makePeerServer(transport, member, trace);
@@ -107,10 +109,8 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
     ...{ transport, durations },
   };
   const services = makeServices(config, served, trace);
-  const listeners = [
-    ...(await listenAll("listen-peer-urls", config.listenPeerUrls, peerNetwork, peerServer)),
-    ...(await listenForClients(config, clientNetwork, services)),
-  ];
+  const peerListeners = await listenAll("listen-peer-urls", config.listenPeerUrls, peerNetwork, peerServer);
+  const listeners = [...peerListeners, ...(await listenForClients(config, clientNetwork, services))];
   member.start();
   const serving = member.serving.then(() => tellServing(config, identity, trace));
   const stop = async (): Promise<void> => {
@@ -168,6 +168,7 @@ async function defragment({ buffer }: Storage, fromBytes: number, trace: Trace):
 function makeTransport(
   config: Config,
   identity: Identity,
+  ownPeerUrls: () => readonly string[],
   network: Network,
   durations: Durations,
   trace: Trace,
@@ -175,7 +176,10 @@ function makeTransport(
   const { heartbeatMs, electionMs } = config;
   return new PeerTransport({
     identity,
-    peerUrls: config.advertisePeerUrls,
+    // Read at each dial: the flag counts at the first start only, and after that the membership does.
+    get peerUrls() {
+      return ownPeerUrls();
+    },
     addressesOf: (peer, peerUrls) => addressesOf(config, peer, peerUrls),
     heartbeatMs,
     electionMs,
