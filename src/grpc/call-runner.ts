@@ -116,20 +116,18 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
   requestsEnded(call: ServerRpc): void {
     const { route, handler } = call;
     if (call.finished || route === null) return;
-    if (route.kind === "unary") this.#runUnary(call, route);
+    if (!route.method.requestStream && call.request === null)
+      this.abort(call, new GrpcError(StatusCode.INTERNAL, "the request message is missing"));
+    else if (route.kind === "unary") this.#runUnary(call, route);
     else if (handler !== null) this.run(call, () => handler.ended());
   }
 
   // -------------------------------------------------------------------------------------------------- handlers run
 
   #runUnary(call: ServerRpc, route: Route & { kind: "unary" }): void {
-    if (call.request === null) {
-      this.finish(call, new GrpcError(StatusCode.INTERNAL, "the request message is missing"));
-      return;
-    }
     let response: unknown;
     try {
-      response = route.handler(this.#decode(route, call.request), call);
+      response = route.handler(this.#decode(route, call.request as Uint8Array), call);
       call.request = null;
       if (!(response instanceof Promise)) {
         this.#answer(call, route, response);

@@ -196,7 +196,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     if (call.heldBytes > 0) this.#letGo(call);
     if (call.route === null) this.#plain.run(call, head);
     else if (!call.reader?.partial) this.requestsEnded(call);
-    else this.finish(call, new GrpcError(StatusCode.INTERNAL, "the request ends inside a message"));
+    else this.abort(call, new GrpcError(StatusCode.INTERNAL, "the request ends inside a message"));
   }
 
   #letGo(call: ServerRpc): void {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { fromJson, toJson } from "../../src/etcd/api/json.ts";
 import { JsonError } from "../../src/etcd/api/json-scanner.ts";
 import * as etcdserverpb from "../../src/proto/gen/etcdserverpb.ts";
+import { NESTING_MAX } from "../../src/proto/reader.ts";
 import type { MessageCodec } from "../../src/proto/wire.ts";
 import fc from "../support/fast-check.ts";
 
@@ -57,8 +58,24 @@ test("names, numbers and bytes are taken in every way that protobuf allows", () 
   assert.equal(name, 'a"12345678901234567890');
 });
 
+function nestedTxn(levels: number): string {
+  return `${'{"success":[{"request_txn":'.repeat(levels)}{}${"}]}".repeat(levels)}`;
+}
+
+test("JSON may be nested exactly as deeply as the wire format", () => {
+  const deepest = fromJson(TxnRequest, nestedTxn(NESTING_MAX / 2));
+  assert.equal(toJson(TxnRequest, TxnRequest.decode(TxnRequest.encode(deepest))), nestedTxn(NESTING_MAX / 2));
+  assert.throws(() => fromJson(TxnRequest, nestedTxn(NESTING_MAX / 2 + 1)), JsonError);
+});
+
+test("integers beyond 2^53 saturate as on the wire, and exponents are taken where they are exact", () => {
+  const text = '{"limit":"9223372036854775807","revision":-9223372036854775808,"min_mod_revision":1.5e3}';
+  const { limit, revision, minModRevision } = fromJson(RangeRequest, text);
+  assert.deepEqual([limit, revision, minModRevision], [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER, 1_500]);
+  assert.throws(() => fromJson(LeaseGrantRequest, '{"ID":8.000000000000000001e18}'), JsonError);
+});
+
 test("what is no such message is refused by name", () => {
-  const deep = `${'{"success":[{"request_txn":'.repeat(257)}{}${"}]}".repeat(257)}`;
   for (const [codec, text, reason] of [
     [RangeRequest, "", /JSON/],
     [RangeRequest, "[]", /an object is wanted/],
@@ -72,7 +89,11 @@ test("what is no such message is refused by name", () => {
     [RangeRequest, '{"sort_order":4294967296}', /"sort_order": one of NONE, ASCEND, DESCEND/],
     [TxnRequest, '{"compare":{}}', /"compare": a list/],
     [TxnRequest, '{"success":[{"request_put":{},"request_range":{}}]}', /more than one of "request"/],
-    [TxnRequest, deep, /too deep/],
+    [TxnRequest, nestedTxn(100_000), /too deep/],
+    [RangeRequest, `{"unknown":${"[".repeat(100_000)}`, /too deep/],
+    [RangeRequest, '{"key":"Zg==","key":"Zw=="}', /duplicate field "key"/],
+    [RangeRequest, '{"range_end":null,"rangeEnd":"Zw=="}', /duplicate field "rangeEnd"/],
+    [RangeRequest, "{}{}", /unexpected "\{" in JSON at position 2/],
   ] as const)
     assert.throws(
       () => fromJson(codec as MessageCodec<unknown>, text),

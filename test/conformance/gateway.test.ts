@@ -1,6 +1,10 @@
 /** The JSON gateway as curl sees it, on our server and on Go etcd where it is installed: that proves the claims themselves right. */
 import assert from "node:assert/strict";
+import http2 from "node:http2";
 import { type TestContext, test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { RangeRequest, RangeResponse } from "../../src/proto/gen/etcdserverpb.ts";
+import { KV } from "../../src/proto/gen/rpc.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../support/etcd-server.ts";
 
 interface Answer {
@@ -151,6 +155,23 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
   });
 }
 
+test("a member's limits and gzip: the gateway follows --max-request-bytes", async (context) => {
+  const server = await start(context, "etcd-ts", ["--max-request-bytes=2000000"]);
+  // Every character of the value is an escaped "/": the most that JSON encoders make of base64.
+  const put = async (bytes: number): Promise<number> =>
+    (await post(server, "/v3/kv/put", `{"key":"aw==","value":"${"\\/".repeat((4 * bytes) / 3)}"}`)).status;
+  assert.deepEqual([await put(1_999_800), await put(2_000_100), await put(2_550_000)], [200, 400, 429]);
+  const { text } = await post(server, "/v3/kv/range", '{"key":"aw==","limit":"9223372036854775807"}');
+  assert.equal(Buffer.from(JSON.parse(text).kvs[0].value, "base64").length, 1_999_800);
+  const session = http2.connect(server.clientUrl);
+  context.after(() => session.destroy());
+  const zipped = gzipSync(RangeRequest.encode(RangeRequest.create({ key: Buffer.from("none") })));
+  const head = { ":method": "POST", ":path": KV.Range.path, "content-type": "application/grpc" };
+  const call = session.request({ ...head, "grpc-encoding": "gzip" });
+  call.end(Buffer.concat([Buffer.of(1, 0, 0, 0, zipped.length), zipped]));
+  assert.equal(RangeResponse.decode(Buffer.concat(await call.toArray()).subarray(5)).header?.revision, 2);
+});
+
 test("users log in over JSON, and --enable-grpc-gateway=false leaves all that away", async (context) => {
   const server = await start(context, "etcd-ts", ["--bcrypt-cost=4"]);
   for (const [path, body] of [
@@ -164,6 +185,8 @@ test("users log in over JSON, and --enable-grpc-gateway=false leaves all that aw
   const { text } = await post(server, "/v3/auth/authenticate", `{"name":"root","password":"pw"}`);
   const { token } = JSON.parse(text);
   assert.equal((await post(server, "/v3/kv/put", put, token)).status, 200);
+  const headers = { "grpc-metadata-token": token };
+  assert.equal((await fetch(`${server.clientUrl}/v3/kv/put`, { method: "POST", body: put, headers })).status, 200);
   for (const wrong of ["no such token", "\u00e9"])
     for (const [path, body] of [
       ["kv/put", put],
