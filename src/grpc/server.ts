@@ -55,6 +55,7 @@ const GREETING_MS = 10_000;
 const HTTP1_IDLE_MS = 60_000;
 /** How long an HTTP/2 connection may stay before its first call. One that had calls stays: clients keep idle channels for hours. */
 const FIRST_CALL_MS = 60_000;
+const REFUSAL_WARNING_EVERY_MS = 60_000;
 
 /** A gRPC server over byte streams that somebody else accepts. Each stream's first bytes decide between HTTP/2 and HTTP/1.1. */
 export class GrpcServer {
@@ -65,6 +66,7 @@ export class GrpcServer {
   readonly #answerTime: AnswerTime;
   #http1: Http1Handler | null = null;
   #closing = false;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
   #whenEmpty: (() => void) | null = null;
 
   constructor(options: GrpcServerOptions) {
@@ -113,7 +115,9 @@ export class GrpcServer {
 
   /** Takes over a stream that was just accepted. */
   accept(stream: ByteStream): void {
-    if (this.#closing || this.#accepted.size >= (this.#options.maxConnections ?? 10_000)) {
+    const limit = this.#options.maxConnections ?? 10_000;
+    if (this.#closing || this.#accepted.size >= limit) {
+      if (!this.#closing) this.#warnOfRefusal(stream.remote, limit);
       stream.destroy();
       return;
     }
@@ -121,6 +125,13 @@ export class GrpcServer {
     this.#accepted.add(accepted);
     this.#deadlines.add(accepted, GREETING_MS);
     stream.handle(accepted);
+  }
+
+  #warnOfRefusal(remote: string, limit: number): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - this.#warnedAtMs < REFUSAL_WARNING_EVERY_MS) return;
+    this.#warnedAtMs = nowMs;
+    this.#options.trace.warn("too many connections: new ones are refused", { remote, limit });
   }
 
   /** For calls from inside this process, made for the client at `remote`. Needs no closing, but its calls do. */

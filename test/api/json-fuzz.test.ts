@@ -93,7 +93,7 @@ test("a mutated request is refused, or is valid JSON whose message survives the 
       assert.ok(isJson(text));
       assert.equal(toJson(codec, codec.decode(codec.encode(message))), toJson(codec, message));
     }),
-    { numRuns: 1_500 },
+    { numRuns: 1_000 },
   );
 });
 

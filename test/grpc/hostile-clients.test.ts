@@ -6,6 +6,7 @@ import { AssertionError } from "../../src/base/assert.ts";
 import { Queue } from "../../src/base/queue.ts";
 import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { gunzip } from "../../src/env/node/gzip.ts";
+import { SILENT } from "../../src/env/trace.ts";
 import { Flag, FrameType, PREFACE } from "../../src/grpc/frames.ts";
 import { GrpcServer, type GrpcServerOptions, type ServerStream } from "../../src/grpc/server.ts";
 import fc from "../support/fast-check.ts";
@@ -126,6 +127,17 @@ test("Expect: 100-continue is answered, unless the body will be refused", async 
   assert.deepEqual((await http2.frame(({ streamId }) => streamId === 1)).fields, [":status", "100"]);
   http2.headers(3, [...PLAIN, "expect", "100-continue", "content-length", "6"], false);
   assert.match(await ending(http2, 3), /^:status=413 /);
+});
+
+test("connections beyond the limit are closed, with one warning a minute", (context) => {
+  const clock = new ManualClock();
+  const warnings: string[] = [];
+  const trace = { ...SILENT, warn: (text: string) => void warnings.push(text) };
+  const { connect } = rig(context, { clock, trace, maxConnections: 1 });
+  assert.deepEqual([connect().isDestroyed, connect().isDestroyed, connect().isDestroyed], [false, true, true]);
+  clock.nowMs += 60_000;
+  connect();
+  assert.deepEqual(warnings, Array(2).fill("too many connections: new ones are refused"));
 });
 
 test("a connection that closes after its response waits for a slow reader", (context) => {
