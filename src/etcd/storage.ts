@@ -77,10 +77,25 @@ export const SNAPSHOT_DIRECTORY = "snap";
 
 /** Rejects with `WalError` or `BackendError` when what is there cannot be used, with the system's error when the disk fails. */
 export async function openStorage(options: StorageOptions): Promise<Storage> {
-  const { disk, openBackend } = options;
   const opened = await openWal(options);
-  const files = await openSnapshotFiles(disk, SNAPSHOT_DIRECTORY, opened.snapshot);
-  const backend = await openBackend(files.storeName);
+  let backend: Backend | null = null;
+  try {
+    const files = await openSnapshotFiles(options.disk, SNAPSHOT_DIRECTORY, opened.snapshot);
+    backend = await options.openBackend(files.storeName);
+    return await join(options, opened, files, backend);
+  } catch (error) {
+    await Promise.allSettled([backend?.close(), opened.wal.close()]);
+    throw error;
+  }
+}
+
+/** Checks that the log continues the store, and writes the initial state where there is none. */
+async function join(
+  options: StorageOptions,
+  opened: OpenedWal,
+  files: SnapshotFiles,
+  backend: Backend,
+): Promise<Storage> {
   const begins = opened.snapshot?.base.index ?? 0;
   if ((backend.base?.index ?? 0) < begins)
     throw new WalDamageError(

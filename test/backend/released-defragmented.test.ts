@@ -3,24 +3,22 @@
  * once. There the member ended by a signal, and so did each later one, when it opened the directory. It opens whole.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { test } from "node:test";
-import { gunzipSync } from "node:zlib";
 import { Prng } from "../../src/base/prng.ts";
 import { EtcdClient } from "../../src/client/client.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { nodeStreams } from "../../src/env/node/streams.ts";
 import { removedWithUs } from "../support/belongings.ts";
 import { freePorts, ServerProcess } from "../support/etcd-server.ts";
-
-const RELEASED = "test/backend/released-defragmented";
+import { unpackFixture } from "./fixtures.ts";
 
 test("a data directory that no member of the release could open any more has all its keys", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
   context.after(removedWithUs(folder));
-  unpack(RELEASED, join(folder, "member"));
+  unpackFixture("format-1-defragmented", folder);
   const [clientPort = 0] = await freePorts(context, 1);
   const server = new ServerProcess(context, { clientPort, flags: [`--data-dir=${folder}`] });
   const options = { network: nodeStreams, clock: nodeClock, prng: new Prng(1), timeoutMs: 60_000 };
@@ -43,13 +41,3 @@ test("a data directory that no member of the release could open any more has all
     await server.kill("SIGTERM");
   }
 });
-
-/** Each file lies here as in the directory, but compressed. */
-function unpack(from: string, to: string): void {
-  for (const name of readdirSync(from, { recursive: true, encoding: "utf8" })) {
-    if (!name.endsWith(".gz")) continue;
-    const path = join(to, name.slice(0, -".gz".length));
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, gunzipSync(readFileSync(join(from, name))));
-  }
-}

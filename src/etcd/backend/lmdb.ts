@@ -299,7 +299,7 @@ class LmdbBackend implements Backend {
         ? this.#damaged(`a copy of it failed verification (${error.message})`)
         : error;
     });
-    if (copy.manifest === "outdated") throw this.#damaged("a copy of it does not match its manifest");
+    if (copy.manifest === "outdated") throw this.#damaged("checksum mismatch in a copy of it");
     return copy;
   }
 

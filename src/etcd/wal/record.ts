@@ -131,7 +131,7 @@ export function readHead(bytes: Uint8Array): (SegmentHead & { readonly end: numb
   const frame = readFrame(bytes, 0, 0);
   if (frame === null || frame.kind !== KIND.head) return { broken: "the segment's head", offset: 0 };
   const view = viewOf(bytes);
-  if (view.getUint8(FRAME_BYTES) !== FORMAT_VERSION || frame.end !== HEAD_BYTES)
+  if (frame.end !== HEAD_BYTES || view.getUint8(FRAME_BYTES) !== FORMAT_VERSION)
     return { broken: "a head of another version of the format", offset: 0 };
   return {
     sequence: readUint64(view, FRAME_BYTES + 1),
@@ -267,9 +267,9 @@ export function readBatch(bytes: Uint8Array, place: BatchPlace): ReadBatch | Bro
   while (at < recordsEnd) {
     const frame = readFrame(bytes, at, chain);
     if (frame === null || frame.end > recordsEnd) return { broken: "a record's checksum", offset: at };
-    if (isOf(KIND.entry, frame, at)) entries.push(readEntry(bytes, view, at + FRAME_BYTES, frame.end));
-    else if (isOf(KIND.hardState, frame, at)) hardState = readHardState(view, at + FRAME_BYTES);
-    else if (isOf(KIND.snapshot, frame, at)) snapshot = readSnapshot(view, at + FRAME_BYTES, frame.end);
+    if (isOf(KIND.entry, frame, at, bytes)) entries.push(readEntry(bytes, view, at + FRAME_BYTES, frame.end));
+    else if (isOf(KIND.hardState, frame, at, bytes)) hardState = readHardState(view, at + FRAME_BYTES);
+    else if (isOf(KIND.snapshot, frame, at, bytes)) snapshot = readSnapshot(view, at + FRAME_BYTES, frame.end);
     else return { broken: "a record of unknown kind", offset: at };
     chain = frame.checksum;
     at = frame.end;
@@ -279,11 +279,14 @@ export function readBatch(bytes: Uint8Array, place: BatchPlace): ReadBatch | Bro
   return { snapshot, hardState, entries, recordsEnd, end, chain, isSealed: at === end };
 }
 
-function isOf(kind: number, frame: Frame, at: number): boolean {
+/** Whether the frame at `at` is a well-formed record of this kind. */
+function isOf(kind: number, frame: Frame, at: number, bytes: Uint8Array): boolean {
   if (frame.kind !== kind) return false;
-  const bytes = frame.end - at;
-  if (kind === KIND.hardState) return bytes === HARD_STATE_BYTES;
-  return bytes >= (kind === KIND.entry ? ENTRY_FIXED_BYTES : SNAPSHOT_FIXED_BYTES);
+  const length = frame.end - at;
+  const field = (offset: number): number => bytes[at + FRAME_BYTES + offset] as number;
+  if (kind === KIND.hardState) return length === HARD_STATE_BYTES;
+  if (kind === KIND.entry) return length >= ENTRY_FIXED_BYTES && field(16) < ENTRY_KINDS.length;
+  return field(0) < SNAPSHOT_KINDS.length && length === SNAPSHOT_FIXED_BYTES + (field(29) + field(30)) * ID_BYTES;
 }
 
 function readEntry(bytes: Uint8Array, view: DataView, payload: number, end: number): Entry {
@@ -353,9 +356,11 @@ export function findLaterBatch(bytes: Uint8Array, sequence: number, from: number
 /** The start record of a batch at exactly `offset`. */
 export function readBatchStart(bytes: Uint8Array, sequence: number, offset: number): BatchStart | null {
   if (offset + BATCH_START_BYTES > bytes.length || bytes[offset + 8] !== KIND.batchStart) return null;
-  const frame = readFrame(bytes, offset, placeSeed(sequence, offset));
-  if (frame === null || frame.end !== offset + BATCH_START_BYTES) return null;
   const view = viewOf(bytes);
+  // Before the checksum: a search tries every offset, and each could claim the rest of the file as its frame.
+  if (view.getUint32(offset, true) !== BATCH_START_BYTES - FRAME_BYTES) return null;
+  const frame = readFrame(bytes, offset, placeSeed(sequence, offset));
+  if (frame === null) return null;
   const recordsEnd = frame.end + view.getUint32(offset + FRAME_BYTES + 8, true);
   return {
     number: readUint64(view, offset + FRAME_BYTES),

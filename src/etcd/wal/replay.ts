@@ -1,8 +1,9 @@
-/** What the batches of a log come to when they are replayed in order, from the first segment that is still there. Pure. */
+/** What the batches of a log come to when they are replayed in order, from the first segment that is still there. Pure; throws `WalDamageError`. */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { Entry, HardState } from "../model.ts";
 import type { SnapshotRecord, WalBatch } from "./record.ts";
+import { WalDamageError } from "./segment.ts";
 
 export interface Replayed {
   /** Term 0, no vote and commit 0 when none was written. `commit` lies between the snapshot and the last entry. */
@@ -32,9 +33,8 @@ export class Replay {
   take({ snapshot, entries, hardState }: WalBatch): void {
     if (snapshot != null) this.#takeSnapshot(snapshot);
     for (const entry of entries) {
-      assert(entry.index >= 1 && entry.index <= this.#lastIndex + 1, "a logged entry leaves no gap", {
-        index: entry.index,
-      });
+      if (entry.index < 1 || entry.index > this.#lastIndex + 1)
+        throw inconsistent(`entry ${entry.index} follows entry ${this.#lastIndex}`);
       this.#lastIndex = entry.index;
       this.#entries.length = Math.min(this.#entries.length, Math.max(0, entry.index - this.#base - 1));
       // An overwritten one that a removed segment held, too.
@@ -52,7 +52,7 @@ export class Replay {
       this.#base = index;
       this.#lastIndex = index;
     } else if (index > this.#base) {
-      assert(index <= this.#lastIndex, "a state that was made here comes from this log", { index });
+      if (index > this.#lastIndex) throw inconsistent(`it is compacted at ${index} and ends at ${this.#lastIndex}`);
       this.#entries.splice(0, index - this.#base);
       this.#base = index;
     }
@@ -66,8 +66,14 @@ export class Replay {
   finish(): Replayed {
     assert(this.missingUpTo === null, "a log is complete before it is used", { missing: this.missingUpTo });
     const saved = this.#hardState ?? NO_HARD_STATE;
-    assert(saved.commit <= this.#lastIndex, "what was committed here was logged here", { commit: saved.commit });
+    if (saved.commit > this.#lastIndex)
+      throw inconsistent(`its commit index is ${saved.commit}, its last entry ${this.#lastIndex}`);
     const hardState = { ...saved, commit: Math.max(saved.commit, this.#base) as LogIndex };
     return { hardState, snapshot: this.#snapshot, entries: this.#entries };
   }
+}
+
+/** The checksums hold, and yet no member writes such a log. */
+function inconsistent(why: string): WalDamageError {
+  return new WalDamageError(`the log is corrupt: ${why}`);
 }
