@@ -309,7 +309,7 @@ export interface StoredKeyValue {
 export interface StoreEvent {
   readonly kind: "put" | "delete";
   readonly kv: StoredKeyValue;
-  /** The version before; null when the key was absent. */
+  /** The version before; null when the key was absent. In a large revision it is read on access, so before the next entry. */
   readonly previous: StoredKeyValue | null;
 }
 

@@ -32,7 +32,8 @@ export const mixUpPrevious: Told = (changes) =>
 export const tellOldValues: Told = (changes) => {
   if (!now(changes)) return changes;
   return changes.map((change) => ({
-    ...change,
+    kind: change.kind,
+    previous: change.previous,
     kv: { ...change.kv, value: change.previous?.value ?? change.kv.value },
   }));
 };

@@ -15,6 +15,7 @@ import { Alarms } from "../../src/etcd/cluster/alarms.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../src/etcd/errors.ts";
 import { Leases } from "../../src/etcd/lease/leases.ts";
 import { MvccStore } from "../../src/etcd/mvcc/store.ts";
+import { WatchHub } from "../../src/etcd/watch/hub.ts";
 import { GrpcError } from "../../src/grpc/status.ts";
 import { outcomeOf } from "../../src/harness/load/outcomes.ts";
 import { PermissionType } from "../../src/proto/gen/authpb.ts";
@@ -154,4 +155,25 @@ test("the keys of a lease are checked once, however many puts of a transaction n
 test("the harness does not take a write without its response for one without effect", () => {
   const { code, message } = ETCD_ERRORS.appliedWithoutResponse;
   assert.equal(outcomeOf(new GrpcError(code, message)), "unknown");
+});
+
+test("a revision that replaces much holds 4 MiB of it, and reads the rest again for watchers that ask", (context) => {
+  const keys = ["a", "b", "c", "d", "e", "f"];
+  for (const operations of [[deleteOp({ prevKv: true })], keys.map((key) => putOp(key, { prevKv: true }))]) {
+    const { store, apply } = stateWith(0);
+    const before = keys.map((key, i) => {
+      store.put(bytes(key), new Uint8Array(1024 ** 2 - 1).fill(i), 0n);
+      store.commit();
+      return store.get(bytes(key), store.revision);
+    });
+    const { events } = apply({ txn: txnOf(operations) }, NO_READS);
+    const get = context.mock.method(store, "get");
+    new WatchHub({ view: store, makeHeader: innerHeader, onWork() {} }).publish(events, store.revision);
+    assert.equal(get.mock.callCount(), 0);
+    assert.deepEqual(
+      events.map(({ previous }) => previous),
+      before,
+    );
+    assert.equal(get.mock.callCount(), 2);
+  }
 });

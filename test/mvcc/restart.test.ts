@@ -86,7 +86,7 @@ class Restarted {
   async delete(key: string): Promise<void> {
     const gone = this.store.deleteRange(keyRange(bytes(key), bytes("")));
     const was = this.twin.delete(key);
-    assert.equal(gone.length, was ? 1 : 0);
+    assert.equal(gone, was ? 1 : 0);
     if (was) await this.#changed();
   }
 

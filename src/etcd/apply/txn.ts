@@ -112,6 +112,7 @@ function runPath(store: MvccStore, path: Path, reads: ReadBudget): readonly Resp
       case "requestPut": {
         const value = runPut(store, request.value, innerHeader);
         if (value.prevKv !== null) reads.keep(value.prevKv);
+        if (reads.isExceeded) return NO_RESPONSE;
         return { response: { kind: "responsePut", value } };
       }
       case "requestDeleteRange": {

@@ -2,6 +2,7 @@
 import type { DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { NO_LEASE } from "../lease/leases.ts";
+import type { StoredKeyValue } from "../model.ts";
 import { keyRange } from "../mvcc/key.ts";
 import { type MvccStore, NEWEST, type StoreView } from "../mvcc/store.ts";
 import type { MakeHeader } from "./header.ts";
@@ -48,11 +49,11 @@ export function applyDeleteRange(
   makeHeader: MakeHeader,
   reads: ReadBudget,
 ): DeleteRangeResponse {
-  const deleted = store.deleteRange(keyRange(request.key, request.rangeEnd));
-  if (request.prevKv) for (const kv of deleted) reads.keep(kv);
-  return {
-    header: makeHeader(store.writeRevision),
-    deleted: deleted.length,
-    prevKvs: request.prevKv ? deleted : [],
-  };
+  const prevKvs: StoredKeyValue[] = [];
+  const deleted = store.deleteRange(keyRange(request.key, request.rangeEnd), (previous) => {
+    if (!request.prevKv) return;
+    reads.keep(previous);
+    if (!reads.isExceeded) prevKvs.push(previous);
+  });
+  return { header: makeHeader(store.writeRevision), deleted, prevKvs };
 }

@@ -143,6 +143,7 @@ export interface StoreOptions {
 }
 
 const FIRST_REVISION = 1 as Revision;
+const PREVIOUS_MAX_BYTES = 4 * 1024 ** 2;
 const NO_BYTES = new Uint8Array(0);
 const NO_STORAGE = {
   get: detached,
@@ -160,6 +161,8 @@ export class MvccStore implements StoreView {
   #recent = new Recent();
   readonly #compaction: Compaction;
   #openEvents: StoreEvent[] = [];
+  /** Of the versions that the open revision has replaced. */
+  #previousBytes = 0;
   #revision: Revision = FIRST_REVISION;
   #puts = 0;
   #deletes = 0;
@@ -389,18 +392,18 @@ export class MvccStore implements StoreView {
     const change = { key, createRevision: created as Revision, modRevision: main, version, value, lease };
     const kv = writeChange(this.#storage, main, sub, change);
     this.#recent.keep(slot, kv);
-    this.#openEvents.push({ kind: "put", kv, previous });
+    this.#record("put", kv, previous);
     return previous;
   }
 
-  /** Deletes every living key of the range in the open revision; returns them in key order. */
-  deleteRange(range: KeyRange): readonly StoredKeyValue[] {
+  /** Deletes every living key of the range in the open revision; visits them in key order, and returns their number. */
+  deleteRange(range: KeyRange, visit?: (previous: StoredKeyValue) => void): number {
     this.#deletes++;
     const doomed: Slot[] = [];
     this.#eachLiving(range, NEWEST, (slot) => {
       doomed.push(slot);
     });
-    return doomed.map((slot) => {
+    for (const slot of doomed) {
       const previous = this.#load(slot, this.#table.newest(slot));
       const main = this.#nextRevision();
       const sub = this.#openEvents.length;
@@ -409,9 +412,17 @@ export class MvccStore implements StoreView {
       const kv = writeChange(this.#storage, main, sub, tombstone(previous.key));
       // Watchers are told of revisions: what this one put and deletes again was never there.
       const replaced = previous.modRevision === main ? this.get(previous.key, this.#revision) : previous;
-      this.#openEvents.push({ kind: "delete", kv, previous: replaced });
-      return previous;
-    });
+      this.#record("delete", kv, replaced);
+      visit?.(previous);
+    }
+    return doomed.length;
+  }
+
+  /** One small request may replace or delete the whole store, so only the first previous values stay in memory. */
+  #record(kind: StoreEvent["kind"], kv: StoredKeyValue, previous: StoredKeyValue | null): void {
+    if (previous !== null) this.#previousBytes += previous.key.length + previous.value.length;
+    const isHeld = previous === null || this.#previousBytes <= PREVIOUS_MAX_BYTES;
+    this.#openEvents.push(isHeld ? { kind, kv, previous } : new LazyEvent(kind, kv, this));
   }
 
   /** Closes the open revision. No events: nothing changed, and the revision stays. */
@@ -420,6 +431,7 @@ export class MvccStore implements StoreView {
     if (events.length === 0) return events;
     this.#revision = this.#nextRevision();
     this.#openEvents = [];
+    this.#previousBytes = 0;
     return events;
   }
 
@@ -478,6 +490,23 @@ export class MvccStore implements StoreView {
       if (version !== null) visit(slot, version);
       return true;
     });
+  }
+}
+
+/** An event whose previous version is read again on each access. */
+class LazyEvent implements StoreEvent {
+  readonly kind: StoreEvent["kind"];
+  readonly kv: StoredKeyValue;
+  readonly #view: StoreView;
+
+  constructor(kind: StoreEvent["kind"], kv: StoredKeyValue, view: StoreView) {
+    this.kind = kind;
+    this.kv = kv;
+    this.#view = view;
+  }
+
+  get previous(): StoredKeyValue | null {
+    return this.#view.get(this.kv.key, (this.kv.modRevision - 1) as Revision);
   }
 }
 

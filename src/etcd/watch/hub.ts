@@ -112,13 +112,18 @@ export class WatchHub {
     assert(events.length > 0, "a revision has events");
     assert(!this.#suspended, "while the store is replaced nothing is published", { revision });
     const { gatheredBytes } = this.#limits;
-    const bytes = events.reduce((sum, { kv, previous }) => sum + sizeOf(kv) + sizeOf(previous), 0);
+    let bytes = 0;
+    for (const event of events) {
+      bytes += sizeOf(event.kv) + sizeOf(event.previous);
+      // How far above the limit does not matter, and later previous values may have to be read first.
+      if (bytes > gatheredBytes) break;
+    }
     if (this.#gatheredBytes + bytes > gatheredBytes) this.flush();
     this.#published = revision;
     if (this.#counts.live === 0) return;
     this.#gatheredFrom ??= revision;
     this.#gatheredBytes += bytes;
-    for (const { kv, previous } of events) this.#live.gather(new SharedChange(kv, () => previous));
+    for (const event of events) this.#live.gather(new SharedChange(event.kv, () => event.previous));
   }
 
   /** Sends what was published since the last time. */
