@@ -231,6 +231,16 @@ test("a member that refused to start is exempt, and so is a cluster that loses i
   const all = { put: between(5, 40, NO_LEADER), end: { unserved: { n1: "reads" } } } as const;
   assert.equal(kindOf({ ...all, events: [refused("n2", 5)] }), "liveness,liveness");
   assert.equal(kindOf({ ...all, events: [refused("n2", 5), refused("n3", 6)] }), "pass");
+  const exit = {
+    atNs: 5 * S,
+    kind: "member-exited",
+    member: "n2",
+    code: 1,
+    signal: null,
+    planned: true,
+    crashed: false,
+  } as const;
+  assert.equal(kindOf({ put: between(20, 40, NO_LEADER), events: [exit, refused("n2", 5)] }), "liveness");
 });
 
 test("convergence is not required of a member that refused to start, nor of a fence written afterwards", () => {

@@ -46,6 +46,8 @@ export function disruptionsOf(
     } else if (event.kind === "member-started") end(down, event.member, atNs);
     else if (event.kind === "member-refused" || (event.kind === "member-exited" && event.crashed)) {
       if (members.includes(event.member) && !lostNs.has(event.member)) lostNs.set(event.member, atNs);
+      // From here on it is lost, not down: the others must serve without it.
+      end(down, event.member, atNs);
       const hasQuorum = hasQuorumWithout(lostNs.size, members.length);
       spans.push({ startNs: atNs, endNs: hasQuorum ? atNs + recoveryNs : FOREVER });
     } else if (event.kind === "member-exited") {
