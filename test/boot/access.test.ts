@@ -187,12 +187,15 @@ test("an unreadable CRL rejects every certificate until it is replaced", async (
 });
 
 test("a decoy with the name of a revoked intermediate CA does not hide it", async (context) => {
-  const member = await start(context, "client", { ca: root.cert, crl: revocationList(root) });
-  const decoy = issue("sibling", { expiresMs: Date.now() - 60_000 });
-  const pair = chained(issue("leaf", { by: sibling }), decoy, sibling);
-  assert.equal(await member.admits(pair), true);
+  const member = await start(context, "peer", { ca: root.cert, crl: revocationList(root) });
+  const leaf = issue("leaf", { by: sibling, hosts: HERE });
+  assert.equal(await member.admits(chained(leaf, root, sibling)), true, "in any order");
   member.write({ crl: revocationList(root, sibling) });
-  assert.equal(await member.admits(pair), false);
+  // OpenSSL passes over the expired decoy and verifies the real chain.
+  const decoy = issue("sibling", { expiresMs: Date.now() - 60_000 });
+  for (const pair of [chained(leaf, sibling), chained(leaf, decoy, sibling)])
+    assert.deepEqual([await member.admits(pair), await member.dials(pair)], [false, false]);
+  assert.equal(member.logged(/rejected connection.*revocation cannot be checked/), 1);
 });
 
 test("a session gives no connection to a certificate that has expired or was revoked since", async (context) => {

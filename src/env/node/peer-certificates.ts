@@ -1,4 +1,5 @@
 /** The checks on the other end's certificate that follow chain verification: revocation, and the allowed names. */
+import { X509Certificate } from "node:crypto";
 import type tls from "node:tls";
 import { altNamesOf, coversHost } from "./certificate-names.ts";
 
@@ -13,16 +14,16 @@ export interface PeerRules {
   readonly revoked?: () => ReadonlySet<string>;
 }
 
-/** Why the verified `certificate` (with its issuers) of `socket`'s other end is rejected; null when it is accepted. */
+/** Why a `certificate` (with its issuers) that OpenSSL has verified against `anchors` is rejected; null when it is accepted. */
 export function whyRejected(
-  socket: tls.TLSSocket,
   certificate: tls.DetailedPeerCertificate,
+  anchors: readonly X509Certificate[],
   { allowedNames = [], allowedHosts = [], revoked }: PeerRules,
 ): string | null {
   try {
     if (revoked !== undefined) {
       const list = revoked();
-      const serial = serialsOf(socket, certificate).find((candidate) => list.has(candidate));
+      const serial = serialsOf(certificate, anchors).find((candidate) => list.has(candidate));
       if (serial !== undefined) return `the certificate with the serial number ${serial} was revoked`;
     }
     if (allowedNames.length === 0 && allowedHosts.length === 0) return null;
@@ -49,16 +50,22 @@ export function handshakeError(error: Error, socket: tls.TLSSocket): Error {
 }
 
 /**
- * The serial numbers of the certificate, of its issuers and of everything else that was presented. Node links issuers by name
- * without checking signatures, so a decoy could hide a revoked intermediate from that chain alone.
+ * The serial numbers on a signed path from the certificate to the trust anchors. Node links issuers by name alone, so a decoy
+ * could hide a revoked intermediate CA: each link's signature is verified here. Throws when the path is broken.
+ * (`getPeerX509Certificate` would give the presented chain as Go checks it, but leaks it on Node 20.)
  */
-function serialsOf(socket: tls.TLSSocket, certificate: tls.DetailedPeerCertificate): readonly string[] {
-  const chain = new Set<{ readonly serialNumber: string }>();
-  for (let link = certificate; link !== undefined && !chain.has(link); link = link.issuerCertificate) chain.add(link);
-  // On Node 20 this call consumes the presented chain, so it comes last and only once.
-  for (let sent = socket.getPeerX509Certificate(); sent && !chain.has(sent); sent = sent.issuerCertificate)
-    chain.add(sent);
-  return [...chain].map(({ serialNumber }) => serialName(serialNumber));
+function serialsOf(certificate: tls.DetailedPeerCertificate, anchors: readonly X509Certificate[]): readonly string[] {
+  const links = new Set<tls.DetailedPeerCertificate>();
+  for (let link = certificate; link !== undefined && !links.has(link); link = link.issuerCertificate) links.add(link);
+  const chain = [...links].map(({ raw }) => new X509Certificate(raw));
+  for (const [index, link] of chain.entries()) {
+    const isIssuer = (issuer: X509Certificate): boolean => link.checkIssued(issuer) && link.verify(issuer.publicKey);
+    const reached = anchors.filter((anchor) => anchor.raw.equals(link.raw) || isIssuer(anchor));
+    if (reached.length > 0) return [...chain, ...reached].map(({ serialNumber }) => serialName(serialNumber));
+    const next = chain[index + 1];
+    if (next === undefined || !isIssuer(next)) break;
+  }
+  throw new Error("the presented chain has a CA that is not its issuer, so revocation cannot be checked");
 }
 
 /** A serial number in lower-case hex without leading zeros. */

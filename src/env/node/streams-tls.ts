@@ -1,5 +1,5 @@
 /** TLS over TCP as a `StreamNetwork`: listeners with client authentication, and dialling. */
-import { constants } from "node:crypto";
+import { constants, X509Certificate } from "node:crypto";
 import net from "node:net";
 import tls from "node:tls";
 import { assert } from "../../base/assert.ts";
@@ -69,6 +69,15 @@ export interface TlsNetwork extends StreamNetwork {
   listen(address: TlsAddress, accept: (stream: ByteStream) => void): Promise<StreamListener>;
 }
 
+/** Why a verified certificate is rejected; null when it is accepted. */
+type Check = (certificate: tls.DetailedPeerCertificate) => string | null;
+
+interface Listening extends TlsOptions {
+  /** Gives the server the current secrets. */
+  readonly renew: () => void;
+  readonly check: Check;
+}
+
 const DIALLING = { ALPNProtocols: ["h2"], highWaterMark: HIGH_WATER_MARK_BYTES };
 
 /** What a TLS connection begins with (RFC 8446, section 5.1), and neither HTTP nor anything else that is text. */
@@ -83,9 +92,16 @@ const HANDSHAKE_RECORD = 22;
 export function tlsStreams(options: TlsOptions): TlsNetwork {
   /** Shared by all dialled connections: parsing the CA bundle for each would cost more than the handshake. */
   let context: tls.SecureContext;
+  /** Only the revocation check needs them. */
+  let anchors: readonly X509Certificate[] = [];
   const renew = renewal(options, (secrets) => {
     context = tls.createSecureContext(contextOptions(options, secrets));
+    if (options.revoked && secrets.ca) anchors = trustOnly(secrets.ca).ca.map((pem) => new X509Certificate(pem));
   });
+  const check: Check = (certificate) => {
+    renew();
+    return whyRejected(certificate, anchors, options);
+  };
   return {
     listen(address, accept) {
       const { key, cert, ca } = options.secrets?.() ?? options;
@@ -98,8 +114,8 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
         ALPNProtocols: ["h2", "http/1.1"],
         handshakeTimeout: options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS,
       });
-      const renew = renewal(options, (secrets) => setContext(server, options, secrets));
-      return listen(server, address, accept, options, renew);
+      const renewServer = renewal(options, (secrets) => setContext(server, options, secrets));
+      return listen(server, address, accept, { ...options, renew: renewServer, check });
     },
 
     connect(address) {
@@ -107,7 +123,7 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
       const remote = `${address.host}:${address.port}`;
       // An address is no name to announce; the certificate is held against it all the same.
       const announced = net.isIP(address.host) === 0 ? address.host : "";
-      const socket: tls.TLSSocket = tls.connect({
+      const socket = tls.connect({
         ...dialledOf(address),
         secureContext: context,
         servername: options.serverName ?? announced,
@@ -115,7 +131,7 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
         checkServerIdentity(host, certificate) {
           const mismatch = tls.checkServerIdentity(host, certificate);
           if (mismatch !== undefined || options.verifyServer === false) return mismatch;
-          const reason = whyRejected(socket, certificate as tls.DetailedPeerCertificate, options);
+          const reason = check(certificate as tls.DetailedPeerCertificate);
           if (reason === null) return undefined;
           const error = new Error(reason);
           options.serverRejected?.(remote, error);
@@ -179,8 +195,7 @@ async function listen(
   server: tls.Server,
   address: TlsAddress,
   accept: (stream: ByteStream) => void,
-  options: TlsOptions,
-  renew: () => void,
+  options: Listening,
 ): Promise<StreamListener> {
   const { maxHandshakes = HANDSHAKES_MAX, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
   /** Connections of a Unix socket have no address to be told apart by; only the timeout bounds them. */
@@ -213,7 +228,7 @@ async function listen(
     evicted.destroy();
   };
   const begin = (socket: net.Socket): void => {
-    renew();
+    options.renew();
     server.emit("connection", socket);
   };
   const port = await listenSockets(address, (socket) => {
@@ -237,12 +252,12 @@ async function listen(
 /** Why the client is rejected (null: it is accepted), and its certificate's common name. */
 async function authenticate(
   socket: tls.TLSSocket,
-  options: TlsOptions,
+  options: Listening,
 ): Promise<readonly [reason: string | null, commonName?: string | undefined]> {
   if (!options.requireClientCert) return [null];
   const certificate = socket.getPeerCertificate(true);
   if (certificate?.raw === undefined) return ["the client presented no certificate"];
-  const reason = whyRejected(socket, certificate, options);
+  const reason = options.check(certificate);
   // As in etcd, a certificate without a common name still counts as a login, of no user.
   const commonName = commonNameOf(certificate) ?? "";
   const { checkAddress, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
