@@ -148,6 +148,19 @@ max-txn-ops: 7
   assert.deepEqual(read(PEERS + suites).config.peerTls?.ciphers, ["AES128-GCM-SHA256"]);
 });
 
+test("a value that means nothing to Go etcd either is a warning, and leaves the default", () => {
+  const lines = ["max-txn-ops: 0", "backend-batch-limit: -1", "metrics: none", "v: 2"];
+  for (const line of [...lines, "auto-compaction-mode: revision\nauto-compaction-retention: 1h"]) {
+    const { config, warnings } = read(line);
+    assert.deepEqual(config, read("").config, line);
+    assert.match(warnings.join("\n"), /^[^\n]* is not a valid value, and the default is used$/);
+  }
+  assert.match(refusal("force-new-cluster: maybe"), /neither true nor false/);
+  const rotation = `enable-log-rotation: true\nlog-outputs: [f]\nlog-rotation-config-json: '{"MaxSize":1,"filename":"x"}'`;
+  const { logLevel, logRotation } = read(`${rotation}\nlog-level: warning`).config;
+  assert.deepEqual([logLevel, logRotation?.maxBytes], ["warn", 1024 ** 2]);
+});
+
 test("discovery's TLS settings and user are read, and any TLS setting makes a bare endpoint https", () => {
   const of = (client: string): unknown => {
     const { discovery } = read(`discovery-config: { token: t, client: { endpoints: ["a:1"], ${client} } }`).config;

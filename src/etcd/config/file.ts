@@ -35,7 +35,30 @@ function readText(text: string): FlagValues {
     const flag = GATES.get(setting.split("=", 1)[0]?.trim() ?? "");
     if (typeof flag === "string" && given.delete(flag)) warnings.push(`feature-gates ${setting} overrides ${flag}`);
   }
+  for (const [flag, [text = ""]] of given) {
+    if (!isMeaningless(flag, text, given)) continue;
+    given.delete(flag);
+    warnings.push(`${flag}: "${text}" is not a valid value, and the default is used`);
+  }
   return settleFlags(given, warnings);
+}
+
+/** Values that Go etcd starts with although they mean nothing useful to it. */
+function isMeaningless(flag: string, text: string, given: GivenFlags): boolean {
+  switch (flag) {
+    case "max-txn-ops":
+    case "max-request-bytes":
+      return text === "0";
+    case "backend-batch-limit":
+      return /^-\d+$/.test(text);
+    case "metrics":
+      return !/^(basic|extensive)$/i.test(text);
+    case "auto-compaction-retention":
+      // Go keeps as many revisions as the duration has nanoseconds, which is all of them.
+      return given.get("auto-compaction-mode")?.[0] === "revision" && /^\d.*[hms]$/.test(text);
+    default:
+      return TABLE[flag]?.kind === "idle" && TABLE[flag].isSwitch === true && !/^(true|false|[01tf])$/i.test(text);
+  }
 }
 
 /** The flags that one YAML document sets. */
@@ -106,6 +129,7 @@ function entriesOf(value: YamlValue | undefined): readonly Entry[] {
 /** A value in the spelling of the command line. Go's files have durations as nanoseconds, where a negative one means off. */
 function flagText(flag: string, text: string): string {
   const row = TABLE[flag];
+  if (flag === "log-level") return text.replace(/^warning$/i, "warn").replace(/^dpanic$/i, "panic");
   if (row?.isSwitch) return YES.test(text) ? "true" : NO.test(text) ? "false" : text;
   if (row?.kind !== "works" || !/^-?\d[\d_]*$/.test(text)) return text;
   const digits = text.replaceAll("_", "");

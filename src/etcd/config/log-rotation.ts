@@ -48,12 +48,15 @@ function parse(text: string): Partial<Rules> {
     throw wrong(`${JSON.stringify(text)} is no JSON`);
   }
   if (typeof rules !== "object" || rules === null) throw wrong("an object is wanted");
-  for (const [name, value] of Object.entries(rules)) {
+  // Go matches keys without regard to case, and etcd overrides `filename`.
+  const lowered = Object.entries(rules).map(([name, value]) => [name.toLowerCase(), value] as const);
+  const entries = lowered.filter(([name]) => name !== "filename");
+  for (const [name, value] of entries) {
     const usual = DEFAULTS[name as keyof Rules];
     if (usual === undefined) throw wrong(`"${name}" is none of ${Object.keys(DEFAULTS).join(", ")}`);
     const isNatural = Number.isSafeInteger(value) && (value as number) >= 0;
     if (typeof value !== typeof usual || (typeof usual === "number" && !isNatural))
       throw wrong(`"${name}" is to be ${typeof usual === "number" ? "a whole number" : "true or false"}`);
   }
-  return rules;
+  return Object.fromEntries(entries);
 }
