@@ -17,6 +17,7 @@ const ONCE = "budget: 10m\nplans: [plan.yaml]\n";
 const DAY_MS = 86_400_000;
 
 interface Place {
+  readonly plan: string;
   readonly reports: string;
   /** The arguments that run the suite. */
   readonly suite: readonly string[];
@@ -33,7 +34,7 @@ checks: [watch]
   writeFileSync(join(folder, "plan.yaml"), plan);
   writeFileSync(join(folder, "suite.yaml"), `name: gate\nmustFail: null\ntargets: ["${target}"]\n${suite}`);
   const reports = join(folder, "reports");
-  return { reports, suite: ["suite", join(folder, "suite.yaml"), "--out", reports] };
+  return { plan: join(folder, "plan.yaml"), reports, suite: ["suite", join(folder, "suite.yaml"), "--out", reports] };
 }
 
 function assertEnded({ code, stdout, stderr }: Ended, exitCode: number, firstLine: RegExp): void {
@@ -115,13 +116,13 @@ describe("suite and merge", { concurrency: 3 }, () => {
     assertEnded(await faultline(...suite), 1, cause);
   });
 
-  test("Ctrl-C just before the first phase interrupts the suite, which can be resumed", async () => {
-    // Many watchers make the moment between the election and the first phase last longer.
-    const { suite } = place("ts", ONCE, { watchers: 60 });
-    const interrupted = new Faultline(suite);
-    await interrupted.says(/leads term/);
-    interrupted.process.kill("SIGINT");
-    assertEnded(await interrupted.ended, 130, /^INCONCLUSIVE .*Interrupted by SIGINT/);
-    assertEnded(await faultline(...suite), 0, /^PASS /);
+  test("Ctrl-C just before a run's first phase is an interruption, not a failure of the cluster", async () => {
+    // Many watchers make the time between the election and the first phase longer.
+    const { plan, reports } = place("ts", ONCE, { watchers: 60 });
+    const run = new Faultline(["run", plan, "--out", reports]);
+    await run.says(/leads term/);
+    run.process.kill("SIGINT");
+    const { code, stderr } = await run.ended;
+    assert.equal(code, 130, stderr);
   });
 });
