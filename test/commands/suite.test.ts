@@ -81,6 +81,15 @@ test("known failures, accepted regressions and thresholds on the baseline that c
     assert.match(await refusal(`${head}${line}\n`), message);
 });
 
+test("the time of an accepted regression may be written as YAML and `date` write it", async () => {
+  const times = ["2026-12-18T02:00:00Z", "2026-12-18 02:00:00Z", "2026-12-18 07:30:00 +0530"];
+  const file = join(folder, "times.yaml");
+  const accepted = times.map((since) => `  - since: ${since}\n`).join("");
+  writeFileSync(file, `name: own\nbudget: 5m\nplans: [steady]\naccepted:\n${accepted}`);
+  const read = (await loadSuite(file, {})).accepted.map(({ since }) => Date.parse(since));
+  assert.deepEqual(read, new Array(3).fill(Date.UTC(2026, 11, 18, 2)));
+});
+
 test("at most 30 figures are kept, those of all plans together", async () => {
   const plans = ["steady", "reads", "short", "quickstart"].map((plan) => `  - ${plan}\n`).join("");
   const figures = ["put", "get-linearizable", "get-serializable"].flatMap((one) =>

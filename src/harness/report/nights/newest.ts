@@ -16,7 +16,7 @@ export function newestNight({ suite, nights, rows }: SuiteTable, links: PageLink
 ${nightBadge(night)} <span class="soft">${suite} · <time datetime="${night.startedAt}">${momentOf(night)}</time></span>
 <h1>${night.headline}</h1>
 <p class="soft">${countsOf(night)} · took ${lengthOf(night)} · faultline ${night.faultlineVersion}</p>
-${trouble === "" ? null : html`<p class="warning">The machine was not itself, against earlier nights: ${trouble}. Figures of this night say less.</p>`}
+${trouble === "" ? null : html`<p class="warning">Noisy host, against earlier suite runs: ${trouble}. The metrics of this run are less reliable.</p>`}
 ${findingsOf(night).map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, nights, links))}
 ${
   known.length === 0

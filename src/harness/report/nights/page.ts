@@ -34,7 +34,7 @@ ${missing.map((text) => html`<p class="warning">${text}</p>`)}
 <h2 id="changes">What got slower or faster</h2>
 ${stepsTable(trends)}
 <h2 id="runs">Every run</h2>
-<p class="legend soft"><b class="p">✓</b>passed <b class="f">✗</b>failed <b class="k">k</b>known failure <b class="i">?</b>inconclusive <b class="s">–</b>skipped <b class="off">18</b>a night whose machine was not itself</p>
+<p class="legend soft"><b class="p">✓</b>passed <b class="f">✗</b>failed <b class="k">k</b>known failure <b class="i">?</b>inconclusive <b class="s">–</b>skipped <b class="off">18</b>noisy host</p>
 <p class="hint">Choose a run to see what became of it, and a second one to lay both side by side.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 <h2 id="figures">Figures over time</h2>

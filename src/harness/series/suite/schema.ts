@@ -123,6 +123,8 @@ const known = z.strictObject({
 const accepted = z.strictObject({
   since: z
     .string()
+    // As YAML and `date` write times: with a space for the T, or no colon in the offset.
+    .overwrite((text) => text.replace(/^([\d-]+) /, "$1T").replace(/(:\d\d) ?([+-]\d\d):?(\d\d)$/, "$1$2:$3"))
     .refine(isMoment, { error: ({ input }) => `"${input}" is not a time: write 2026-12-18 or 2026-12-18T02:00:00Z` })
     .describe("Suite runs from this date (UTC) or time on form the new baseline."),
   plan: z.string().describe("Default: every plan.").optional(),

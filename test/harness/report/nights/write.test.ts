@@ -82,9 +82,7 @@ test("a night whose machine was 10 % off is marked, slower or faster", () => {
   assert.ok(night !== undefined);
   const marked = (ratio: number | null): boolean => {
     const probes = [{ name: "sync", beforeNs: 1e6, afterNs: 1e6, ratio }];
-    return /The machine was not itself[^.]*sync [+-]1\d %/.test(
-      indexOf([{ ...night, machine: { ...night.machine, probes } }]),
-    );
+    return /Noisy host[^.]*sync [+-]1\d %/.test(indexOf([{ ...night, machine: { ...night.machine, probes } }]));
   };
   assert.deepEqual([1.12, 0.88, 1.08, 0.93, null].map(marked), [true, true, false, false, false]);
 });
