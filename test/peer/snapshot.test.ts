@@ -223,7 +223,15 @@ async function sendParts(context: TestContext, port: number, parts: readonly Par
 
 function startPart(over: { cluster?: bigint; from?: bigint; bytes?: number }): Part {
   const { cluster = CLUSTER, from = A, bytes = 4 } = over;
-  const hello = { protocolVersion: 1, clusterId: cluster as ClusterId, from, to: B, peerUrls: [], nestingMax: 0 };
+  const hello = {
+    protocolVersion: 1,
+    clusterId: cluster as ClusterId,
+    from,
+    to: B,
+    peerUrls: [],
+    nestingMax: 0,
+    initialState: "",
+  };
   return { kind: "start", value: { hello, header: Buffer.from("header"), bytes } };
 }
 

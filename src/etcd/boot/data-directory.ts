@@ -18,6 +18,7 @@ import { takeStartNumber } from "../wal/start-number.ts";
 import type { Wraps } from "../wraps.ts";
 import { EnvironmentError, isDiskFull, isNoSpace, isSystemError, storageFailure } from "./environment.ts";
 import { MEMBER_FOLDER } from "./folders.ts";
+import { readInitialState, recordJoining, settleInitialState } from "./initial-state.ts";
 import { LOG_FOLDER, memberDisk, otherLogDirectory, whyLogIsElsewhere } from "./log-directory.ts";
 import { whyLeftAlone } from "./moving.ts";
 import { membersOf, originOf } from "./origin.ts";
@@ -35,6 +36,8 @@ export interface Data {
   readonly identity: Identity;
   readonly members: readonly ClusterMember[];
   readonly storage: Storage;
+  /** What the store held when the cluster was created. */
+  readonly initialState: string;
   readonly startNumber: number;
 }
 
@@ -90,11 +93,14 @@ export async function openData(
   const folder = join(config.dataDir, MEMBER_FOLDER);
   const disk = timedDisk(wrap(await memberDisk(config)), (seconds) => events.synced(seconds));
   try {
-    const { identity, members, founding } = await originOf(config, await readIdentity(disk, LOG_FOLDER));
+    const log = await readIdentity(disk, LOG_FOLDER);
+    const { identity, members, founding, joins } = await originOf(config, log);
+    if (joins !== undefined) await recordJoining(disk, joins);
+    const isJoining = log !== null && (await readInitialState(disk)).isJoining;
     const options: StorageOptions = {
       disk,
       identity,
-      founding,
+      founding: isJoining ? null : founding,
       clock: nodeClock,
       openBackend: async (name) => {
         // LMDB maps a file that it has just made: without room for that the system ends the process.
@@ -125,6 +131,7 @@ export async function openData(
       identity,
       members: isLeftAlone ? await membersOf(config, identity) : members,
       storage,
+      initialState: await settleInitialState(disk, storage.buffer),
       startNumber: await takeStartNumber(disk, nodeClock.wallMs()),
     };
   } catch (error) {

@@ -7,7 +7,7 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { SILENT } from "../../env/trace.ts";
 import { foundingOf } from "../cluster/founding.ts";
 import { clusterIdOf, memberIdOf } from "../cluster/ids.ts";
-import { joinCluster, whyNotFound } from "../cluster/joining.ts";
+import { clusterToJoin, joinCluster, whyNotFound } from "../cluster/joining.ts";
 import { foundingMember } from "../cluster/members.ts";
 import { type ClusterConfig, checkInitialCluster } from "../config/cluster.ts";
 import type { Config } from "../config/config.ts";
@@ -25,6 +25,8 @@ export interface Origin {
   readonly members: readonly ClusterMember[];
   /** Null: it founds nothing. */
   readonly founding: Founding | null;
+  /** Set when an initial member joins instead: the cluster's initial state, as a peer has described it. */
+  readonly joins?: string;
 }
 
 /** For the other members' answers. A founder must not wait long: the others may not have begun. */
@@ -41,7 +43,8 @@ export async function originOf(config: Config, log: Identity | null): Promise<Or
   if (log !== null && !(isFounding && isSame(log, founder))) return { identity: log, members: [], founding: null };
   if (!isFounding) return join(config);
   const members = foundersOf(config);
-  if (log === null) await checkNeverRun(config, founder);
+  const running = log === null ? clusterToJoin(await checkNeverRun(config, founder)) : null;
+  if (running !== null) return { identity: founder, members, founding: null, joins: running.initialState };
   return { identity: founder, members, founding: foundingOf(members) };
 }
 
@@ -71,12 +74,14 @@ async function join(config: Config): Promise<Origin> {
   throw new EnvironmentError(`--initial-cluster-state existing, but this member cannot join: ${reason}`);
 }
 
-/** A founder that has lost its data must not vote again. Others that do not answer know nothing of it. */
-async function checkNeverRun(config: Config, { cluster, member }: Identity): Promise<void> {
-  for (const description of await describeAll(config, FOUNDING_ASK_MS)) {
-    const reason = description.cluster === cluster ? whyNotFound(member, description) : null;
+/** A founder that has lost its data must not vote again. Resolves with the answers of its own cluster's members that are up. */
+async function checkNeverRun(config: Config, { cluster, member }: Identity): Promise<readonly Description[]> {
+  const descriptions = (await describeAll(config, FOUNDING_ASK_MS)).filter((each) => each.cluster === cluster);
+  for (const description of descriptions) {
+    const reason = whyNotFound(member, description);
     if (reason !== null) throw new EnvironmentError(reason);
   }
+  return descriptions;
 }
 
 /** What the others named by the flags answer, all asked at once. */

@@ -4,7 +4,12 @@ import type { ClusterMember, LogBase } from "../model.ts";
 import { encodeMember, memberKey } from "./member-codec.ts";
 
 /** A founder's log begins behind this entry, which nobody ever proposed: the first term in which somebody leads is the next. */
-const FOUNDED = { index: 1 as LogIndex, term: 1 as Term } as const;
+export const FOUNDED: Pick<LogBase, "index" | "term"> = { index: 1 as LogIndex, term: 1 as Term };
+
+/** The initial state of a cluster that was not restored from a backup. Members exchange these texts (boot/initial-state.ts). */
+export const EMPTY_STATE = "empty";
+/** Of an earlier release, of a directory that one has run on, and of a member that was added later. */
+export const UNKNOWN_STATE = "";
 
 /** The state that every founder of a cluster begins with: the founders, as the `members` bucket keeps them. */
 export function foundingOf(founders: readonly ClusterMember[]): {

@@ -3,6 +3,7 @@
 import type { ClusterId } from "../../base/ids.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { ClusterMember, Identity } from "../model.ts";
+import { EMPTY_STATE, UNKNOWN_STATE } from "./founding.ts";
 
 /** A cluster as one of its members describes it. */
 export interface ClusterDescription {
@@ -41,6 +42,18 @@ export function joinCluster(
 export function whyNotFound(member: MemberId, { members }: ClusterDescription): string | null {
   const own = members.find(({ id }) => id === member);
   return own === undefined ? null : whyBootstrapped(own);
+}
+
+/**
+ * The answer that keeps an initial member without data from creating an empty store; null: none does. The cluster was restored
+ * from a backup, or it is running and no member can tell. The member then joins, and gets the state as a snapshot.
+ */
+export function clusterToJoin<Answer extends ClusterDescription & { readonly initialState: string }>(
+  answers: readonly Answer[],
+): Answer | null {
+  const known = answers.filter(({ initialState }) => initialState !== UNKNOWN_STATE);
+  if (known.length > 0) return known.find(({ initialState }) => initialState !== EMPTY_STATE) ?? null;
+  return answers.find(({ members }) => members.some(({ name }) => name !== "")) ?? null;
 }
 
 function whyBootstrapped({ id, name }: ClusterMember): string | null {

@@ -10,13 +10,16 @@ import type { ClusterMember } from "../model.ts";
 export interface Description {
   readonly cluster: ClusterId;
   readonly members: readonly ClusterMember[];
+  /** As in a hello. */
+  readonly initialState: string;
 }
 
 export function serveDescription(server: GrpcServer, describe: () => Description): void {
   server.unary(Peer.Describe, () => {
-    const { cluster, members } = describe();
+    const { cluster, members, initialState } = describe();
     return {
       clusterId: cluster,
+      initialState,
       members: members.map(({ id, name, peerUrls, clientUrls, isLearner }) => ({
         id,
         raftAttributes: { peerUrls, isLearner },
@@ -46,7 +49,7 @@ export function askForDescription(
           isLearner: raftAttributes?.isLearner ?? false,
         }),
       );
-      resolve({ cluster: answer.clusterId as ClusterId, members });
+      resolve({ cluster: answer.clusterId as ClusterId, members, initialState: answer.initialState });
     });
   });
 }

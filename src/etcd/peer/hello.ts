@@ -14,9 +14,11 @@ const REMOVED = "this member has been removed from the cluster";
 export interface Introduced {
   readonly identity: Identity;
   readonly peerUrls: readonly string[];
+  /** What its store held when the cluster was created. Absent or "": unknown. */
+  readonly initialState?: string | undefined;
 }
 
-export function makeHello({ identity, peerUrls }: Introduced, to: MemberId): Hello {
+export function makeHello({ identity, peerUrls, initialState = "" }: Introduced, to: MemberId): Hello {
   return {
     protocolVersion: PROTOCOL_VERSION,
     clusterId: identity.cluster,
@@ -24,6 +26,7 @@ export function makeHello({ identity, peerUrls }: Introduced, to: MemberId): Hel
     to,
     peerUrls,
     nestingMax: NESTING_MAX,
+    initialState,
   };
 }
 
@@ -47,6 +50,15 @@ export function refusalOf(hello: Hello | null, { identity, isWelcome, isRemoved 
   if (isRemoved(from)) return REMOVED;
   if (to !== identity.member) return `peer ${hex(from)} looks for member ${hex(to)}, this is ${hex(identity.member)}`;
   return isWelcome(from) ? null : `member ${hex(from)} is not part of this cluster`;
+}
+
+/** For a peer that is welcome otherwise: why the two logs must not be mixed. Null: the states are equal, or one is unknown. */
+export function initialStateMismatch({ from, initialState: theirs }: Hello, ours = ""): string | null {
+  if (theirs === ours || theirs === "" || ours === "") return null;
+  return (
+    `initial state mismatch: peer ${hex(from)} began with ${JSON.stringify(theirs.slice(0, 100))}, this member with "${ours}". ` +
+    "Restore every member from the same backup, or remove the data directory of the one that differs and start it while the others run"
+  );
 }
 
 export function saysRemoved(refusal: string): boolean {

@@ -14,7 +14,7 @@ import { Peer } from "../../proto/gen/rpc.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
 import type { Message } from "../model.ts";
 import { PeerCounts } from "./counts.ts";
-import { type Introduced, makeHello, OLDEST_NESTING_MAX, refusalOf } from "./hello.ts";
+import { type Introduced, initialStateMismatch, makeHello, OLDEST_NESTING_MAX, refusalOf } from "./hello.ts";
 import { JAM_BEATS, PeerSender, type PeerTimes } from "./sender.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
@@ -27,6 +27,8 @@ export interface PeerTransportOptions extends PeerTimes, Introduced {
   readonly clock: Clock;
   readonly trace: Trace;
   readonly prng: Prng;
+  /** Told why a peer was refused whose initial state is not this member's. */
+  readonly mismatched?: (reason: string) => void;
   /** Told how long each ping of a peer took to be answered. */
   readonly answered?: (peer: MemberId, seconds: number) => void;
 }
@@ -303,11 +305,15 @@ export class PeerTransport implements ClusterTransport<Message> {
   }
 
   #refusal(hello: Hello | null): string | null {
-    return refusalOf(hello, {
+    const refusal = refusalOf(hello, {
       identity: this.#options.identity,
       isWelcome: (id) => this.#known(id) !== undefined || (hello !== null && this.#mayCome(hello)),
       isRemoved: (id) => this.#removed.has(id),
     });
+    if (refusal !== null || hello === null) return refusal;
+    const mismatch = initialStateMismatch(hello, this.#options.initialState);
+    if (mismatch !== null) this.#options.mismatched?.(mismatch);
+    return mismatch;
   }
 
   /** Whoever says where it can be dialled, as long as there are few of them. */

@@ -9,7 +9,9 @@ import type { GrpcServer } from "../../grpc/server.ts";
 import { Durations } from "../api/durations.ts";
 import { type DataEvents, lockDataDirectory, openData } from "../boot/data-directory.ts";
 import { messageOf } from "../boot/environment.ts";
+import { describeState } from "../boot/initial-state.ts";
 import { type Network, networkOf } from "../boot/network.ts";
+import { EMPTY_STATE, FOUNDED } from "../cluster/founding.ts";
 import { foundingMember } from "../cluster/members.ts";
 import type { Config } from "../config/config.ts";
 import { addressesOf } from "../config/dialling.ts";
@@ -20,7 +22,7 @@ import type { Identity } from "../model.ts";
 import { type Description, serveDescription } from "../peer/describe.ts";
 import { askForHash, serveHashes } from "../peer/hashes.ts";
 import { answerGoEtcd } from "../peer/other-kind.ts";
-import { PeerTransport } from "../peer/transport.ts";
+import { PeerTransport, type PeerTransportOptions } from "../peer/transport.ts";
 import { Requests } from "../requests.ts";
 import type { Storage } from "../storage.ts";
 import type { Wraps } from "../wraps.ts";
@@ -59,11 +61,14 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
     failed: (error) => failed(error),
   };
   const [clientNetwork, peerNetwork] = [networkOf(config.clientTls, trace), networkOf(config.peerTls, trace)];
-  const { identity, members, storage, startNumber } = await openData(config, events, trace, wraps);
+  const { identity, members, storage, initialState, startNumber } = await openData(config, events, trace, wraps);
   await defragment(storage, config.defragmentFromBytes, trace);
   trace.info("local member", { "local-member-id": hex(identity.member), "cluster-id": hex(identity.cluster) });
   let ownPeerUrls = (): readonly string[] => config.advertisePeerUrls;
-  const transport = makeTransport(config, identity, () => ownPeerUrls(), peerNetwork, durations, trace);
+  const transport = makeTransport(config, identity, () => ownPeerUrls(), peerNetwork, durations, trace, {
+    initialState,
+    mismatched: (reason) => isLeftOut(initialState, member, storage) && end.refused(reason),
+  });
   const options: MemberOptions = {
     identity,
     name: config.name,
@@ -100,7 +105,7 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
   ownPeerUrls = () => member.members.get(identity.member)?.peerUrls ?? config.advertisePeerUrls;
   const requests = makeRequests(config, member, transport);
   const corruption = makeCorruptionCheck(config, member, requests, peerNetwork, trace);
-  const peerServer = makePeerServer(transport, member, trace);
+  const peerServer = makePeerServer(transport, member, initialState, trace);
   serveHashes(peerServer, ({ revision }) => corruption.answer(revision));
   const served = {
     member,
@@ -112,7 +117,6 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
   const peerListeners = await listenAll("listen-peer-urls", config.listenPeerUrls, peerNetwork, peerServer);
   const listeners = [...peerListeners, ...(await listenForClients(config, clientNetwork, services))];
   member.start();
-  const serving = member.serving.then(() => tellServing(config, identity, trace));
   const stop = async (): Promise<void> => {
     corruption.stop();
     await member.leave();
@@ -123,7 +127,17 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
     await lock.release();
     trace.info("closed etcd-ts");
   };
-  return { serving, stop };
+  return { serving: member.serving.then(() => tellServing(config, identity, trace)), stop };
+}
+
+/**
+ * Whether a member that meets a restored peer must exit: with others that were left out it could form a quorum and serve an empty
+ * store without users. A cluster that has data must not stop for one stray peer.
+ */
+function isLeftOut(initialState: string, member: Member, { buffer }: Storage): boolean {
+  if (initialState !== EMPTY_STATE) return false;
+  if (!member.isServing) return buffer.appliedIndex <= FOUNDED.index;
+  return describeState(member.store.revision, member.users.revision) === EMPTY_STATE;
 }
 
 function makeRequests({ quotaBytes, txnOperationsMax }: Config, member: Member, transport: PeerTransport): Requests {
@@ -172,9 +186,11 @@ function makeTransport(
   network: Network,
   durations: Durations,
   trace: Trace,
+  initial: Pick<PeerTransportOptions, "initialState" | "mismatched">,
 ): PeerTransport {
   const { heartbeatMs, electionMs } = config;
   return new PeerTransport({
+    ...initial,
     identity,
     // Read at each dial: the flag counts at the first start only, and after that the membership does.
     get peerUrls() {
@@ -209,18 +225,19 @@ function makeCorruptionCheck(
   return check;
 }
 
-function makePeerServer(transport: PeerTransport, member: Member, trace: Trace): GrpcServer {
+function makePeerServer(transport: PeerTransport, member: Member, initialState: string, trace: Trace): GrpcServer {
   const server = transport.makeServer();
   server.http1(answerGoEtcd(trace));
-  serveDescription(server, () => describe(transport, member));
+  serveDescription(server, () => describe(transport, member, initialState));
   return server;
 }
 
 /** Whose addition is in the log and not decided yet belongs to it too: it may take just that member to decide. */
-function describe(transport: PeerTransport, { members }: Member): Description {
+function describe(transport: PeerTransport, { members }: Member, initialState: string): Description {
   const added = [...transport.peers].filter(([id]) => members.get(id) === null);
   return {
     cluster: members.identity.cluster,
+    initialState,
     members: [...members.list(), ...added.map(([id, peerUrls]) => foundingMember(id, peerUrls))],
   };
 }

@@ -2,11 +2,11 @@
  * A number for each start of a member, far above the one before, whatever its wall clock says: what a member counts from it
  * (forwarded proposals, read rounds, request ids) never comes twice, and its leader never takes it for something old.
  */
-import type { Disk, DiskFile } from "../../env/disk.ts";
+import type { Disk } from "../../env/disk.ts";
+import { replaceFile } from "./replace-file.ts";
 import { WalError } from "./segment.ts";
 
 const FILE = "start-number";
-const UNFINISHED = "start-number.tmp";
 /** What one start may count at least while the clock is behind: more than an hour's worth of one a microsecond. */
 const SPAN = 2 ** 32;
 
@@ -18,22 +18,8 @@ export async function takeStartNumber(disk: Disk, wallMs: number): Promise<numbe
   const before = (await disk.list(".")).includes(FILE) ? parse(await disk.read(FILE)) : 0;
   const number = Math.max(Math.floor(wallMs * 1000), before + SPAN);
   if (!Number.isSafeInteger(number)) throw new WalError(`${FILE}: no number is left above ${before}`);
-  const file = await disk.open(UNFINISHED, { create: true });
-  await writeAll(file, Buffer.from(`${number}\n`));
-  await disk.rename(UNFINISHED, FILE);
-  await disk.syncDirectory(".");
+  await replaceFile(disk, FILE, `${number}\n`);
   return number;
-}
-
-async function writeAll(file: DiskFile, bytes: Uint8Array): Promise<void> {
-  try {
-    // A crash may have left a longer one.
-    await file.truncate(0);
-    await file.write(bytes, 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
 }
 
 function parse(bytes: Uint8Array): number {

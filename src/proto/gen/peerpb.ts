@@ -96,6 +96,7 @@ export interface Hello {
   readonly to: bigint;
   readonly peerUrls: readonly string[];
   readonly nestingMax: number;
+  readonly initialState: string;
 }
 
 export const Hello: MessageCodec<Hello> = messageCodec(readHello, writeHello, createHello, () => [
@@ -105,6 +106,7 @@ export const Hello: MessageCodec<Hello> = messageCodec(readHello, writeHello, cr
   { name: "to", number: 4, key: "to", type: "uint64", big: true },
   { name: "peer_urls", number: 5, key: "peerUrls", type: "string", repeated: true },
   { name: "nesting_max", number: 6, key: "nestingMax", type: "uint32" },
+  { name: "initial_state", number: 7, key: "initialState", type: "string" },
 ]);
 
 function createHello(partial: Partial<Hello> = {}): Hello {
@@ -115,6 +117,7 @@ function createHello(partial: Partial<Hello> = {}): Hello {
     to: partial.to ?? 0n,
     peerUrls: partial.peerUrls ?? [],
     nestingMax: partial.nestingMax ?? 0,
+    initialState: partial.initialState ?? "",
   };
 }
 
@@ -125,6 +128,7 @@ export function readHello(r: Reader): Hello {
   let to: Hello["to"] = 0n;
   const peerUrls: string[] = [];
   let nestingMax: Hello["nestingMax"] = 0;
+  let initialState: Hello["initialState"] = "";
   while (r.more()) {
     const tag = r.tag();
     switch (tag) {
@@ -146,14 +150,20 @@ export function readHello(r: Reader): Hello {
       case 48:
         nestingMax = r.uint32();
         break;
+      case 58:
+        initialState = r.string();
+        break;
       default:
         r.skip(tag);
     }
   }
-  return { protocolVersion, clusterId, from, to, peerUrls, nestingMax };
+  return { protocolVersion, clusterId, from, to, peerUrls, nestingMax, initialState };
 }
 
 export function writeHello(w: Writer, m: Hello): void {
+  if (m.initialState.length !== 0) {
+    w.string(58, m.initialState);
+  }
   if (m.nestingMax !== 0) {
     w.uint32(48, m.nestingMax);
   }
@@ -506,6 +516,7 @@ export function writeDescribeRequest(_w: Writer, _m: DescribeRequest): void {}
 export interface ClusterDescription {
   readonly clusterId: bigint;
   readonly members: readonly Member[];
+  readonly initialState: string;
 }
 
 export const ClusterDescription: MessageCodec<ClusterDescription> = messageCodec(
@@ -515,16 +526,22 @@ export const ClusterDescription: MessageCodec<ClusterDescription> = messageCodec
   () => [
     { name: "cluster_id", number: 1, key: "clusterId", type: "uint64", big: true },
     { name: "members", number: 2, key: "members", type: "message", repeated: true, message: Member },
+    { name: "initial_state", number: 3, key: "initialState", type: "string" },
   ],
 );
 
 function createClusterDescription(partial: Partial<ClusterDescription> = {}): ClusterDescription {
-  return { clusterId: partial.clusterId ?? 0n, members: partial.members ?? [] };
+  return {
+    clusterId: partial.clusterId ?? 0n,
+    members: partial.members ?? [],
+    initialState: partial.initialState ?? "",
+  };
 }
 
 export function readClusterDescription(r: Reader): ClusterDescription {
   let clusterId: ClusterDescription["clusterId"] = 0n;
   const members: Member[] = [];
+  let initialState: ClusterDescription["initialState"] = "";
   while (r.more()) {
     const tag = r.tag();
     switch (tag) {
@@ -537,14 +554,20 @@ export function readClusterDescription(r: Reader): ClusterDescription {
         r.leave(outer);
         break;
       }
+      case 26:
+        initialState = r.string();
+        break;
       default:
         r.skip(tag);
     }
   }
-  return { clusterId, members };
+  return { clusterId, members, initialState };
 }
 
 export function writeClusterDescription(w: Writer, m: ClusterDescription): void {
+  if (m.initialState.length !== 0) {
+    w.string(26, m.initialState);
+  }
   for (let i = m.members.length - 1; i >= 0; i--) {
     const before = w.length;
     writeMember(w, m.members[i] as Member);
