@@ -1,12 +1,15 @@
 /** The whole runtime with real members: what a run does to them, and what is left afterwards. */
+
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { Prng } from "../../../src/base/prng.ts";
 import type { EtcdClient } from "../../../src/client/client.ts";
 import { LaunchError, type OwnCluster } from "../../../src/harness/cluster/cluster.ts";
 import { processStart } from "../../../src/harness/cluster/identity.ts";
 import { type LaunchOptions, launchCluster } from "../../../src/harness/cluster/launch.ts";
+import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
 import { readRegistry } from "../../../src/harness/cluster/registry.ts";
 import type { MemberExit } from "../../../src/harness/cluster/supervisor.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/proxy-program.ts";
@@ -53,6 +56,10 @@ test("a cluster comes up behind its proxies, serves, and stops without a trace",
   assert.ok(leader !== null && leader.term > 0);
   for (const { clientEndpoint } of cluster.members) assert.ok(await put(clientOf(t, clientEndpoint), "v"));
   await eventually(async () => new Set(Object.values(await cluster.revisions())).size === 1);
+  const revisions = await cluster.revisions();
+  const probe = new MemberProbe(cluster.members[0]?.directClientEndpoint as string, new Prng(1));
+  assert.equal(await probe.servesWrites(60_000).finally(() => probe.close()), true);
+  assert.deepEqual(await cluster.revisions(), revisions, "the write probe leaves no trace");
   const usage = await cluster.usage();
   for (const { name } of cluster.members) {
     assert.ok((usage[name]?.cpuSeconds ?? 0) > 0, `${name} reports its CPU time`);
