@@ -85,7 +85,7 @@ function withScale(plan: Plan, scale: Scale, file: string): Plan {
 
 /** A list of them, or a map with such a list under `thresholds`, as plans have it. Rejects with `CommandError`. */
 export async function readThresholdFile(file: string): Promise<readonly string[]> {
-  const written = await readFile(file, (text) => readPlanText(text, shownName(file)));
+  const written = await readFile(file, (text) => readPlanText(text, shownName(file), "list of thresholds"));
   const { thresholds = written.value } = (written.value ?? {}) as { readonly thresholds?: unknown };
   if (!Array.isArray(thresholds) || !thresholds.every((one) => typeof one === "string"))
     throw new CommandError(`${shownName(file)}: a list is wanted, with lines such as "- put.steady.p99 < 50ms"`);

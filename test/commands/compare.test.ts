@@ -54,7 +54,7 @@ test("what cannot be compared is said in one line, before anything starts", asyn
     [["ts", "tss"], /^faultline compare: "tss" is not a target; write ts, /],
     [["ts", "endpoints=127.0.0.1"], /each run has a new cluster/],
     [["ts", "ts", "--budget", "3m"], /a comparison takes 8m to 24h/],
-    [["ts", "ts", "--limit", "put.steady.p98 +10%"], /^--limit: .* did you mean put\.steady\.p99\?/],
+    [["ts", "ts", "--limit", "put.stedy.p99 +10%"], /^--limit: .* did you mean put\.steady\.p99\?/],
     [["ts", "ts", "--limit", "put.steady.p99 +1%", "--limit", "put.steady.p99 +2%"], /has two limits/],
   ] as const) {
     const { code, stdout, stderr } = await faultline("compare", ...words);

@@ -16,7 +16,7 @@ import { figuresOf, type Staleness } from "./figures.ts";
 import { knownFigures, unitOf } from "./known.ts";
 import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
 
-const FORM = /^\s*(\S+?)\s*(<=|>=|<|>)\s*(.+?)\s*$/u;
+const FORM = /^(\S+?)\s*(<=|>=|<|>)\s*(\S.*)$/u;
 const SHARE = /^(\d+(?:\.\d+)?)\s*%$/;
 const RATE = /^(\d+(?:[_,]\d{3})*(?:\.\d+)?)\s*(?:\/\s*s)?$/;
 const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
@@ -39,14 +39,11 @@ export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "threshold
 
 /** A threshold as people write it, `put.steady.p99 < 50ms`; or, as a text, what is wrong with it. */
 export function parseThreshold(text: string, known: KnownFigures): Threshold | string {
-  const match = FORM.exec(text);
+  const match = FORM.exec(text.trim());
   if (match === null) return `"${text}" is not a threshold; write, for example, put.steady.p99 < 50ms`;
   const [, figure, comparison, limitText] = match as unknown as readonly [string, string, string, string];
   const unit = unitOf(figure, known);
-  if (unit === undefined) {
-    const close = nearest(figure, [...known.keys()]);
-    return `no figure of this plan is named "${figure}"${close === null ? "" : `; did you mean ${close}?`}`;
-  }
+  if (unit === undefined) return `no figure of this plan is named "${figure}"${hintFor(figure, known)}`;
   if (refersToBaseline(text))
     return `${figure}: a single run has no history and so no baseline; put this threshold in a suite file`;
   const limit = limitOf(limitText, unit);
@@ -57,6 +54,23 @@ export function parseThreshold(text: string, known: KnownFigures): Threshold | s
 /** Whether the limit is relative to the history, as in `put.steady.p99 < baseline + 10%`. Only a suite has one. */
 export function refersToBaseline(text: string): boolean {
   return /[<>]=?\s*baseline/i.test(text);
+}
+
+/** What the user may have meant. Never another percentile, which would be a different threshold. */
+function hintFor(name: string, known: KnownFigures): string {
+  const parts = splitMetricName(standardName(name));
+  if (parts === null) return "; a name is WHAT.WHERE.MEASURE, such as put.steady.p99";
+  const { what, where, measure } = parts;
+  const standard = [...known.keys()].filter((one) => one === standardName(one));
+  const prefix = `${what}.${where}.`;
+  const measures = standard.flatMap((one) => (one.startsWith(prefix) ? [one.slice(prefix.length)] : []));
+  if (measures.length > 0) return `; ${what}.${where} has ${measures.join(", ")}`;
+  const candidates =
+    percentileOf(measure) === null
+      ? [...known.keys()]
+      : standard.flatMap((one) => (one.endsWith(".p50") ? [one.replace(/p50$/, measure)] : []));
+  const close = nearest(name, candidates);
+  return close === null ? "" : `; did you mean ${close}?`;
 }
 
 function limitOf(text: string, unit: FigureUnit): number | string {

@@ -76,6 +76,8 @@ test("a mistake names the nearest figure, or the unit that is missing", () => {
   assert.match(mistake("put.steady.p99 < 50"), /put\.steady\.p99: "50" is not a duration: add the unit, 50s or 50ms/);
   assert.match(mistake("put.steady.unanswered < 0.3"), /"0.3" is not a share: write 30%/);
   assert.match(mistake("put.steady.p99"), /is not a threshold; write, for example/);
+  assert.match(mistake("put.stedy.p97 < 5ms"), /did you mean put\.steady\.p97\?/);
+  assert.match(mistake("put.steady.avg < 5ms"), /; put\.steady has throughput, errors, p50, .*mean, max, outage$/);
   assert.match(mistake("member.run.memory < 512"), /"512" is not a size: write 512MiB/);
   for (const name of ["put.steady.p0", "put.steady.p100", "member.steady.p50"])
     assert.match(mistake(`${name} < 1s`), /of this plan is named/);
