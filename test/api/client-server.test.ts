@@ -5,6 +5,8 @@ import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { ClientServer } from "../../src/etcd/api/client-server.ts";
+import type { ServedCallers } from "../../src/etcd/api/served.ts";
+import { ETCD_ERRORS } from "../../src/etcd/errors.ts";
 import { GrpcConnection } from "../../src/grpc/connection.ts";
 import {
   LeaseKeepAliveRequest,
@@ -21,7 +23,7 @@ import {
   WatchRequest,
   WatchResponse,
 } from "../../src/proto/gen/etcdserverpb.ts";
-import { Cluster, KV, Lease, Maintenance, Watch } from "../../src/proto/gen/rpc.ts";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../src/proto/gen/rpc.ts";
 import { EVERYBODY } from "../support/callers.ts";
 
 const REFUSED = "etcdserver: rpc not supported for learner";
@@ -38,7 +40,7 @@ interface Called {
 }
 
 /** Services that answer everything at once, but for keepalives: those streams stay open. */
-function serve(context: TestContext): Called {
+function serve(context: TestContext, callers: ServedCallers = EVERYBODY): Called {
   const state = { isLearner: false, hasLeader: true };
   const server = new ClientServer({
     trace: SILENT,
@@ -46,10 +48,13 @@ function serve(context: TestContext): Called {
     isLearner: () => state.isLearner,
     hasLeader: () => state.hasLeader,
     electionMs: 10,
-    callers: EVERYBODY,
+    callers,
   });
   server.unary(KV.Range, () => RangeResponse.create());
   server.unary(KV.Put, () => PutResponse.create());
+  server.unary(KV.Compact, () => ({ header: null }));
+  server.unary(Auth.UserDelete, () => ({ header: null }));
+  server.unary(Maintenance.Defragment, () => ({ header: null }));
   server.unary(Cluster.MemberList, () => MemberListResponse.create());
   server.unary(Maintenance.Status, () => StatusResponse.create());
   server.streaming(Maintenance.Snapshot, (stream) => {
@@ -127,4 +132,19 @@ test("a stream of any kind ends when the leader that its client wants stays away
   const { call } = serve(context);
   const request = LeaseKeepAliveRequest.create();
   assert.equal(await call(Lease.LeaseKeepAlive, request, { hasleader: "true" }), NO_LEADER);
+});
+
+test("calls that act on the caller's rank and need a quorum check it after a read barrier, and no others", async (context) => {
+  const ended = ETCD_ERRORS.invalidAuthToken;
+  // A lagging member, which learns of the token's end only from a barrier.
+  const { call } = serve(context, {
+    ...EVERYBODY,
+    refusal: (_call, _rank, isLinearizable) => (isLinearizable ? Promise.resolve(ended) : null),
+  });
+  assert.equal(await call(KV.Compact, { revision: 2, physical: false }), ended.message);
+  assert.equal(await call(Auth.UserDelete, { name: "user" }), ended.message);
+  assert.equal(await call(Cluster.MemberList, { linearizable: true }), ended.message);
+  assert.equal(await call(Cluster.MemberList, { linearizable: false }), null);
+  assert.equal(await call(Maintenance.Defragment, {}), null);
+  assert.equal(await call(KV.Put, PutRequest.create()), null);
 });

@@ -283,3 +283,20 @@ test("one host's flood of handshakes evicts only its own", () => {
   pending.delete("slow", "1");
   assert.deepEqual([add("flood", 5), add("flood", 6)], [null, "flood:4"]);
 });
+
+test("a verified certificate without a common name is told apart from no certificate", async (context) => {
+  const names: (string | undefined)[] = [];
+  for (const requireClientCert of [true, false]) {
+    const listener = await tlsStreams({ cert: own.cert, key: own.key, ca: ca.cert, requireClientCert }).listen(
+      ANY,
+      (stream) => {
+        names.push(stream.commonName);
+        echo(stream);
+      },
+    );
+    context.after(() => listener.close());
+    const { cert, key } = issue("", { by: ca });
+    assert.ok(await echoes(tlsStreams({ cert, key, verifyServer: false }).connect(listener.address)));
+  }
+  assert.deepEqual(names, ["", undefined]);
+});

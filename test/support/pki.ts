@@ -39,7 +39,9 @@ export function issue(commonName: string, request: Request = {}): Issued {
   const { by, isCa = by === undefined, hosts = [], expiresMs = Date.now() + DAY_MS } = request;
   const { serial = Buffer.of(1, ++issued >> 8, issued & 0xff) } = request;
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
-  const subject = sequence(writeDer(0x31, sequence(object("550403"), writeDer(0x0c, Buffer.from(commonName)))));
+  // Without a common name, the subject names an organization.
+  const [attribute, text] = commonName === "" ? ["55040a", "test"] : ["550403", commonName];
+  const subject = sequence(writeDer(0x31, sequence(object(attribute), writeDer(0x0c, Buffer.from(text)))));
   const names = hosts.map((host) => (isIP(host) ? writeDer(0x87, ipBytes(host)) : writeDer(0x82, Buffer.from(host))));
   const extensions = [extension("551d13", isCa ? sequence(writeDer(0x01, Buffer.of(0xff))) : sequence())];
   if (names.length > 0) extensions.push(extension("551d11", sequence(...names)));
