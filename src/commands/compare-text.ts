@@ -1,48 +1,25 @@
-import { EXIT } from "../harness/model/exit.ts";
+/** What `faultline compare` prints. */
+import { evidenceOf } from "../harness/model/outcome.ts";
 import { formatDuration, formatRate } from "../harness/report/format.ts";
-import { measuredText } from "../harness/report/threshold-text.ts";
 import type { Calibration } from "../harness/series/compare/calibration.ts";
 import type { Comparison } from "../harness/series/compare/comparison.ts";
-import { intervalText, namesOf, neededText, signed, syncText, valuesText } from "../harness/series/compare/text.ts";
-import { formatTable, paint } from "./table.ts";
+import { buildTexts, changeCells, mainOthers, namesOf, signed, syncText } from "../harness/series/compare/text.ts";
+import { evidenceLines, statusLine } from "./outcome-text.ts";
+import { formatTable } from "./table.ts";
 
-const COLOUR = { pass: "green", fail: "red", inconclusive: "yellow" } as const;
-const THRESHOLD_COLOUR = { met: "green", missed: "red", inconclusive: "yellow" } as const;
-
-/** What a comparison prints at its end: the answer, what decided it, and everything else that was measured. */
+/** The outcome with its cause first, then its evidence, the builds and the metrics. */
 export function comparisonText(comparison: Comparison, page: string): string {
-  const { a, b, judged, others, thresholds, pairs, headline, exitCode, command, tookMs } = comparison;
-  const names = namesOf(comparison);
-  const [word, colour] =
-    {
-      [EXIT.pass]: ["PASS", "green"] as const,
-      [EXIT.gate]: ["FAIL", "red"] as const,
-      [EXIT.safety]: ["BROKEN PROMISE", "red"] as const,
-    }[exitCode] ?? (["INCONCLUSIVE", "yellow"] as const);
-  const rows = [...judged, ...others].map((one) => [
-    one.figure,
-    ...valuesText(one),
-    signed(one.median),
-    intervalText(one),
-  ]);
+  const { a, b, judged, pairs, headline, outcome, command, tookMs } = comparison;
+  const [names, builds] = [namesOf(comparison), buildTexts(comparison)];
+  const rows = [...judged.filter((one) => one.pairs > 0), ...mainOthers(comparison)].map(changeCells);
+  // Every summary here can be read without its subject.
+  const evidence = evidenceOf(outcome).map((one) => ({ ...one, subject: "" }));
   return [
+    statusLine(outcome, headline),
+    ...evidenceLines(evidence),
+    ...(outcome.reasons[0]?.details ?? []).map((line) => `    ${line}`),
     "",
-    `${paint(word, colour)}  ${headline}`,
-    ...judged.map((one) => {
-      const needed = neededText(one);
-      const spread = `spread ${(one.spread * 100).toFixed(1)} %`;
-      const text = `  ${one.decision.padEnd(12)} ${one.limit.text}   ${signed(one.median)}, ${intervalText(one)}, ${spread}`;
-      return paint(needed === "" ? text : `${text}: ${needed} would decide it`, COLOUR[one.decision]);
-    }),
-    ...thresholds.map((one) =>
-      paint(`  ${one.verdict.padEnd(12)} ${one.text}   measured ${measuredText(one)}`, THRESHOLD_COLOUR[one.verdict]),
-    ),
-    "",
-    ...[a, b].flatMap((build, i) => [
-      `${names[i]}: ${build.label}`,
-      `  promises   ${build.promises.headline}`,
-      `  syncs      ${syncText(build)}`,
-    ]),
+    ...[a, b].flatMap((build, i) => [`${names[i]}: ${builds[i]}`, `  syncs    ${syncText(build)}`]),
     ...(rows.length === 0 ? [] : ["", formatTable([["", ...names, "change", "interval"], ...rows])]),
     "",
     ...(pairs.length === 0

@@ -1,57 +1,66 @@
+/** `faultline compare`: its options, and the result that it publishes. */
 import { join } from "node:path";
 import type { Command } from "commander";
 import { parseDurationMs } from "../base/duration.ts";
-import { knownFigures } from "../harness/figures/known.ts";
 import { readThresholds } from "../harness/figures/thresholds.ts";
-import { EXIT } from "../harness/model/exit.ts";
+import { decideOutcome, headlineOf, interruptEvidence } from "../harness/model/outcome.ts";
 import type { Phase, Plan } from "../harness/model/plan.ts";
 import { planText } from "../harness/plan/plan.ts";
 import { parseTarget, TARGET_FORMS, targetMistake } from "../harness/plan/target.ts";
+import { codeBlock } from "../harness/report/markdown.ts";
 import { calibrate } from "../harness/series/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../harness/series/compare/compare.ts";
-import type { Limit } from "../harness/series/compare/comparison.ts";
-import { cpuLimit, parseLimit } from "../harness/series/compare/limits.ts";
-import { comparedPhase, steadyPlan } from "../harness/series/compare/load.ts";
+import { readLimits, withDefaultLimits } from "../harness/series/compare/limits.ts";
+import { comparedPhase, NO_COMPARED_PHASE, steadyPlan } from "../harness/series/compare/load.ts";
+import { markdownOfComparison } from "../harness/series/compare/markdown.ts";
 import type { AskedTarget, CompareOptions } from "../harness/series/compare/options.ts";
-import { annotationsOfComparison, junitOfComparison, markdownOfComparison } from "../harness/series/compare/outputs.ts";
 import { BUDGET_MIN_MS } from "../harness/series/compare/schedule.ts";
 import { calibrationText, comparisonText } from "./compare-text.ts";
 import { CommandError } from "./exit.ts";
-import { Interrupt, stoppedBy } from "./interrupt.ts";
-import { addTo, drawSeed, parseSeed, parseTime } from "./option-values.ts";
-import { addOutputOptions, checkOutputs, type OutputOptions, writeTexts } from "./outputs.ts";
+import { Interrupt } from "./interrupt.ts";
+import { addTo, drawSeed, labelOption, parseSeed, parseTime } from "./option-values.ts";
+import { addOutputOptions, type OutputOptions, publishResult } from "./outputs.ts";
 import { faultlineVersion } from "./package.ts";
 import { loadPlan, PLAN_KINDS, readThresholdFile } from "./plan-file.ts";
-import { print } from "./print.ts";
 import { commandText } from "./program-text.ts";
 import { Progress } from "./progress.ts";
 
 interface Options extends OutputOptions {
   readonly plan: string;
+  readonly safetyPlan: string;
+  readonly duration?: string;
+  readonly label?: string;
   readonly budget?: string;
   readonly calibrate?: true;
   readonly limit?: readonly string[];
   readonly thresholds?: string;
   readonly seed?: number;
   readonly out: string;
-  readonly json?: true;
 }
 
-const DEFAULTS = { plan: "steady", out: "reports" } as const;
+const DEFAULTS = { plan: "steady", safetyPlan: "promises", out: "reports" } as const;
 const COMPARE_MS = 15 * 60_000;
 /** 40 rounds of two pairs. */
 const CALIBRATE_MS = 48 * 60_000;
+const DURATION_MS = { min: 1000, max: 60_000 } as const;
 const BUDGET_MAX_MS = 24 * 3_600_000;
 
-/** `faultline compare A B`: whether B is slower than A, once both have kept their promises. */
+/** `faultline compare A B`: whether B regressed against A, once both have passed a safety run. */
 export function addCompare(program: Command, exit: (code: number) => void): void {
   addOutputOptions(program.command("compare"))
-    .argument("[a]", `the build that is known: ${TARGET_FORMS}`)
-    .argument("[b]", "the build that is asked about")
+    .argument("[a]", `the baseline: ${TARGET_FORMS}`)
+    .argument("[b]", "the build under test")
     .option("--plan <plan>", "whose load both are put under, without its faults", DEFAULTS.plan)
+    .option(
+      "--safety-plan <plan>",
+      "the run with faults and checks that each build must pass first",
+      DEFAULTS.safetyPlan,
+    )
+    .option("--duration <time>", "of the measured phase of each run: 20s by default; shorter is noisier", checkDuration)
     .option("--budget <time>", "how long it may take: 20 pairs in 15m, the default, 40 in 30m", checkBudget)
     .option("--limit <limit>", "how much worse B may be: 'put.steady.p99 +10%'; may be repeated", addTo)
-    .option("--thresholds <file>", "a list of what B's figures must reach")
+    .option("--thresholds <file>", "thresholds for B's metrics")
+    .addOption(labelOption())
     .option("--calibrate", "measure this machine instead: how small a difference a comparison can see here")
     .option("--seed <n>", "the order of the runs, their keys and arrivals", parseSeed)
     .option("--out <dir>", "where the folder goes", DEFAULTS.out)
@@ -71,20 +80,21 @@ async function run(a: string, b: string, options: Options): Promise<number> {
     a: askedTarget(a),
     b: askedTarget(b),
     ...(await judgedBy(plan, phase, options)),
-    promises: await loadPlan("promises", { target: { kind: "ts" }, seed }),
+    safety: await loadPlan(options.safetyPlan, { target: { kind: "ts" }, seed }),
   };
-  checkOutputs(options);
   const progress = new Progress();
   const interrupt = new Interrupt((signal) => progress.say(`${signal}: stopping`));
   const wanted: CompareOptions = {
     ...asked,
     plan,
     phase,
+    label: options.label,
+    durationMs: durationOf(options),
     budgetMs: budgetOf(options, COMPARE_MS),
     seed,
     reportsDir: options.out,
     command: commandText(["compare", a, b, ...argumentsOf(options), "--seed", String(seed)]),
-    runCommand: (one, target) => commandText(["run", one.name, "--target", target, "--seed", String(one.seed)]),
+    runCommand: (folder, target) => commandText(["run", folder, "--target", target]),
     planText: (one) => planText(one, PLAN_KINDS),
     version: faultlineVersion(),
     environment: process.env,
@@ -94,18 +104,10 @@ async function run(a: string, b: string, options: Options): Promise<number> {
   try {
     const comparison = await compare(wanted);
     progress.end();
-    writeTexts(
-      {
-        junit: junitOfComparison(comparison),
-        markdown: markdownOfComparison(comparison),
-        annotations: annotationsOfComparison(comparison),
-      },
-      options,
-      process.env,
-    );
-    const page = join(options.out, comparison.run, COMPARISON_FILES.page);
-    await print(options.json ? JSON.stringify(comparison, null, 2) : comparisonText(comparison, page));
-    return interrupt.by === null || comparison.exitCode === EXIT.safety ? comparison.exitCode : stoppedBy(interrupt.by);
+    const { run: name, outcome, headline, command } = comparison;
+    const text = comparisonText(comparison, join(options.out, name, COMPARISON_FILES.page));
+    const markdown = markdownOfComparison(comparison);
+    return await publishResult({ name, outcome, headline, command, markdown, text, json: comparison }, options);
   } finally {
     progress.end();
     interrupt.close();
@@ -116,7 +118,6 @@ async function run(a: string, b: string, options: Options): Promise<number> {
 async function measureMachine(options: Options): Promise<number> {
   const seed = options.seed ?? drawSeed();
   const { plan, phase } = await comparedPlan(options, seed);
-  const { limits } = await judgedBy(plan, phase, {});
   const progress = new Progress();
   const interrupt = new Interrupt((signal) => progress.say(`${signal}: stopping`));
   try {
@@ -124,7 +125,7 @@ async function measureMachine(options: Options): Promise<number> {
       plan,
       phase,
       seed,
-      figure: (limits[0] as Limit).figure,
+      durationMs: durationOf(options),
       budgetMs: budgetOf(options, CALIBRATE_MS),
       reportsDir: options.out,
       environment: process.env,
@@ -132,8 +133,15 @@ async function measureMachine(options: Options): Promise<number> {
       interruption: interrupt,
     });
     progress.end();
-    await print(options.json ? JSON.stringify(calibration, null, 2) : calibrationText(calibration));
-    return interrupt.by === null ? EXIT.pass : stoppedBy(interrupt.by);
+    const [name, text] = ["calibration", calibrationText(calibration)];
+    const summary = `Calibrated over ${calibration.rounds} rounds`;
+    const evidence = { subject: name, kind: "pass", summary, durationMs: performance.now() } as const;
+    const outcome = decideOutcome([name], [evidence, ...interruptEvidence(name, interrupt.by)]);
+    const headline = headlineOf(outcome, summary);
+    return await publishResult(
+      { name, outcome, headline, markdown: codeBlock(text), text, json: calibration },
+      options,
+    );
   } finally {
     progress.end();
     interrupt.close();
@@ -144,33 +152,30 @@ async function comparedPlan(options: Options, seed: number): Promise<{ readonly 
   const plan = await loadPlan(options.plan, { target: { kind: "ts" }, seed });
   const phase = comparedPhase(plan);
   if (phase !== null) return { plan, phase };
-  throw new CommandError(`${options.plan}: builds are compared at a fixed rate, and no phase has one`);
+  throw new CommandError(`${options.plan}: ${NO_COMPARED_PHASE}`);
 }
 
 function budgetOf({ budget }: Options, otherwise: number): number {
   return budget === undefined ? otherwise : (parseDurationMs(budget) as number);
 }
 
-/** What is judged: CPU a request unless its limit is set to another value, and what the command line names. Throws `CommandError`. */
+function durationOf({ duration }: Options): number | undefined {
+  return duration === undefined ? undefined : (parseDurationMs(duration) as number);
+}
+
+/** The default limits, and the limits and thresholds of the command line. Throws `CommandError`. */
 async function judgedBy(
   plan: Plan,
   phase: Phase,
   { limit: texts = [], thresholds: file }: Pick<Options, "limit" | "thresholds">,
 ): Promise<Pick<CompareOptions, "limits" | "thresholds">> {
   const compared = steadyPlan(plan, phase, 1, phase.durationMs);
-  const known = knownFigures(compared);
-  const cpu = [...known.keys()].find((name) => name.startsWith("request.") && name.endsWith(".cpu")) as string;
-  const asked = texts.map((text) => parseLimit(text, known));
-  const mistakes = asked.filter((one) => typeof one === "string");
-  if (mistakes.length > 0) throw new CommandError(mistakes.map((text) => `--limit: ${text}`).join("\n"));
-  const limits = asked.filter((one) => typeof one !== "string");
-  const twice = limits.find(({ figure }, i) => limits.findIndex((other) => other.figure === figure) < i);
-  if (twice !== undefined) throw new CommandError(`--limit: ${twice.figure} has two limits`);
-  const all: readonly Limit[] = limits.some(({ figure }) => figure === cpu) ? limits : [cpuLimit(cpu), ...limits];
+  const { limits, mistakes } = readLimits(texts, plan, phase);
+  if (mistakes.length > 0) throw new CommandError(mistakes.map(({ message }) => `--limit: ${message}`).join("\n"));
   const read = readThresholds({ ...compared, thresholds: file === undefined ? [] : await readThresholdFile(file) });
   if (read.mistakes.length > 0)
     throw new CommandError(read.mistakes.map(({ message }) => `${file}: ${message}`).join("\n"));
-  return { limits: all, thresholds: read.thresholds };
+  return { limits: withDefaultLimits(phase, limits), thresholds: read.thresholds };
 }
 
 function askedTarget(text: string): AskedTarget {
@@ -181,12 +186,16 @@ function askedTarget(text: string): AskedTarget {
   return { text, target };
 }
 
-function argumentsOf({ plan, budget, limit = [], thresholds, out }: Options): readonly string[] {
+function argumentsOf(options: Options): readonly string[] {
+  const { plan, safetyPlan, duration, budget, limit = [], thresholds, label, out } = options;
   return [
     ...(plan === DEFAULTS.plan ? [] : ["--plan", plan]),
+    ...(safetyPlan === DEFAULTS.safetyPlan ? [] : ["--safety-plan", safetyPlan]),
+    ...(duration === undefined ? [] : ["--duration", duration]),
     ...(budget === undefined ? [] : ["--budget", budget]),
     ...limit.flatMap((text) => ["--limit", text]),
     ...(thresholds === undefined ? [] : ["--thresholds", thresholds]),
+    ...(label === undefined ? [] : ["--label", label]),
     ...(out === DEFAULTS.out ? [] : ["--out", out]),
   ];
 }
@@ -195,5 +204,10 @@ function argumentsOf({ plan, budget, limit = [], thresholds, out }: Options): re
 function checkBudget(text: string): string {
   const limits = "ten pairs of runs are the least that can say anything: a comparison takes 8m to 24h";
   parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, limits);
+  return text;
+}
+
+function checkDuration(text: string): string {
+  parseTime(text, DURATION_MS.min, DURATION_MS.max, "the measured phase of a run lasts 1s to 1m");
   return text;
 }

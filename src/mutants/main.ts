@@ -8,6 +8,7 @@ import { nodeClock } from "../env/node/clock.ts";
 import { serve } from "../etcd/server/process.ts";
 import type { Wraps } from "../etcd/wraps.ts";
 import { mutantOf } from "./catalogue.ts";
+import { delayedOf } from "./delayed.ts";
 import { slower } from "./slower.ts";
 import { type Told, toldDisk } from "./told-disk.ts";
 import { unavailableOf } from "./unavailable.ts";
@@ -18,7 +19,11 @@ const UNTOLD: Told = { syncDelayMs: 0, forgetful: false };
 
 const [name = "", ...words] = process.argv.slice(2);
 const wraps =
-  name === "healthy" ? {} : name === "slower" ? slower(cpuMicros) : (unavailableOf(name, nodeClock) ?? mutantOf(name));
+  name === "healthy"
+    ? {}
+    : name === "slower"
+      ? slower(cpuMicros)
+      : (unavailableOf(name, nodeClock) ?? delayedOf(name, nodeClock) ?? mutantOf(name));
 if (wraps === null) {
   process.stderr.write(`there is no mutant "${name}"\n`);
   process.exitCode = EXIT_USAGE;

@@ -40,6 +40,8 @@ export const MUTANT_NAMES = [
   "hanging-puts",
   "hang",
   "slower",
+  "high-latency",
+  "low-capacity",
 ] as const;
 
 export type MutantName = (typeof MUTANT_NAMES)[number];

@@ -46,6 +46,8 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "failing-puts": null,
   "hanging-puts": null,
   hang: null,
-  // It keeps every promise: `faultline compare` finds it.
+  // These are correct and available: `faultline compare` finds them.
   slower: null,
+  "high-latency": null,
+  "low-capacity": null,
 };

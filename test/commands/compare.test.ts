@@ -15,9 +15,15 @@ const compare = (...words: readonly string[]): Faultline =>
   new Faultline(["compare", ...words, "--out", place.reports, "--seed", "7"]);
 
 for (const [name, cause] of [
-  ["skip-sync", /^BROKEN PROMISE {2}mutant:skip-sync acknowledges puts before they are synced: /m],
-  ["read-locally", /^BROKEN PROMISE {2}mutant:read-locally breaks a promise, linearizable: client \d+ read /m],
-  ["answer-early", /^BROKEN PROMISE {2}mutant:answer-early breaks a promise, linearizable: client \d+ read /m],
+  ["skip-sync", /^FAIL {2}mutant:skip-sync acknowledges puts before they are synced: /],
+  [
+    "read-locally",
+    /^FAIL {2}safety run of mutant:read-locally: Consistency violation \(linearizable\).*client \d+ read /s,
+  ],
+  [
+    "answer-early",
+    /^FAIL {2}safety run of mutant:answer-early: Consistency violation \(linearizable\).*client \d+ read /s,
+  ],
 ] as const)
   test(`mutant:${name} is compared with nothing: it breaks a promise`, async (t) => {
     if (name === "skip-sync" && !countsFlushes(place.folder)) return t.skip("this disk counts no flushes");
@@ -26,14 +32,14 @@ for (const [name, cause] of [
     const { code, stdout, stderr } = await compare(...words).ended;
     assert.equal(code, 2, stderr + stdout);
     assert.match(stdout, cause);
-    assert.match(stderr, new RegExp(`^::error title=faultline compare%3A mutant%3A${name}::`, "m"));
-    assert.match(readFileSync(junit, "utf8"), /failures="1" errors="1"/);
-    assert.match(readFileSync(markdown, "utf8"), new RegExp(`^### ❌ mutant:${name} `));
+    assert.match(stderr, new RegExp(`^::error title=.*safety run of mutant%3A${name}::`, "m"));
+    assert.match(readFileSync(junit, "utf8"), /failures="[1-9]"/);
+    assert.match(readFileSync(markdown, "utf8"), new RegExp(`^### ❌ FAIL: .*mutant:${name}\\b`));
     const folder = /^report {3}(.*)\/report\.html$/m.exec(stdout)?.[1] ?? "";
     const text = readFileSync(join(folder, COMPARISON_FILES.comparison), "utf8");
     const { pairs, exitCode } = JSON.parse(text) as Comparison;
     assert.deepEqual([pairs, exitCode], [[], 2]);
-    assert.match(readFileSync(join(folder, COMPARISON_FILES.page), "utf8"), /<span class="badge invalid">BROKEN</);
+    assert.match(readFileSync(join(folder, COMPARISON_FILES.page), "utf8"), /<span class="badge invalid">FAIL</);
     assert.equal(existsSync(join(folder, "data")), false);
   });
 
@@ -41,7 +47,7 @@ for (const words of [["ts", "ts"], ["--calibrate"]])
   test(`Ctrl-C leaves nothing behind: compare ${words.join(" ")}`, async () => {
     const before = existsSync(place.reports) ? readdirSync(place.reports) : [];
     const running = compare(...words);
-    await running.says(/how much it can do/);
+    await running.says(/measuring its capacity/);
     running.process.kill("SIGINT");
     const { code, stdout, stderr } = await running.ended;
     assert.deepEqual([code, stdout], [130, ""], stderr);
@@ -53,6 +59,8 @@ test("what cannot be compared is said in one line, before anything starts", asyn
     [["ts"], /^faultline compare: name two builds/],
     [["ts", "tss"], /^faultline compare: "tss" is not a target; write ts, /],
     [["ts", "endpoints=127.0.0.1"], /each run has a new cluster/],
+    [["ts", "ts", "--duration", "5m"], /lasts 1s to 1m/],
+    [["ts", "ts", "--label", "two\nlines"], /a label is one line/],
     [["ts", "ts", "--budget", "3m"], /a comparison takes 8m to 24h/],
     [["ts", "ts", "--limit", "put.stedy.p99 +10%"], /^--limit: .* did you mean put\.steady\.p99\?/],
     [["ts", "ts", "--limit", "put.steady.p99 +1%", "--limit", "put.steady.p99 +2%"], /has two limits/],

@@ -5,6 +5,7 @@ import { after, test } from "node:test";
 import { loadPlan } from "../../src/commands/plan-file.ts";
 import { readVerdict } from "../../src/harness/history/run-files.ts";
 import { MUTANTS } from "../../src/mutants/catalogue.ts";
+import { DELAYED } from "../../src/mutants/delayed.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
@@ -14,7 +15,7 @@ const place = new Workplace();
 after(() => place.remove());
 
 test("every mutant has its name, and every name its mutant", () => {
-  const names = [...MUTANTS.map(({ name }) => name), ...Object.keys(UNAVAILABLE), "slower"];
+  const names = [...MUTANTS.map(({ name }) => name), ...Object.keys(UNAVAILABLE), ...Object.keys(DELAYED), "slower"];
   assert.deepEqual(names.sort(), [...MUTANT_NAMES].sort());
 });
 

@@ -5,6 +5,7 @@ import { after, test } from "node:test";
 import { isRunning } from "../../src/harness/cluster/identity.ts";
 import { readRegistry } from "../../src/harness/cluster/registry.ts";
 import { readEvents, readPlan, readSamples, readVerdict } from "../../src/harness/history/run-files.ts";
+import type { Samples } from "../../src/harness/model/samples.ts";
 import { whyNot } from "../support/etcd-server.ts";
 import { faultline, Workplace } from "../support/faultline.ts";
 
@@ -23,13 +24,16 @@ test("two runs side by side: each proves the partition and leaves a report, file
   const place = workplace();
   const [first, second] = await Promise.all([
     place.run("--seed", "7", "--rate", "150", "--members", "3").ended,
-    place.run("--json").ended,
+    place.run("--json", "--label", "rc1").ended,
   ]);
   assert.equal(first.code, 0, first.stderr + first.stdout);
   assert.equal(second.code, 0, second.stderr + second.stdout);
   assert.match(first.stdout, /^VERDICT PASS {2}Every promise was kept/m);
   assert.match(first.stdout, /^repeat .* --rate 150 --members 3 --seed 7 --out \S+$/m);
   assert.equal((JSON.parse(second.stdout) as { verdict: { verdict: string } }).verdict.verdict, "valid");
+  assert.match(first.stdout, /^build {4}\d+\.\d+\.\d+/m);
+  const { build, label, faultlineVersion } = (JSON.parse(second.stdout) as { samples: Samples }).samples.environment;
+  assert.deepEqual([build?.version, label], [faultlineVersion, "rc1"]);
   for (const run of place.runs()) {
     for (const name of [
       "plan.json",

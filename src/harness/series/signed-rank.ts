@@ -14,33 +14,34 @@ export interface Estimate {
 /**
  * Where the middle of a symmetric distribution lies, from 1 to 50 independent values of it, with the interval of Wilcoxon's signed-rank
  * test, exact at any size (Hollander and Wolfe, Nonparametric Statistical Methods, section 3.3). `tail` is the probability with which
- * each end may err.
+ * the lower end may err, `highTail` that of the upper end.
  */
-export function estimateMiddle(values: readonly number[], tail: number): Estimate {
+export function estimateMiddle(values: readonly number[], tail: number, highTail: number = tail): Estimate {
   const { length } = values;
   assert(length >= 1 && length <= VALUES_MAX, "1 to 50 values", { length });
-  assert(tail > 0 && tail < 0.5, "a tail is a probability below a half", { tail });
+  for (const one of [tail, highTail]) assert(one > 0 && one < 0.5, "a tail is a probability below a half", { one });
   const means = walshAverages(values);
   const middle = (means.length - 1) / 2;
   const median = ((means[Math.floor(middle)] as number) + (means[Math.ceil(middle)] as number)) / 2;
-  const outside = criticalRank(length, tail);
-  const at = (index: number, otherwise: number): number => (outside === 0 ? otherwise : (means[index] as number));
+  const ways = sumsOfRanks(length);
+  const [below, above] = [criticalRank(ways, tail * 2 ** length), criticalRank(ways, highTail * 2 ** length)];
   return {
     median,
-    low: at(outside - 1, Number.NEGATIVE_INFINITY),
-    high: at(means.length - outside, Number.POSITIVE_INFINITY),
+    low: means[below - 1] ?? Number.NEGATIVE_INFINITY,
+    high: means[means.length - above] ?? Number.POSITIVE_INFINITY,
   };
 }
 
 /** The mean of each pair of values, each value with itself included, ascending. */
-function walshAverages(values: readonly number[]): readonly number[] {
-  return values.flatMap((a, i) => values.slice(i).map((b) => (a + b) / 2)).sort((a, b) => a - b);
+function walshAverages(values: readonly number[]): Float64Array {
+  const means = new Float64Array((values.length * (values.length + 1)) / 2);
+  let next = 0;
+  for (const [i, a] of values.entries()) for (const b of values.slice(i)) means[next++] = (a + b) / 2;
+  return means.sort();
 }
 
-/** How many sums of ranks, from 0 on, have together at most this probability when nothing differs. */
-function criticalRank(count: number, tail: number): number {
-  const ways = sumsOfRanks(count);
-  const allowed = tail * 2 ** count;
+/** How many sums of ranks, from 0 on, arise in at most `allowed` ways together. */
+function criticalRank(ways: readonly number[], allowed: number): number {
   let sum = 0;
   let rank = 0;
   while (sum + (ways[rank] as number) <= allowed) {

@@ -1,3 +1,4 @@
+/** Runs that are measured and watched for crashes and liveness, without a history or consistency checks. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../../base/assert.ts";
@@ -6,25 +7,36 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { figuresOf } from "../../figures/figures.ts";
 import { samplesOf } from "../../figures/samples.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
+import type { RunEvent } from "../../model/events.ts";
 import type { Figure } from "../../model/figure.ts";
-import type { Plan } from "../../model/plan.ts";
+import { type Evidence, statusOf } from "../../model/outcome.ts";
+import type { Phase, Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
+import { RUN_SUBJECT } from "../../model/verdict.ts";
 import { RunError } from "../../run/error.ts";
 import type { Interruption, Progress } from "../../run/handed-in.ts";
 import { Journal } from "../../run/journal.ts";
 import { launchMembers, type Subject } from "../../run/launch.ts";
 import { type LoadResult, runLoad } from "../../run/load.ts";
 import type { Runtime } from "../../run/runtime.ts";
+import { noWorkIn } from "./work.ts";
 
 /** Every figure of a run that nothing was checked in. */
 export function measuredIn(samples: Samples): readonly Figure[] {
   return figuresOf(samples, { staleness: [] });
 }
 
-/**
- * Runs that are only measured: no history is written and nothing is checked. One cluster at a time lives in the bench's folder, where a
- * later start finds what a killed one has left.
- */
+export interface Loaded {
+  /** Why the run is no valid measurement: a crash or a liveness failure, or something inconclusive. */
+  readonly reasons: readonly Evidence[];
+  /** Of the open-loop phases. Null if a crash kept the load from running. */
+  readonly samples: Samples | null;
+  /** Successful requests per second in the measured closed-loop phase. */
+  readonly capacityPerSecond: number;
+  readonly durationMs: number;
+}
+
+/** One cluster at a time lives in the bench's folder, where a later start sweeps up what a killed one has left. */
 export class Bench {
   readonly folder: string;
   readonly #interruption: Interruption;
@@ -48,8 +60,11 @@ export class Bench {
     }
   }
 
-  /** Puts the plan's load on the cluster that was launched for it. Rejects with `RunError` when a member ends by itself, or when interrupted. */
-  async load(show: (text: string) => void): Promise<Samples> {
+  /**
+   * Puts the plan's load on the cluster that was launched for it, recording `percentiles` beside the standard ones.
+   * Rejects as `runLoad` does unless a member crashed, and with `RunError` when interrupted.
+   */
+  async load(show: (text: string) => void, percentiles: readonly number[] = []): Promise<Loaded> {
     const [subject, journal] = [this.#subject, this.#journal];
     assert(subject !== null && journal !== null, "a cluster is launched before its load");
     const { plan, machine, description, cluster } = subject;
@@ -58,13 +73,13 @@ export class Bench {
     let load: LoadResult;
     try {
       load = await runLoad(context);
+    } catch (error) {
+      if (!journal.events.some(({ kind }) => kind === "member-exited")) throw error;
+      return { ...this.#ended(journal, []), samples: null, capacityPerSecond: 0 };
     } finally {
       this.throwIfInterrupted();
     }
-    const { events } = journal;
-    const ended = events.find((event) => event.kind === "member-exited");
-    if (ended !== undefined)
-      throw new RunError(`${ended.member} of ${description} ended by itself: see ${this.folder}/logs`, "gate");
+    const { operations, watchEvents } = load.driver.recorder;
     const measured = {
       run: "",
       command: "",
@@ -72,16 +87,42 @@ export class Bench {
       durationNs: journal.nowNs(),
       environment: { ...machine, faultlineVersion: "", target: description, proxy: cluster.proxyVersion },
       unsent: load.unsent,
-      phases: plan.phases,
-      events,
+      events: journal.events,
       cpu: load.cpu,
+      percentiles,
     };
-    this.#remove(RUN_FILES.logs);
-    const { operations, watchEvents } = load.driver.recorder;
-    return samplesOf(measured, operations, watchEvents);
+    // Apart, so that the saturated closed loop stays out of the metrics of the whole run.
+    const samplesIn = (kind: Phase["loop"]["kind"]): Samples => {
+      const phases = plan.phases.map((phase) => (phase.loop.kind === kind ? phase : { ...phase, measured: false }));
+      return samplesOf({ ...measured, phases }, operations, watchEvents);
+    };
+    const [open, closed] = [samplesIn("open"), samplesIn("closed")];
+    const idle = noWorkIn(open) ?? noWorkIn(closed);
+    const liveness: readonly Evidence[] =
+      idle === null ? [] : [{ subject: RUN_SUBJECT, kind: "liveness", summary: idle }];
+    return {
+      ...this.#ended(journal, liveness),
+      samples: open,
+      capacityPerSecond: closed.total?.requests?.perSecond ?? 0,
+    };
   }
 
-  /** Removes the cluster and its data; the logs of one that ended by itself stay. */
+  /** Keeps the members' logs only after a failure. */
+  #ended(journal: Journal, liveness: readonly Evidence[]): Pick<Loaded, "reasons" | "durationMs"> {
+    const { events } = journal;
+    const broken = events.flatMap((event) => (event.kind === "harness-broke" ? [event.reason] : []));
+    // Requests that a dead proxy lost say nothing about the store.
+    const served =
+      broken.length === 0
+        ? liveness
+        : broken.map((summary) => ({ subject: RUN_SUBJECT, kind: "environment", summary }) as const);
+    const details = [`logs: ${join(this.folder, RUN_FILES.logs)}`];
+    const reasons = [...events.flatMap(crashEvidence), ...served].map((one) => ({ ...one, details }));
+    if (!reasons.some(({ kind }) => statusOf(kind) === "FAIL")) this.#remove(RUN_FILES.logs);
+    return { reasons, durationMs: journal.nowNs() / 1e6 };
+  }
+
+  /** Removes the cluster and its data; the logs of a failed run stay. */
   async end(): Promise<void> {
     await this.#subject?.cluster.stop();
     this.#subject = null;
@@ -102,6 +143,13 @@ export class Bench {
   #remove(name: string): void {
     rmSync(join(this.folder, name), { recursive: true, force: true });
   }
+}
+
+/** No fault is injected here, so every exit is a crash. */
+function crashEvidence(event: RunEvent): readonly Evidence[] {
+  if (event.kind !== "member-exited") return [];
+  const cause = event.reason ?? event.signal ?? `exit code ${event.code}`;
+  return [{ subject: RUN_SUBJECT, kind: "crash", summary: `${event.member} crashed (${cause})` }];
 }
 
 function silent(show: (text: string) => void): Progress {

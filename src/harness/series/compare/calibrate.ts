@@ -1,22 +1,24 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
+import { statusOf } from "../../model/outcome.ts";
 import type { LaunchedTarget } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { isEnvironmental } from "../../run/runtime.ts";
-import { Bench, measuredIn } from "./bench.ts";
+import { Bench, type Loaded, measuredIn } from "./bench.ts";
 import { type Calibration, calibrationOf, type Round } from "./calibration.ts";
 import { Duet } from "./duet.ts";
 import { type Found, findBuild, soloOf } from "./know.ts";
-import { capacityOf, capacityPlan, fixedRate, measuredMs, steadyPlan } from "./load.ts";
+import { cpuMetric } from "./limits.ts";
+import { capacityPlan, fixedRate, MEASURED_MS, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
 
 export interface CalibrateOptions
-  extends Pick<CompareOptions, "plan" | "phase" | "seed" | "reportsDir" | "environment" | "progress" | "interruption"> {
-  /** CPU a request. */
-  readonly figure: string;
+  extends Pick<
+    CompareOptions,
+    "plan" | "phase" | "durationMs" | "seed" | "reportsDir" | "environment" | "progress" | "interruption"
+  > {
   readonly budgetMs: number;
 }
 
@@ -46,7 +48,8 @@ export async function calibrate(options: CalibrateOptions): Promise<Calibration>
 }
 
 async function measureRounds(options: CalibrateOptions, folder: string, rounds: Round[]): Promise<void> {
-  const { plan, phase, seed, progress, interruption, figure, budgetMs } = options;
+  const { plan, phase, seed, progress, interruption, durationMs = MEASURED_MS, budgetMs } = options;
+  const figure = cpuMetric(phase);
   const startMs = performance.now();
   const find = (text: string, target: LaunchedTarget): Promise<Found> => findBuild({ text, target }, options);
   const ts = await find("ts", { kind: "ts" });
@@ -56,15 +59,16 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
   void interruption.again.then(() => {
     for (const one of [bench, duet]) one.kill();
   });
-  progress.say(`${slower.text}: how much it can do`);
-  const most = { ...capacityPlan(plan, phase), target: slower.target, seed };
-  const { samples } = await soloOf(bench, slower.runtime, most, (state) => progress.show(state));
-  const rate = fixedRate(phase, [capacityOf(samples)]);
-  const load = steadyPlan(plan, phase, rate, measuredMs(phase, rate, [figure]));
+  progress.say(`${slower.text}: measuring its capacity`);
+  const most = { ...capacityPlan(plan, phase, durationMs), target: slower.target, seed };
+  const solo = await soloOf(bench, slower.runtime, most, (state) => progress.show(state));
+  const rate = fixedRate(phase, [unlessFailed(solo).capacityPerSecond]);
+  const load = pairPlan(plan, phase, rate, durationMs);
   progress.say(`rounds of two pairs at ${rate} requests a second`);
   const prng = new Prng(seed);
-  const valueIn = (one: Samples): number => {
-    const value = measuredIn(one).find(({ name }) => name === figure)?.value;
+  const valueIn = (run: Loaded): number => {
+    const { samples } = unlessFailed(run);
+    const value = (samples === null ? [] : measuredIn(samples)).find(({ name }) => name === figure)?.value;
     if (value === undefined) throw new RunError(`${figure} cannot be measured on this machine`, "environment");
     return value;
   };
@@ -87,4 +91,10 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
     rounds.push({ unchanged: await changeTo(ts), slower: await changeTo(slower) });
     writeFileSync(join(folder, FILE), `${JSON.stringify({ version: 1, figure, rate, rounds }, null, 2)}\n`);
   }
+}
+
+function unlessFailed(run: Loaded): Loaded {
+  const failure = run.reasons.find(({ kind }) => statusOf(kind) === "FAIL");
+  if (failure !== undefined) throw new RunError([failure.summary, ...(failure.details ?? [])].join("; "), "gate");
+  return run;
 }

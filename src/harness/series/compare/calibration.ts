@@ -1,7 +1,7 @@
 import { assert } from "../../../base/assert.ts";
 import { Prng } from "../../../base/prng.ts";
 import type { Change } from "./comparison.ts";
-import { changeOf, judgeChange, tailOf } from "./judge.ts";
+import { changeOf, judgeChange, tailsOf } from "./judge.ts";
 import { plannedLooks } from "./schedule.ts";
 
 /** By what share CPU a request changed between a build and itself, and between it and the same with a tenth more CPU a request. */
@@ -25,18 +25,18 @@ export interface Calibration {
 const BUDGET_MS = 15 * 60_000;
 const DRAWS = 1000;
 const SHARE_WANTED = 0.9;
-const LIMIT = { text: "", figure: "cpu", share: 0.05 };
+const LIMIT = { text: "", figure: "cpu", share: 0.05, required: true };
 
 /** What comparisons would say on this machine: drawn again and again from the rounds that it was measured by (bootstrap). */
 export function calibrationOf(rounds: readonly Round[], seed: number): Calibration {
   assert(rounds.length >= 2, "two rounds at the least tell how they differ", { rounds: rounds.length });
   const looks = plannedLooks(BUDGET_MS);
   const count = looks.at(-1) as number;
-  const tail = tailOf(looks.length, 1);
+  const tails = tailsOf(LIMIT, [LIMIT], looks.length);
   const prng = new Prng(seed);
   const changes = (which: keyof Round, from: readonly Round[]): Change => {
     const pairs = from.map((round) => ({ first: "a", seed: 0, a: { cpu: 1 }, b: { cpu: 1 + round[which] } }) as const);
-    return changeOf(pairs, "cpu", "ns", tail);
+    return changeOf(pairs, "cpu", "ns", tails);
   };
   const unchanged = changes("unchanged", rounds);
   const highs: number[] = [];

@@ -1,30 +1,35 @@
+/** Leads a comparison: qualifies both builds, measures pairs until it is decided, and writes its folder. */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
+import { judgeRunThresholds, percentilesIn } from "../../figures/thresholds.ts";
+import { LoadError } from "../../load/kind.ts";
 import type { FigureUnit } from "../../model/figure.ts";
+import { type Evidence, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { isEnvironmental } from "../../run/runtime.ts";
 import { Bench, measuredIn } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
-import { conclude, judgePairs } from "./conclude.ts";
+import { conclude, type Findings, isDecided } from "./conclude.ts";
 import { Duet } from "./duet.ts";
-import { type Found, findBuild, knowBuild, untried } from "./know.ts";
-import { fixedRate, measuredMs, steadyPlan } from "./load.ts";
+import { type Found, failuresIn, findBuild, knowBuild, untried } from "./know.ts";
+import { capacityMetric } from "./limits.ts";
+import { fixedRate, measuredMs, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
 import { comparisonPage } from "./page.ts";
 import { PAIR_MS, plannedLooks } from "./schedule.ts";
+import { namesOf } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
 /**
- * Compares two builds: first whether each keeps its promises, then, in pairs of runs, what they cost. Leaves a folder with
- * comparison.json and a page. Rejects with `RunError` when a build cannot be had or launched, when a member ends by itself, and when it is
+ * Compares two builds and leaves a folder with comparison.json and a report. A crash, hang or violation in any run ends
+ * it with that outcome. Rejects with `RunError` when a build cannot be found, launched or connected to, and when it is
  * interrupted before the first pair.
- *
- *   const { exitCode, headline, judged } = await compare({ a: { text: "ts=LAST", target }, b: ..., plan, phase: comparedPhase(plan), ... })
  */
 export async function compare(options: CompareOptions): Promise<Comparison> {
   const comparing = new Comparing(options);
@@ -39,7 +44,11 @@ class Comparing {
   readonly #startedAt = new Date();
   readonly #startMs: number = performance.now();
   readonly #prng: Prng;
+  readonly #names: readonly [string, string];
+  readonly #evidence: Evidence[] = [];
   readonly #pairs: Pair[] = [];
+  readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
+  #pairsMs = 0;
   /** Of all figures that any run had. */
   readonly #units = new Map<string, FigureUnit>();
   #run = "";
@@ -48,6 +57,7 @@ class Comparing {
   constructor(options: CompareOptions) {
     this.#options = options;
     this.#prng = new Prng(options.seed);
+    this.#names = namesOf({ a: { target: options.a.text }, b: { target: options.b.text } });
   }
 
   async go(): Promise<Comparison> {
@@ -60,9 +70,14 @@ class Comparing {
       const bench = new Bench(this.#folder, interruption);
       const duet = new Duet(this.#folder, interruption);
       this.#benches = [bench, duet];
-      const know = (found: Found): Promise<Build> => knowBuild(found, bench, this.#drawSeed(), options);
-      const known = await know(a);
-      const builds = { a: known, b: known.promises.verdict === "kept" ? await know(b) : untried(b) };
+      const know = async (found: Found, name: string, label?: string): Promise<Build> => {
+        const { build, evidence } = await knowBuild({ ...found, name, label, seed: this.#drawSeed() }, bench, options);
+        this.#evidence.push(...evidence);
+        return build;
+      };
+      const known = await know(a, this.#names[0]);
+      const isKept = known.promises.verdict === "kept";
+      const builds = { a: known, b: isKept ? await know(b, this.#names[1], options.label) : untried(b) };
       if (builds.b.promises.verdict !== "kept") return this.#end(builds, 0);
       const capacities = [builds.a, builds.b].map(({ capacityPerSecond }) => capacityPerSecond as number);
       const rate = fixedRate(this.#options.phase, capacities);
@@ -70,7 +85,7 @@ class Comparing {
       return this.#end(builds, rate);
     } catch (error) {
       if (this.#run !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
-      throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
+      throw isEnvironmental(error) || error instanceof LoadError ? new RunError(error.message, "environment") : error;
     }
   }
 
@@ -82,59 +97,94 @@ class Comparing {
     return join(this.#options.reportsDir, this.#run);
   }
 
-  /** Pair after pair, until what is judged is decided or the time is over. */
+  /** Pair after pair, until the comparison is decided, a run fails or the budget is spent. */
   async #measure(duet: Duet, builds: Readonly<Record<"a" | "b", Found>>, rate: number): Promise<void> {
-    const { plan, phase, limits, budgetMs, progress, interruption } = this.#options;
+    const { plan, phase, limits, durationMs, budgetMs, progress, interruption } = this.#options;
     const looks = plannedLooks(budgetMs);
     const most = looks.at(-1) as number;
-    const figures = limits.map(({ figure }) => figure);
-    const load = steadyPlan(plan, phase, rate, measuredMs(phase, rate, figures));
+    const required = limits.filter(({ required }) => required).map(({ figure }) => figure);
+    const load = pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, required));
     const startMs = performance.now();
-    progress.say(`${most} pairs at the most, at ${rate} requests a second`);
-    while (this.#pairs.length < most) {
+    progress.say(`up to ${most} pairs at ${rate} requests per second`);
+    for (let played = 0; this.#pairs.length < most; played++) {
       const done = this.#pairs.length;
-      const pairMs = done === 0 ? PAIR_MS : (performance.now() - startMs) / done;
-      if (done > 0 && performance.now() - this.#startMs + pairMs / 2 > budgetMs) return;
+      const pairMs = played === 0 ? PAIR_MS : this.#pairsMs / played;
+      if (played > 0 && performance.now() - this.#startMs + pairMs / 2 > budgetMs) return;
       const leftMs = Math.min((most - done) * pairMs, budgetMs - (performance.now() - this.#startMs));
       const left = `${Math.ceil(Math.max(leftMs, pairMs) / 60_000)} min left`;
       const show = (state: string): void => progress.show(`pair ${done + 1} of ${most}, ${left}: ${state}`);
       try {
-        this.#pairs.push(await this.#pair(duet, builds, load, show));
+        const end = await this.#pair(duet, builds, load, `pair ${played + 1}`, show);
+        if (end === "failed" || (end === "measured" && isDecided(this.#findings(), looks.includes(done + 1)))) return;
       } catch (error) {
         if (interruption.by === null || done === 0) throw error;
         return;
+      } finally {
+        this.#pairsMs = performance.now() - startMs;
       }
-      if (looks.includes(done + 1) && this.#isDecided()) return;
     }
   }
 
+  /** A pair that the host spoiled is discarded with a warning; a failure never is. */
   async #pair(
     duet: Duet,
     builds: Readonly<Record<"a" | "b", Found>>,
     load: Plan,
+    subject: string,
     show: (state: string) => void,
-  ): Promise<Pair> {
+  ): Promise<"measured" | "discarded" | "failed"> {
+    const { limits, thresholds } = this.#options;
     // The same seed for both: the same keys, values and arrivals.
     const seed = this.#drawSeed();
     const first = this.#prng.pick(["a", "b"] as const);
-    const { a, b } = await duet.play(builds, { ...load, seed }, first, show);
-    return { first, seed, a: this.#figures(a), b: this.#figures(b) };
+    const { a, b } = await duet.play(builds, { ...load, seed }, first, show, percentilesIn([...limits, ...thresholds]));
+    const failures = [a, b].flatMap((run, i) => failuresIn(run, `${subject}, run of ${this.#names[i]}`));
+    this.#evidence.push(...failures);
+    if (failures.length > 0 || a.samples === null || b.samples === null) return "failed";
+    const [doubt] = [...a.reasons, ...b.reasons];
+    if (doubt !== undefined) {
+      this.#evidence.push({ subject, kind: "warning", summary: `${subject} was discarded: ${doubt.summary}` });
+      return "discarded";
+    }
+    this.#pairs.push({
+      first,
+      seed,
+      a: this.#metrics(a.samples, a.capacityPerSecond),
+      b: this.#metrics(b.samples, b.capacityPerSecond),
+    });
+    this.#thresholdRuns.push(judgeRunThresholds(thresholds, b.samples, { staleness: [] }));
+    return "measured";
   }
 
-  #figures(samples: Samples): Measured {
-    const figures = measuredIn(samples);
-    for (const { name, unit } of figures) this.#units.set(name, unit);
-    return Object.fromEntries(figures.map(({ name, value }) => [name, value]));
+  #metrics(samples: Samples, capacityPerSecond: number): Measured {
+    const capacity = {
+      name: capacityMetric(this.#options.phase),
+      value: capacityPerSecond,
+      unit: "per-second",
+    } as const;
+    const metrics = [...measuredIn(samples), capacity];
+    for (const { name, unit } of metrics) this.#units.set(name, unit);
+    return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
   }
 
-  #isDecided(): boolean {
-    const { limits, budgetMs } = this.#options;
-    const judged = judgePairs({ pairs: this.#pairs, units: this.#units, looks: plannedLooks(budgetMs).length, limits });
-    return judged.some(({ decision }) => decision === "fail") || judged.every(({ decision }) => decision === "pass");
+  #findings(): Findings {
+    const { phase, limits, thresholds, budgetMs, interruption } = this.#options;
+    return {
+      names: this.#names,
+      phase: phase.name,
+      limits,
+      thresholds,
+      looks: plannedLooks(budgetMs).length,
+      evidence: [...this.#evidence, ...interruptEvidence("comparison", interruption.by)],
+      pairs: this.#pairs,
+      thresholdRuns: this.#thresholdRuns,
+      units: this.#units,
+      pairsMs: this.#pairsMs,
+    };
   }
 
   #end(builds: Pick<Comparison, "a" | "b">, ratePerSecond: number): Comparison {
-    const { limits, thresholds, budgetMs, plan, seed, command, interruption } = this.#options;
+    const { budgetMs, plan, seed, command, label, interruption } = this.#options;
     const looks = plannedLooks(budgetMs);
     const comparison: Comparison = {
       version: 1,
@@ -145,10 +195,11 @@ class Comparing {
       plan: plan.name,
       seed,
       ...builds,
+      ...(label === undefined ? {} : { label }),
       ratePerSecond,
       looks,
       pairs: this.#pairs,
-      ...conclude({ pairs: this.#pairs, units: this.#units, looks: looks.length, limits }, builds, thresholds),
+      ...conclude(this.#findings()),
       interrupted: interruption.by !== null,
     };
     writeFileSync(join(this.#folder, COMPARISON_FILES.comparison), `${JSON.stringify(comparison, null, 2)}\n`);

@@ -1,4 +1,6 @@
+import type { BuildIdentity } from "../../model/build.ts";
 import type { Figure } from "../../model/figure.ts";
+import type { Outcome } from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 
 /**
@@ -12,8 +14,10 @@ export interface Limit {
   readonly text: string;
   /** `Figure.name`. */
   readonly figure: string;
-  /** 0.1: a tenth more. */
+  /** 0.1: a tenth more. Negative where less is worse. */
   readonly share: number;
+  /** Left undecided, a required limit makes the comparison inconclusive; any other is a warning. */
+  readonly required: boolean;
 }
 
 /** One build in one run: what it measured, by the figure's name. */
@@ -50,16 +54,18 @@ export interface Change {
 export interface JudgedChange extends Change {
   readonly limit: Limit;
   readonly decision: Decision;
+  /** It fails because B was several times worse in every pair (`LARGE`), whatever the interval says. */
+  readonly large: boolean;
   /** How many more pairs are likely to decide it; null where it is decided, or no number would. */
   readonly pairsNeeded: number | null;
 }
 
 /** Whether a build may be compared at all. */
 export interface Promises {
-  /** `kept` and `broken` are proven; `unknown` is neither. */
+  /** `broken`: a consistency violation. `unknown`: anything else but a pass, a crash included. */
   readonly verdict: "kept" | "broken" | "unknown";
   readonly headline: string;
-  /** Of the run that cut its leader off; null when it did not come to that. */
+  /** The folder of its safety run; null if that did not run. */
   readonly run: string | null;
   /** In what share of puts, one at a time, the machine's disks were flushed before the answer: 1 is a must. Null where the disk counts none. */
   readonly flushed: number | null;
@@ -70,6 +76,7 @@ export interface Build {
   readonly target: string;
   /** What it is: "etcd-ts 0.1.0 (f09421d)". */
   readonly label: string;
+  readonly build: BuildIdentity;
   readonly promises: Promises;
   /** Operations a second, as many as it can. */
   readonly capacityPerSecond: number | null;
@@ -86,6 +93,8 @@ export interface Comparison {
   readonly seed: number;
   readonly a: Build;
   readonly b: Build;
+  /** From `--label`: the user's name for B. */
+  readonly label?: string;
   /** The same for every run. */
   readonly ratePerSecond: number;
   /** After how many pairs it is looked what they say. */
@@ -97,6 +106,7 @@ export interface Comparison {
   readonly others: readonly Change[];
   /** Of B, by the median of its runs. */
   readonly thresholds: readonly ThresholdResult[];
+  readonly outcome: Outcome;
   readonly headline: string;
   /** See model/exit.ts. */
   readonly exitCode: number;

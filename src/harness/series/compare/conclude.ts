@@ -1,95 +1,147 @@
+/** Turns what a comparison has found into evidence, and that into its outcome. Pure. */
 import { judgeThresholds } from "../../figures/thresholds.ts";
-import { EXIT } from "../../model/exit.ts";
-import type { Figure, FigureUnit } from "../../model/figure.ts";
+import { type FigureUnit, splitMetricName, WHOLE_RUN } from "../../model/figure.ts";
+import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
+import { thresholdSubject } from "../../model/verdict.ts";
+import { thresholdEvidence } from "../../run/gate.ts";
 import type { Change, Comparison, JudgedChange, Limit, Pair } from "./comparison.ts";
-import { changeOf, judgeChange, medianOf, tailOf } from "./judge.ts";
-import { changeText, namesOf, neededText } from "./text.ts";
+import { changeOf, isLarge, judgeLimits, medianOf } from "./judge.ts";
+import { safetySubject } from "./safety.ts";
+import { changeText, neededText, signed } from "./text.ts";
+import { judgeWork, WORK_SUBJECT } from "./work.ts";
 
-export interface Pairs {
-  readonly pairs: readonly Pair[];
-  /** Of all figures that any run had. */
-  readonly units: ReadonlyMap<string, FigureUnit>;
-  /** How many are planned. */
-  readonly looks: number;
+export interface Findings {
+  /** Of A and B: see `namesOf`. */
+  readonly names: readonly [string, string];
+  /** The name of the compared phase. */
+  readonly phase: string;
   readonly limits: readonly Limit[];
+  readonly thresholds: readonly Threshold[];
+  /** How many looks are planned. */
+  readonly looks: number;
+  /** Of single runs (safety, crashes, liveness), and of a signal. */
+  readonly evidence: readonly Evidence[];
+  readonly pairs: readonly Pair[];
+  /** The thresholds' results in each of B's runs. */
+  readonly thresholdRuns: readonly (readonly ThresholdResult[])[];
+  /** Of every metric that any run had. */
+  readonly units: ReadonlyMap<string, FigureUnit>;
+  /** How long the pairs took. */
+  readonly pairsMs: number;
 }
 
-/** What is said of a figure that decides nothing errs in so many cases at each end. */
-const OTHERS_TAIL = 0.01;
+export type Conclusion = Pick<Comparison, "judged" | "others" | "thresholds" | "outcome" | "headline" | "exitCode">;
 
-export function judgePairs({ pairs, units, looks, limits }: Pairs): readonly JudgedChange[] {
-  const tail = tailOf(looks, limits.length);
-  return limits.map((limit) =>
-    judgeChange(changeOf(pairs, limit.figure, units.get(limit.figure) ?? "ns", tail), limit),
+/** The error probability at each end of the interval of a metric without a limit. */
+const OTHERS_TAILS = { low: 0.01, high: 0.01 } as const;
+/** Stands for everything that is missing when no pair was measured. */
+const PERFORMANCE_SUBJECT = "performance";
+
+export function conclude(findings: Findings): Conclusion {
+  const { names, phase, pairs, units, limits } = findings;
+  const safety = names.map(safetySubject);
+  if (pairs.length === 0) {
+    const outcome = decideOutcome([...safety, PERFORMANCE_SUBJECT], findings.evidence);
+    return { judged: [], others: [], thresholds: [], ...announced(outcome, [], names) };
+  }
+  const judged = judgeLimits(pairs, limits, units, findings.looks);
+  const thresholds = findings.thresholds.map((one, i) =>
+    overRuns(
+      one,
+      findings.thresholdRuns.flatMap((run) => run[i] ?? []),
+    ),
   );
+  const outcome = decideOutcome(
+    [
+      ...safety,
+      WORK_SUBJECT,
+      ...limits.filter(({ required }) => required).map(limitSubject),
+      ...thresholds.map(({ text }) => thresholdSubject(text)),
+    ],
+    [
+      ...findings.evidence,
+      // The pairs' time is counted once, here: all metrics come from the same runs.
+      ...judgeWork(pairs, phase, names).map((one, i) => (i === 0 ? { ...one, durationMs: findings.pairsMs } : one)),
+      ...judged.map((one) => changeEvidence(one, names)),
+      ...thresholds.map(thresholdEvidence),
+    ],
+  );
+  return { judged, others: othersOf(findings), thresholds, ...announced(outcome, judged, names) };
 }
 
-/** All that follows from what was measured, and from whether promises are kept. */
-export function conclude(
-  measured: Pairs,
-  builds: Pick<Comparison, "a" | "b">,
-  limitsOfB: readonly Threshold[],
-): Pick<Comparison, "judged" | "others" | "thresholds" | "headline" | "exitCode"> {
-  const { pairs, units, limits } = measured;
-  const judged = pairs.length === 0 ? [] : judgePairs(measured);
-  const others = [...units].flatMap(([figure, unit]): Change[] => {
-    // How much was asked for is the same on both sides.
-    if (unit === "per-second" || limits.some((limit) => limit.figure === figure)) return [];
-    const change = changeOf(pairs, figure, unit, OTHERS_TAIL);
+/** Whether to stop after the latest pair. Between planned looks only a large regression ends a comparison. */
+export function isDecided(findings: Findings, isLook: boolean): boolean {
+  const { pairs, limits, units, looks, phase, names } = findings;
+  if (!isLook) return limits.some((limit) => isLarge(pairs, limit));
+  const judged = judgeLimits(pairs, limits, units, looks);
+  const work = judgeWork(pairs, phase, names).map(({ kind }) => statusOf(kind));
+  if (work.includes("FAIL") || judged.some(({ decision }) => decision === "fail")) return true;
+  // More pairs cannot decide a default metric that no run has, such as a p99 at a low rate.
+  const isOpen = (one: JudgedChange): boolean => one.decision !== "pass" && (one.limit.required || one.pairs > 0);
+  return !work.includes("INCONCLUSIVE") && !judged.some(isOpen);
+}
+
+function limitSubject({ text }: Limit): string {
+  return `limit ${text}`;
+}
+
+function changeEvidence(change: JudgedChange, [a, b]: Findings["names"]): Evidence {
+  const [subject, text] = [limitSubject(change.limit), changeText(change)];
+  if (change.decision === "pass") return { subject, kind: "pass", summary: text };
+  if (change.decision === "fail") return { subject, kind: "regression", summary: `${regressionText(a, b)}: ${text}` };
+  const summary = `Not decided: ${text}${change.pairs === 0 ? "" : `: ${neededText(change)} would decide it`}`;
+  return { subject, kind: change.limit.required ? "inconclusive" : "warning", summary };
+}
+
+function regressionText(a: string, b: string): string {
+  return `Regression in ${b} against ${a}`;
+}
+
+function announced(
+  outcome: Outcome,
+  judged: readonly JudgedChange[],
+  [a, b]: Findings["names"],
+): Pick<Conclusion, "outcome" | "headline" | "exitCode"> {
+  const having = (decision: JudgedChange["decision"]): readonly JudgedChange[] =>
+    judged.filter((one) => one.decision === decision);
+  const [failed, undecided] = [having("fail"), having("inconclusive").map(({ figure }) => figure)];
+  const passed = having("pass").map(({ figure, median }) => `${figure} ${signed(median)}`);
+  const ifPassed = `No regression in ${b} against ${a}: ${passed.join(", ")}${undecided.length === 0 ? "" : `; not decided: ${undecided.join(", ")}`}`;
+  // What a failure left unmeasured is no further cause.
+  const causes = outcome.reasons.filter(({ kind }) => statusOf(kind) === outcome.status);
+  const headline = failed.some(({ limit }) => limitSubject(limit) === causes[0]?.subject)
+    ? `${regressionText(a, b)}: ${failed.map(changeText).join(", ")}`
+    : headlineOf({ ...outcome, reasons: causes }, ifPassed);
+  return { outcome, headline, exitCode: outcome.exitCode };
+}
+
+function othersOf({ pairs, units, limits }: Findings): readonly Change[] {
+  return [...units].flatMap(([figure, unit]): Change[] => {
+    // Throughput is the fixed rate on both sides, and the whole run is the one measured phase.
+    const { where, measure } = splitMetricName(figure) ?? {};
+    if (unit === "per-second" || (where === WHOLE_RUN && measure !== "outage")) return [];
+    if (limits.some((limit) => limit.figure === figure)) return [];
+    const change = changeOf(pairs, figure, unit, OTHERS_TAILS);
     return change.pairs === 0 ? [] : [change];
   });
-  const thresholds = pairs.length === 0 ? [] : judgeThresholds(limitsOfB, figuresOfB(pairs, units));
-  return { judged, others, thresholds, ...verdictOf(builds, judged, thresholds) };
 }
 
-/** What happened once counts; anything else is the middle of the runs. */
-function figuresOfB(pairs: readonly Pair[], units: Pairs["units"]): readonly Figure[] {
-  return [...units].flatMap(([name, unit]) => {
-    const values = pairs.flatMap(({ b }) => (b[name] === undefined ? [] : [b[name]]));
-    if (values.length === 0) return [];
-    const value = /\.(outage|longest|max)$/.test(name) ? Math.max(...values) : medianOf(values);
-    return [{ name, value, unit, samples: values.length, better: "lower" as const }];
-  });
-}
-
-function verdictOf(
-  builds: Pick<Comparison, "a" | "b">,
-  judged: readonly JudgedChange[],
-  thresholds: readonly ThresholdResult[],
-): Pick<Comparison, "headline" | "exitCode"> {
-  const [a, b] = namesOf(builds);
-  for (const [name, { promises }] of [
-    [a, builds.a],
-    [b, builds.b],
-  ] as const) {
-    if (promises.verdict === "kept") continue;
-    const isBroken = promises.verdict === "broken";
-    return isBroken
-      ? { exitCode: EXIT.safety, headline: `${name} ${promises.headline}` }
-      : {
-          exitCode: EXIT.inconclusive,
-          headline: `Whether ${name} keeps its promises is not proven: ${promises.headline}`,
-        };
-  }
-  const missed = thresholds.filter(({ verdict }) => verdict === "missed");
-  const failed = judged.filter(({ decision }) => decision === "fail");
-  const open = judged.filter(({ decision }) => decision === "inconclusive");
-  if (failed.length + missed.length > 0) {
-    const said = [
-      ...(failed.length > 0 ? [`${b} is slower than ${a}: ${failed.map(changeText).join(", ")}`] : []),
-      ...missed.map(({ text }) => `${b} misses ${text}`),
-    ];
-    return { exitCode: EXIT.gate, headline: said.join("; ") };
-  }
-  if (open.length > 0)
-    return { exitCode: EXIT.inconclusive, headline: `Not decided: ${open.map(openText).join(", ")}` };
-  const undecided = thresholds.filter(({ verdict }) => verdict === "inconclusive");
-  if (undecided.length > 0)
-    return { exitCode: EXIT.inconclusive, headline: `Not measured: ${undecided.map(({ text }) => text).join(", ")}` };
-  return { exitCode: EXIT.pass, headline: `${b} is not slower than ${a}: ${judged.map(changeText).join(", ")}` };
-}
-
-function openText(change: JudgedChange): string {
-  return `${changeText(change)}: ${neededText(change)} would decide it`;
+/** A threshold over B's runs: the worst run for an outage or a maximum, otherwise the median. */
+function overRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
+  const decided = runs.filter(({ verdict }) => verdict !== "inconclusive");
+  const [first] = decided;
+  if (first === undefined) return runs[0] ?? (judgeThresholds([threshold], [])[0] as ThresholdResult);
+  // A decided result without a value fell on a timeout.
+  const values = decided.map(({ value }) => value ?? Number.POSITIVE_INFINITY);
+  const value = /\.(outage|longest|max)$/.test(threshold.figure) ? Math.max(...values) : medianOf(values);
+  if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;
+  const figure = {
+    name: threshold.figure,
+    value,
+    unit: first.unit ?? "ns",
+    samples: values.length,
+    better: "lower",
+  } as const;
+  return judgeThresholds([threshold], [figure])[0] as ThresholdResult;
 }

@@ -1,10 +1,9 @@
 import { existsSync, readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
 import type { Interruption } from "../../run/handed-in.ts";
 import type { Runtime } from "../../run/runtime.ts";
-import { Bench } from "./bench.ts";
+import { Bench, type Loaded } from "./bench.ts";
 
 export interface Player {
   readonly runtime: Runtime;
@@ -32,7 +31,8 @@ export class Duet {
     load: Plan,
     first: "a" | "b",
     show: (text: string) => void,
-  ): Promise<{ readonly a: Samples; readonly b: Samples }> {
+    percentiles: readonly number[] = [],
+  ): Promise<{ readonly a: Loaded; readonly b: Loaded }> {
     const sides = [
       { bench: this.#a, ...players.a },
       { bench: this.#b, ...players.b },
@@ -40,12 +40,12 @@ export class Duet {
     const order = first === "a" ? sides : sides.toReversed();
     try {
       await all(order.map(({ bench, runtime, target }) => bench.launch(runtime, { ...load, target })));
-      const samples = await all(order.map(({ bench }, i) => bench.load(i === 0 ? show : () => {})));
-      const [a, b] = (first === "a" ? samples : samples.toReversed()) as [Samples, Samples];
+      const runs = await all(order.map(({ bench }, i) => bench.load(i === 0 ? show : () => {}, percentiles)));
+      const [a, b] = (first === "a" ? runs : runs.toReversed()) as [Loaded, Loaded];
       return { a, b };
     } finally {
       await all(sides.map(({ bench }) => bench.end()));
-      // Where a member ended by itself its log is left.
+      // A failed run leaves its logs.
       for (const { bench } of sides) if (isEmpty(bench.folder)) rmdirSync(bench.folder);
     }
   }

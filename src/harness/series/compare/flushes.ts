@@ -44,9 +44,13 @@ export function countsFlushes(folder: string): boolean {
 }
 
 /** Puts again and again, each after the answer to the one before, and returns in what share of them the disks were flushed meanwhile. */
-export async function flushedShare(put: () => Promise<unknown>, done: () => number): Promise<number> {
+export async function flushedShare(
+  put: () => Promise<unknown>,
+  done: () => number,
+  isTimeUp: () => boolean = () => false,
+): Promise<number> {
   let flushed = 0;
-  for (let puts = 1; puts <= PUTS; puts++) {
+  for (let puts = 1; puts <= PUTS && !isTimeUp(); puts++) {
     const before = done();
     await put();
     if (done() > before) flushed++;

@@ -1,20 +1,29 @@
+/** Qualifies one build for a comparison: its capacity, the sync probe and the safety run. */
+import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
+import { scaled } from "../../plan/scale.ts";
 import { memberFlags } from "../../run/others.ts";
 import { runPlan } from "../../run/run.ts";
 import { findRuntime, type Runtime } from "../../run/runtime.ts";
-import type { Bench } from "./bench.ts";
-import type { Build, Promises } from "./comparison.ts";
-import { capacityOf, capacityPlan } from "./load.ts";
+import type { Bench, Loaded } from "./bench.ts";
+import type { Build } from "./comparison.ts";
+import { capacityPlan, comparedPhase, MEASURED_MS, peakRate, sustainableRate } from "./load.ts";
 import type { AskedTarget, CompareOptions } from "./options.ts";
-import { promisesOf, syncsOf, unsynced } from "./promises.ts";
+import { promisesOf, runSafety, safetySubject } from "./safety.ts";
+import { syncsOf, unsynced } from "./syncs.ts";
 
 export interface Found extends AskedTarget {
   readonly runtime: Runtime;
 }
 
-/** A run that proved nothing, because its fault did nothing say, is tried once more. */
-const PROMISE_TRIES = 2;
+/** A found build in one comparison. */
+export interface Candidate extends Found {
+  /** See `namesOf`. */
+  readonly name: string;
+  /** Recorded with its safety run. */
+  readonly label?: string | undefined;
+  readonly seed: number;
+}
 
 /** Rejects as `findRuntime` does. */
 export async function findBuild(
@@ -28,70 +37,101 @@ export async function findBuild(
   return { ...asked, runtime: await findRuntime(wanted, reportsDir) };
 }
 
-/** Whether a build keeps its promises, and how much it can do. What comes after a broken promise is left out. */
+/** Stops at the first failure. The build qualifies if `build.promises.verdict` is "kept". Rejects as `Bench` does. */
 export async function knowBuild(
-  { text, target, runtime }: Found,
+  candidate: Candidate,
   bench: Bench,
-  seed: number,
   options: CompareOptions,
-): Promise<Build> {
-  const { plan, phase, progress } = options;
-  progress.say(`${text} is ${runtime.label}: how much it can do, and whether it syncs`);
-  const { flushed, samples } = await soloOf(bench, runtime, { ...capacityPlan(plan, phase), target, seed }, (state) =>
-    progress.show(`${text}: ${state}`),
-  );
+): Promise<{ readonly build: Build; readonly evidence: readonly Evidence[] }> {
+  const { name, text, label, target, runtime, seed } = candidate;
+  const { plan, phase, durationMs = MEASURED_MS, progress, reportsDir, version, environment, interruption } = options;
+  const show = (state: string): void => progress.show(`${name}: ${state}`);
+  progress.say(`${name} is ${runtime.label}: measuring its capacity, and whether it syncs`);
+  const solo = await soloOf(bench, runtime, { ...capacityPlan(plan, phase, durationMs), target, seed }, show);
+  const { flushed, capacityPerSecond } = solo;
+  const build = { ...untried(candidate), capacityPerSecond };
   const cause = unsynced(flushed);
-  const promises: Promises =
-    cause === null
-      ? await cutLeaderOff({ text, target }, flushed, bench, seed, options)
-      : { verdict: "broken", headline: cause, run: null, flushed };
-  return { target: text, label: runtime.label, promises, capacityPerSecond: capacityOf(samples) };
+  const failures: Evidence[] = [
+    ...(cause === null
+      ? []
+      : [{ subject: safetySubject(name), kind: "violation", summary: `${name} ${cause}` } as const]),
+    ...failuresIn(solo, `capacity run of ${name}`),
+  ];
+  const safety = failures.length > 0 ? failures : await withinCapacity(candidate, capacityPerSecond, bench, options);
+  if (!("phases" in safety)) {
+    const verdict = cause === null ? "unknown" : "broken";
+    const promises = { ...build.promises, verdict, headline: cause ?? build.promises.headline, flushed } as const;
+    return { build: { ...build, promises }, evidence: safety };
+  }
+  progress.say(`${name}: safety run (${safety.name}), to check that it keeps its promises under a fault`);
+  const { verdict, evidence } = await runSafety(name, (attempt) => {
+    const plan = { ...safety, target, seed: seed + attempt };
+    return runPlan({
+      plan,
+      planText: options.planText(plan),
+      command: (folder) => options.runCommand(folder, text),
+      version,
+      label,
+      reportsDir,
+      keep: false,
+      environment,
+      progress: { say: () => {}, show, end: () => {} },
+      interruption,
+    });
+  });
+  if (verdict.outcome.status !== "FAIL") bench.throwIfInterrupted();
+  return { build: { ...build, promises: promisesOf(verdict, flushed) }, evidence };
 }
 
-/** One build alone: first with one put at a time, then with as much as it can do. */
+/** One build alone: the sync probe, then the plan's load. */
 export async function soloOf(
   bench: Bench,
   runtime: Runtime,
   plan: Plan,
   show: (state: string) => void,
-): Promise<{ readonly flushed: number | null; readonly samples: Samples }> {
+): Promise<Loaded & { readonly flushed: number | null }> {
   try {
-    const flushed = await syncsOf(await bench.launch(runtime, plan), bench.folder, plan.seed);
-    return { flushed, samples: await bench.load(show) };
+    const flushed = await syncsOf(await bench.launch(runtime, plan), bench.folder, plan);
+    return { ...(await bench.load(show)), flushed };
   } finally {
     await bench.end();
   }
 }
 
-export function untried({ text, runtime: { label } }: Found): Build {
-  const promises = { verdict: "unknown", headline: "was not tried", run: null, flushed: null } as const;
-  return { target: text, label, promises, capacityPerSecond: null };
+/** A build of which nothing has been measured. */
+export function untried({ text, runtime: { label, identity } }: Found): Build {
+  const promises = { verdict: "unknown", headline: "not run", run: null, flushed: null } as const;
+  return { target: text, label, build: identity, promises, capacityPerSecond: null };
 }
 
-async function cutLeaderOff(
-  { text, target }: AskedTarget,
-  flushed: number | null,
+/** The proven failures of a measured run, as evidence about `subject`. */
+export function failuresIn({ reasons, durationMs }: Loaded, subject: string): readonly Evidence[] {
+  return reasons
+    .filter(({ kind }) => statusOf(kind) === "FAIL")
+    .map((one, i) => ({
+      ...one,
+      subject,
+      summary: `${subject}: ${one.summary}`,
+      durationMs: i === 0 ? durationMs : 0,
+    }));
+}
+
+/**
+ * The safety plan at a rate that the build can sustain, since overload would fail its liveness check; or the failures
+ * of the run that measured this rate. The compared plan may be far heavier, so its capacity only says whether to look.
+ */
+async function withinCapacity(
+  { name, target, seed }: Candidate,
+  capacityPerSecond: number,
   bench: Bench,
-  seed: number,
-  options: CompareOptions,
-): Promise<Promises> {
-  const { promises, planText, runCommand, progress, reportsDir, version, environment, interruption } = options;
-  progress.say(`${text}: whether it keeps its promises while its leader is cut off`);
-  for (let tries = 1; ; tries++) {
-    const plan = { ...promises, target, seed: seed + tries };
-    const { verdict } = await runPlan({
-      plan,
-      planText: planText(plan),
-      command: () => runCommand(plan, text),
-      version,
-      reportsDir,
-      keep: false,
-      environment,
-      progress: { say: () => {}, show: (state) => progress.show(`${text}: ${state}`), end: () => {} },
-      interruption,
-    });
-    bench.throwIfInterrupted();
-    const found = promisesOf(verdict, verdict.run, flushed);
-    if (found.verdict !== "unknown" || tries === PROMISE_TRIES) return found;
-  }
+  { safety, durationMs = MEASURED_MS, progress, ...options }: CompareOptions,
+): Promise<Plan | readonly Evidence[]> {
+  const [phase, planned] = [comparedPhase(safety), peakRate(safety)];
+  if (phase === null || 2 * planned <= sustainableRate(capacityPerSecond)) return safety;
+  const own = await findBuild({ text: name, target }, { ...options, progress, plan: safety });
+  const load = { ...capacityPlan(safety, phase, durationMs / 2), target, seed };
+  const solo = await soloOf(bench, own.runtime, load, (state) => progress.show(`${name}: ${state}`));
+  const failures = failuresIn(solo, `capacity run of ${name}`);
+  if (failures.length > 0) return failures;
+  return scaled(safety, { ratePerSecond: Math.min(planned, sustainableRate(solo.capacityPerSecond)) }) ?? safety;
 }

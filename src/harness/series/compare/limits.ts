@@ -1,32 +1,112 @@
+/** How much worse B may be than A: the default limits, and those of `--limit`. */
 import { nearest } from "../../../base/nearest.ts";
-import type { FigureUnit } from "../../model/figure.ts";
+import { knownFigures, unitOf } from "../../figures/known.ts";
+import { type FigureUnit, standardName } from "../../model/figure.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";
+import { steadyPlan } from "./load.ts";
 
-const FORM = /^\s*(\S+)\s+\+?\s*(\d+(?:\.\d+)?)\s*%\s*$/;
-/** What a tenth more is, two builds can differ in by chance; ten times as much needs no statistics. */
+const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*%\s*$/;
+/** A difference of more than ten times needs no statistics. */
 const SHARE_MAX = 10;
-const CPU_SHARE = 0.05;
+/** Documented in docs/compare.md. The noisier a metric is from pair to pair, the wider its limit. */
+const DEFAULT_PERCENT = { cpu: 5, p50: 20, p99: 50, capacity: -20, memory: 20 } as const;
 
-/** What is judged when nobody says otherwise: `request.PHASE.cpu`, for CPU a request differs least from run to run. */
-export function cpuLimit(figure: string): Limit {
-  return { text: `${figure} +${CPU_SHARE * 100}%`, figure, share: CPU_SHARE };
+/** Server CPU per successful request, the metric that varies least between runs. */
+export function cpuMetric({ name }: Phase): string {
+  return `request.${name}.cpu`;
 }
 
-/** Reads "put.steady.p99 +10%"; or says, as a text, what is wrong with it. `known`: the figures of a run, with their units. */
-export function parseLimit(text: string, known: ReadonlyMap<string, FigureUnit>): Limit | string {
+/** Successful requests per second in a closed loop with the phase's mix. Only comparisons measure it. */
+export function capacityMetric({ name }: Phase): string {
+  return `request.${name}.capacity`;
+}
+
+/** The metrics of a pair's runs, with their units. `metricsOf` decides whether older spellings are among them. */
+export function comparedMetrics(
+  plan: Plan,
+  phase: Phase,
+  metricsOf: typeof knownFigures,
+): ReadonlyMap<string, FigureUnit> {
+  return new Map(metricsOf(steadyPlan(plan, phase, 1, phase.durationMs))).set(capacityMetric(phase), "per-second");
+}
+
+/** The limits of a comparison: those in `asked`, and the default of each default metric that `asked` leaves out. */
+export function withDefaultLimits(phase: Phase, asked: readonly Limit[]): readonly Limit[] {
+  const { name, mix } = phase;
+  const classes = OPERATION_CLASSES.filter((one) => (mix[one] ?? 0) > 0).sort((a, b) => (mix[b] ?? 0) - (mix[a] ?? 0));
+  // In a read-heavy mix, slower writes do not move the median of all requests.
+  const write = classes.length > 1 ? classes.find((one) => OPERATIONS[one].request !== "get") : undefined;
+  const defaults = [
+    defaultLimit(cpuMetric(phase), DEFAULT_PERCENT.cpu, true),
+    defaultLimit(`request.${name}.p50`, DEFAULT_PERCENT.p50),
+    ...(write === undefined ? [] : [defaultLimit(`${write}.${name}.p50`, DEFAULT_PERCENT.p50)]),
+    defaultLimit(`request.${name}.p99`, DEFAULT_PERCENT.p99),
+    defaultLimit(capacityMetric(phase), DEFAULT_PERCENT.capacity),
+    defaultLimit(`member.${name}.memory`, DEFAULT_PERCENT.memory),
+  ];
+  const all = [...defaults.filter(({ figure }) => !asked.some((one) => standardName(one.figure) === figure)), ...asked];
+  return [...all.filter(({ required }) => required), ...all.filter(({ required }) => !required)];
+}
+
+function defaultLimit(figure: string, percent: number, required = false): Limit {
+  return { text: `${figure} ${percent > 0 ? "+" : ""}${percent}%`, figure, share: percent / 100, required };
+}
+
+/** Parses the limits of a comparison by `phase` of `plan`. A validation error has the limit's place in `texts`. */
+export function readLimits(
+  texts: readonly string[],
+  plan: Plan,
+  phase: Phase,
+): {
+  readonly limits: readonly Limit[];
+  readonly mistakes: readonly { readonly place: number; readonly message: string }[];
+} {
+  const known = comparedMetrics(plan, phase, knownFigures);
+  const seen = new Set<string>();
+  const read = texts.map((text) => {
+    const limit = parseLimit(text, known);
+    if (typeof limit === "string") return limit;
+    const isRepeated = seen.has(standardName(limit.figure));
+    seen.add(standardName(limit.figure));
+    return isRepeated ? `${limit.figure} has two limits` : limit;
+  });
+  return {
+    limits: read.filter((one) => typeof one !== "string"),
+    mistakes: read.flatMap((one, place) => (typeof one === "string" ? [{ place, message: one }] : [])),
+  };
+}
+
+/**
+ * Parses "put.steady.p99 +10%" or "request.steady.capacity -10%"; a string result says what is wrong with it. `known`:
+ * the metrics of a pair's runs, with their units.
+ */
+function parseLimit(text: string, known: ReadonlyMap<string, FigureUnit>): Limit | string {
   const match = FORM.exec(text);
   if (match === null) return `"${text}" is not a limit; write, for example, 'put.steady.p99 +10%'`;
-  const [, figure, percent] = match as unknown as readonly [string, string, string];
-  // What needs no fixed rate, and is more than nothing in every run.
-  const comparable = [...known].flatMap(([name, unit]) =>
-    unit === "ns" && !name.endsWith(".staleness") ? [name] : [],
-  );
-  if (!comparable.includes(figure)) {
-    if (known.has(figure)) return `${figure} cannot be compared: only times and CPU can, at a fixed rate`;
-    const close = nearest(figure, comparable);
-    return `no figure of this plan is named "${figure}"${close === null ? "" : `; did you mean ${close}?`}`;
+  const [, name, sign, percent] = match as unknown as readonly [string, string, string, string];
+  const unit = unitOf(name, known);
+  if (unit === undefined) {
+    const close = nearest(
+      name,
+      [...known].flatMap(([one, unit]) => (isComparable(one, unit) ? [one] : [])),
+    );
+    return `this plan has no metric "${name}"${close === null ? "" : `; did you mean ${close}?`}`;
   }
+  if (!isComparable(name, unit)) return `${name} cannot be compared: only latency, CPU, capacity and memory can`;
+  const limit = { text: text.trim(), figure: known.has(name) ? name : standardName(name), required: true };
   const share = Number(percent) / 100;
-  if (share <= 0 || share > SHARE_MAX) return `${figure}: a limit lies above 0% and is at most ${SHARE_MAX * 100}%`;
-  return { text: text.trim(), figure, share };
+  if (unit === "per-second")
+    return sign === "-" && share > 0 && share < 1
+      ? { ...limit, share: -share }
+      : `${name}: less is worse, so its limit lies between -100% and 0%, such as -10%`;
+  if (sign === "-" || share <= 0 || share > SHARE_MAX)
+    return `${name}: a limit lies above 0% and is at most ${SHARE_MAX * 100}%`;
+  return { ...limit, share };
+}
+
+/** Ratios need a metric that is above zero in every run and is not set by the fixed request rate. */
+function isComparable(name: string, unit: FigureUnit): boolean {
+  return unit === "bytes" || (unit === "ns" && !name.endsWith(".staleness")) || name.endsWith(".capacity");
 }

@@ -1,64 +1,93 @@
+/** The plans that a comparison derives from the user's plan: their phases, rates and durations. */
+import { samplesNeeded } from "../../figures/percentiles.ts";
+import { splitMetricName, standardName } from "../../model/figure.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
 
-/** The code of a server that runs in a virtual machine is compiled while it runs: what is measured comes after that. */
-const WARM_UP = { durationMs: 3000, concurrency: 30 } as const;
-const CAPACITY = { durationMs: 3000, concurrency: 60 } as const;
-/** Of the slower build, half of it for each of the two: busier servers queue, and small differences become large ones. */
-const CAPACITY_SHARE_MAX = 0.5;
-const MEASURED_MS = { least: 20_000, most: 60_000 } as const;
-/** As many as a p99 takes, and some: the mix is drawn by chance. */
-const SAMPLES_WANTED = 1150;
+const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
+/** Of the slower build's capacity, for both builds together: busier servers queue, which magnifies small differences. */
+const UTILIZATION_MAX = 0.5;
+/** The mix is random, so a run aims at more samples than a percentile needs. */
+const SAMPLES_MARGIN = 1.15;
+/** Warm-up and capacity phases, relative to the measured phase. A JIT compiler is still busy during the warm-up. */
+const CLOSED_LOOP = { share: 0.15, minMs: 500, maxMs: 3000 } as const;
+const MEASURED_MAX_MS = 60_000;
 
-/** The part of a plan that two builds are compared by: its first phase at a rate. Null: it has none. */
+/** The measured phase of a run lasts this long by default. */
+export const MEASURED_MS = 20_000;
+
+export const NO_COMPARED_PHASE = "builds are compared at a fixed rate, and no phase has one";
+
+/** The part of a plan that two builds are compared by: its first measured open-loop phase. Null if it has none. */
 export function comparedPhase({ phases }: Plan): Phase | null {
   return phases.find(({ loop, measured }) => measured && loop.kind === "open") ?? null;
 }
 
-/** As much as a build can do with the phase's operations. */
-export function capacityPlan(plan: Plan, phase: Phase): Plan {
-  const loop = { kind: "closed", concurrency: CAPACITY.concurrency } as const;
-  return withPhases(plan, [warmUp(phase), { ...phase, name: "capacity", loop, durationMs: CAPACITY.durationMs }]);
+/** A warm-up, then the phase's mix in a closed loop. `measuredMs` is that of the pairs, and scales both. */
+export function capacityPlan(plan: Plan, phase: Phase, measuredMs: number): Plan {
+  return withPhases(plan, [closedLoop("warmUp", phase, measuredMs), closedLoop("capacity", phase, measuredMs)]);
 }
 
-/** Operations a second of a run of `capacityPlan`. */
-export function capacityOf({ capacity }: Samples): number {
-  return (capacity[0]?.classes ?? []).reduce((sum, { perSecond }) => sum + perSecond, 0);
-}
-
-/** The phase at a fixed rate, as long as its figures need. */
+/** The phase alone, at a fixed rate: what limits and thresholds can refer to. */
 export function steadyPlan(plan: Plan, phase: Phase, ratePerSecond: number, durationMs: number): Plan {
   const arrivals = phase.loop.kind === "open" ? phase.loop.arrivals : "poisson";
-  return withPhases(plan, [warmUp(phase), { ...phase, loop: { kind: "open", ratePerSecond, arrivals }, durationMs }]);
+  return withPhases(plan, [{ ...phase, loop: { kind: "open", ratePerSecond, arrivals }, durationMs }]);
 }
 
-/** For each of two builds at the same time: the plan's rate, unless both together get more than half of what the slower one can do. */
+/** One run of a pair. Capacity comes last, so that the data it writes does not affect the other metrics. */
+export function pairPlan(plan: Plan, phase: Phase, ratePerSecond: number, durationMs: number): Plan {
+  const { phases } = steadyPlan(plan, phase, ratePerSecond, durationMs);
+  return withPhases(plan, [
+    closedLoop("warmUp", phase, durationMs),
+    ...phases,
+    closedLoop("capacity", phase, durationMs),
+  ]);
+}
+
+/** Requests per second for each of two simultaneous builds: the plan's, capped by the slower build's capacity. */
 export function fixedRate({ loop }: Phase, capacities: readonly number[]): number {
   const planned = loop.kind === "open" ? (loop.ratePerSecond + (loop.to ?? loop.ratePerSecond)) / 2 : Infinity;
+  return Math.max(1, Math.floor(Math.min(planned, ...capacities.map((one) => (one * UTILIZATION_MAX) / 2))));
+}
+
+/** The highest rate of any open-loop phase; 0 if there is none. */
+export function peakRate({ phases }: Plan): number {
   return Math.max(
-    1,
-    Math.floor(Math.min(planned, ...capacities.map((capacity) => (capacity * CAPACITY_SHARE_MAX) / 2))),
+    0,
+    ...phases.map(({ loop }) => (loop.kind === "open" ? Math.max(loop.ratePerSecond, loop.to ?? 0) : 0)),
   );
 }
 
-/** Long enough for the percentiles among `figures` ("put.steady.p99") to have their samples, at most a minute. */
-export function measuredMs({ mix }: Phase, ratePerSecond: number, figures: readonly string[]): number {
+/** The highest rate at which one build of this capacity is not overloaded. */
+export function sustainableRate(capacityPerSecond: number): number {
+  return Math.max(1, Math.floor(capacityPerSecond * UTILIZATION_MAX));
+}
+
+/** Milliseconds in which the percentiles among `metrics` get their samples: from `MEASURED_MS` to a minute. */
+export function measuredMs({ mix }: Phase, ratePerSecond: number, metrics: readonly string[]): number {
   const total = Object.values(mix).reduce((sum, weight) => sum + weight, 0);
-  const wanted = figures.flatMap((figure) => {
-    const weight = (mix as Readonly<Record<string, number>>)[figure.split(".", 1)[0] as string];
-    return weight === undefined || !figure.endsWith(".p99")
+  const weights: Readonly<Record<string, number>> = { ...mix, request: total };
+  const wanted = metrics.flatMap((metric) => {
+    const { what = "", measure = "" } = splitMetricName(standardName(metric)) ?? {};
+    const weight = weights[what];
+    return weight === undefined
       ? []
-      : [(1000 * SAMPLES_WANTED * total) / (weight * ratePerSecond)];
+      : [(1000 * SAMPLES_MARGIN * samplesNeeded(measure) * total) / (weight * ratePerSecond)];
   });
-  return Math.ceil(Math.min(MEASURED_MS.most, Math.max(MEASURED_MS.least, ...wanted)));
+  return Math.ceil(Math.min(MEASURED_MAX_MS, Math.max(MEASURED_MS, ...wanted)));
 }
 
-function warmUp(phase: Phase): Phase {
-  const loop = { kind: "closed", concurrency: WARM_UP.concurrency } as const;
-  return { ...phase, name: `before ${phase.name}`, loop, durationMs: WARM_UP.durationMs, measured: false };
+function closedLoop(kind: keyof typeof CONCURRENCY, phase: Phase, measuredMs: number): Phase {
+  const { share, minMs, maxMs } = CLOSED_LOOP;
+  return {
+    ...phase,
+    name: `${phase.name} ${kind === "warmUp" ? "warm-up" : "capacity"}`,
+    loop: { kind: "closed", concurrency: CONCURRENCY[kind] },
+    durationMs: Math.round(Math.min(maxMs, Math.max(minMs, measuredMs * share))),
+    measured: kind === "capacity",
+  };
 }
 
-/** Whether promises are kept is another question, asked before. */
+/** Consistency is checked in the safety run, not here. */
 function withPhases(plan: Plan, phases: readonly Phase[]): Plan {
   return { ...plan, phases, faults: [], checks: [], thresholds: [] };
 }

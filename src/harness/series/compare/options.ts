@@ -1,3 +1,4 @@
+/** What a comparison is asked to do. */
 import type { LaunchedTarget, Phase, Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import type { Interruption, Progress } from "../../run/handed-in.ts";
@@ -10,20 +11,24 @@ export interface CompareOptions {
   /** What both are put under, without its faults: `phase` of it (`comparedPhase`). */
   readonly plan: Plan;
   readonly phase: Phase;
-  /** Cuts the leader off: the shipped plan `promises`. */
-  readonly promises: Plan;
-  /** At least one. */
+  /** The plan of each build's safety run. */
+  readonly safety: Plan;
+  /** The user's name for B. */
+  readonly label?: string | undefined;
+  /** Of the measured phase of each run. Default: `measuredMs`. */
+  readonly durationMs?: number | undefined;
+  /** From `withDefaultLimits`. */
   readonly limits: readonly Limit[];
   /** For B. */
   readonly thresholds: readonly Threshold[];
   /** At least `BUDGET_MIN_MS`. */
   readonly budgetMs: number;
   readonly seed: number;
-  /** Where the comparison's folder goes, and those of the runs that ask for promises. */
+  /** Where the comparison's folder goes, and those of the safety runs. */
   readonly reportsDir: string;
-  /** Repeats the comparison; repeats one of its runs. */
+  /** Repeats the comparison; repeats the safety run in `folder`. */
   readonly command: string;
-  readonly runCommand: (plan: Plan, target: string) => string;
+  readonly runCommand: (folder: string, target: string) => string;
   /** A plan as people write it. */
   readonly planText: (plan: Plan) => string;
   readonly version: string;

@@ -1,4 +1,6 @@
-import { EXIT } from "../../model/exit.ts";
+/** The HTML report of a comparison. */
+import { standardName } from "../../model/figure.ts";
+import { statusOf } from "../../model/outcome.ts";
 import { formatDuration, formatRate } from "../../report/format.ts";
 import { type Html, html } from "../../report/html.ts";
 import { policyFor } from "../../report/scripts.ts";
@@ -7,26 +9,28 @@ import { STYLE } from "../../report/style.ts";
 import { measuredText } from "../../report/threshold-text.ts";
 import { wholePage } from "../../report/whole-page.ts";
 import type { Build, Change, Comparison, JudgedChange, Pair } from "./comparison.ts";
-import { intervalText, namesOf, neededText, signed, syncText, valuesText } from "./text.ts";
+import { buildTexts, intervalText, namesOf, neededText, signed, syncText, valuesText } from "./text.ts";
 
 const BADGES = { pass: "valid", fail: "invalid", inconclusive: "unknown" } as const;
+const STATUS_BADGES = { PASS: "valid", FAIL: "invalid", INCONCLUSIVE: "unknown" } as const;
 const PLOT = { width: 900, left: 10, right: 10, height: 74, middle: 30 } as const;
 
 /** The whole comparison as one file that needs neither network nor scripts. */
 export function comparisonPage(comparison: Comparison): string {
-  const { a, b, judged, others, thresholds, pairs, headline, exitCode, command } = comparison;
+  const { judged, thresholds, pairs, headline, outcome, command } = comparison;
+  const others = comparison.others.filter(({ figure }) => figure === standardName(figure));
   const [nameA, nameB] = namesOf(comparison);
-  const kind = exitCode === EXIT.pass ? "valid" : exitCode === EXIT.inconclusive ? "unknown" : "invalid";
-  const word = { valid: "PASS", unknown: "INCONCLUSIVE", invalid: exitCode === EXIT.safety ? "BROKEN" : "FAIL" }[kind];
+  const remarks = [...outcome.reasons, ...outcome.notes.filter(({ kind }) => kind === "warning")];
   const body = html`
-<header><span class="badge ${kind}">${word}</span><h1>${headline}</h1>
+<header><span class="badge ${STATUS_BADGES[outcome.status]}">${outcome.status}</span><h1>${headline}</h1>
 <p class="soft">${comparison.run}, ${comparison.startedAt}, ${formatDuration(comparison.tookMs * 1e6)}${
     comparison.interrupted ? ", interrupted" : ""
-  }</p></header>
+  }</p>
+${remarks.filter(({ summary }) => summary !== headline).map(({ kind, summary }) => html`<p class="warning">${kind === "warning" ? "WARNING" : statusOf(kind)}: ${summary}</p>`)}</header>
 <main>
 <h2 id="builds">The builds</h2>
 <div class="scroll"><table class="facts"><tr><th></th><th class="name">A</th><th class="name">B</th></tr>
-${buildRows(a, b)}</table></div>
+${buildRows(comparison)}</table></div>
 ${judged.length === 0 ? null : html`<h2 id="judged">What was judged</h2>${judged.map((one) => judgedFigure(one, pairs))}`}
 ${
   thresholds.length === 0
@@ -40,7 +44,7 @@ ${
     ? null
     : html`<h2 id="others">Everything else that was measured</h2>
 <p>These decide nothing. Of fifty that did not change, one may well look as if it had.</p>
-<div class="scroll"><table><tr><th>figure</th><th>${nameA}</th><th>${nameB}</th><th>change</th><th>interval</th></tr>
+<div class="scroll"><table><tr><th>metric</th><th>${nameA}</th><th>${nameB}</th><th>change</th><th>interval</th></tr>
 ${others.map(otherRow)}</table></div>`
 }
 <h2 id="how">How it was measured</h2>
@@ -51,18 +55,21 @@ ${others.map(otherRow)}</table></div>`
   }</p>
 <pre>${command}</pre>
 </main>`;
-  return wholePage({ title: `${word}: ${comparison.run}`, policy: policyFor([]), style: STYLE, body });
+  return wholePage({ title: `${outcome.status}: ${comparison.run}`, policy: policyFor([]), style: STYLE, body });
 }
 
-function buildRows(a: Build, b: Build): readonly Html[] {
-  const rows: readonly (readonly [string, (build: Build) => Html | string])[] = [
-    ["asked for", ({ target }) => html`<code>${target}</code>`],
-    ["is", ({ label }) => label],
-    ["promises, with the leader cut off", ({ promises }) => promiseCell(promises)],
+function buildRows(comparison: Comparison): readonly Html[] {
+  const rows: readonly (readonly [string, (build: Build, side: 0 | 1) => Html | string])[] = [
+    ["target", ({ target }) => html`<code>${target}</code>`],
+    ["build", (_, side) => buildTexts(comparison)[side]],
+    ["safety run", ({ promises }) => promiseCell(promises)],
     ["syncs", syncText],
-    ["can do", ({ capacityPerSecond }) => (capacityPerSecond === null ? "–" : formatRate(capacityPerSecond))],
+    ["capacity alone", ({ capacityPerSecond }) => (capacityPerSecond === null ? "–" : formatRate(capacityPerSecond))],
   ];
-  return rows.map(([name, cell]) => html`<tr><td>${name}</td><td>${cell(a)}</td><td>${cell(b)}</td></tr>\n`);
+  return rows.map(
+    ([name, cell]) =>
+      html`<tr><td>${name}</td><td>${cell(comparison.a, 0)}</td><td>${cell(comparison.b, 1)}</td></tr>\n`,
+  );
 }
 
 function promiseCell({ run, headline }: Build["promises"]): Html | string {
@@ -72,8 +79,12 @@ function promiseCell({ run, headline }: Build["promises"]): Html | string {
 function judgedFigure(change: JudgedChange, pairs: readonly Pair[]): Html {
   const { figure, decision, limit, spread } = change;
   const needed = neededText(change);
+  const word = decision === "inconclusive" && !limit.required ? "WARNING" : decision.toUpperCase();
+  const badge = html`<span class="badge ${BADGES[decision]}">${word}</span>`;
+  if (change.pairs === 0)
+    return html`<h3>${badge} <code>${figure}</code> was not measured, or has too few samples</h3>`;
   const [before, after] = valuesText(change);
-  return html`<figure><h3><span class="badge ${BADGES[decision]}">${decision.toUpperCase()}</span> <code>${figure}</code> ${signed(change.median)}</h3>
+  return html`<figure><h3>${badge} <code>${figure}</code> ${signed(change.median)}</h3>
 <figcaption>${before} to ${after}; interval ${intervalText(change)}, limit ${signed(limit.share)}; one pair differs from another by ${(spread * 100).toFixed(1)} %${needed === "" ? "" : `; ${needed} would decide it`}</figcaption>
 ${plot(change, pairs)}</figure>
 `;

@@ -1,9 +1,30 @@
+/** The wording that the terminal, the report and Markdown share. */
+import { buildText } from "../../model/build.ts";
+import { standardName } from "../../model/figure.ts";
 import { formatFigure } from "../../report/format.ts";
 import type { Build, Change, Comparison, JudgedChange } from "./comparison.ts";
+import { LARGE } from "./judge.ts";
 
 /** How the two builds are called: as they were asked for, or by their letters where that is the same. */
-export function namesOf({ a, b }: Pick<Comparison, "a" | "b">): readonly [string, string] {
+export function namesOf({ a, b }: Readonly<Record<"a" | "b", Pick<Build, "target">>>): readonly [string, string] {
   return a.target === b.target ? [`A (${a.target})`, `B (${b.target})`] : [a.target, b.target];
+}
+
+/** What A and B are: "etcd-ts, build 0.1.0 (f09421d)", and B's label. */
+export function buildTexts({ a, b, label }: Pick<Comparison, "a" | "b" | "label">): readonly [string, string] {
+  const text = ({ label: program, build }: Build): string =>
+    program.includes(buildText(build)) ? program : `${program}, build ${buildText(build)}`;
+  return [text(a), label === undefined ? text(b) : `${text(b)}, label ${label}`];
+}
+
+/** Those of the metrics without a limit that a short table shows. */
+export function mainOthers({ others }: Comparison): readonly Change[] {
+  return others.filter(({ figure }) => figure === standardName(figure) && /\.(p50|p99|max|errors)$/.test(figure));
+}
+
+/** A table row: metric, A, B, change, interval. */
+export function changeCells(change: Change): readonly string[] {
+  return [change.figure, ...valuesText(change), signed(change.median), intervalText(change)];
 }
 
 /** "+10.2 %". */
@@ -14,13 +35,16 @@ export function signed(share: number): string {
 
 /** "+8.1 to +12.4 %", or that there is none. */
 export function intervalText({ low, high }: Pick<Change, "low" | "high">): string {
-  return low === null || high === null ? "too few pairs" : `${signed(low).slice(0, -2)} to ${signed(high)}`;
+  if (low === null) return high === null ? "too few pairs" : `at most ${signed(high)}`;
+  return high === null ? `at least ${signed(low)}` : `${signed(low).slice(0, -2)} to ${signed(high)}`;
 }
 
 /** "request.steady.cpu +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
-export function changeText({ figure, median, low, high, pairs, limit }: JudgedChange): string {
-  if (pairs === 0) return `${figure} was not measured, or on too few requests`;
-  return `${figure} ${signed(median)} (${intervalText({ low, high })}, limit +${Number((limit.share * 100).toPrecision(3))} %)`;
+export function changeText(change: JudgedChange): string {
+  const { figure, median, pairs, limit, large } = change;
+  if (pairs === 0) return `${figure} was not measured, or has too few samples`;
+  const proof = large ? `over ${LARGE.factor} times worse in all ${pairs} pairs` : intervalText(change);
+  return `${figure} ${signed(median)} (${proof}, limit ${limit.share > 0 ? "+" : ""}${Number((limit.share * 100).toPrecision(3))} %)`;
 }
 
 /** What would decide it; empty where it is decided. */
@@ -35,6 +59,6 @@ export function valuesText({ a, b, unit }: Change): readonly [string, string] {
 }
 
 export function syncText({ promises: { flushed } }: Build): string {
-  if (flushed === null) return "unknown: not tried, or on a disk that counts no flushes";
+  if (flushed === null) return "unknown: not probed, a put failed, or the disk counts no flushes";
   return flushed === 1 ? "a flush for every put" : `a flush for ${Math.floor(flushed * 100)} % of the puts`;
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { flushedShare, flushesDone } from "../../../../src/harness/series/compare/flushes.ts";
-import { unsynced } from "../../../../src/harness/series/compare/promises.ts";
+import { unsynced } from "../../../../src/harness/series/compare/syncs.ts";
 
 test("flushes of all disks count, and kernels that count none say nothing", () => {
   const disk = "254 0 vda 75474 23970 1970962 15891 13128 108160 2807248 52565 0 14268 74074 7253 76 248888 4833";

@@ -1,33 +1,42 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { loadPlan } from "../../../../src/commands/plan-file.ts";
-import { knownFigures } from "../../../../src/harness/figures/known.ts";
-import { parseLimit } from "../../../../src/harness/series/compare/limits.ts";
-import { comparedPhase, fixedRate, measuredMs, steadyPlan } from "../../../../src/harness/series/compare/load.ts";
+import { readLimits, withDefaultLimits } from "../../../../src/harness/series/compare/limits.ts";
+import { fixedRate, measuredMs } from "../../../../src/harness/series/compare/load.ts";
+import { PHASE as phase, PLAN as plan } from "./simulated.ts";
 
-const plan = await loadPlan("steady", { target: { kind: "ts" }, seed: 7 });
-const phase = comparedPhase(plan) ?? assert.fail("steady has a phase at a rate");
-const known = knownFigures(steadyPlan(plan, phase, 1000, 12_000));
+test("the default limits are the documented ones, and --limit replaces one and makes it required", () => {
+  const texts = (...asked: string[]): readonly string[] =>
+    withDefaultLimits(phase, readLimits(asked, plan, phase).limits).map((one) => one.text + (one.required ? "!" : ""));
+  const [cpu, p99] = ["request.steady.cpu +5%!", "request.steady.p99 +50%"];
+  const medians = ["request.steady.p50 +20%", "put.steady.p50 +20%"];
+  const rest = ["request.steady.capacity -20%", "member.steady.memory +20%"];
+  assert.deepEqual(texts(), [cpu, ...medians, p99, ...rest]);
+  assert.deepEqual(texts("request.steady.p99.0 +9%"), [cpu, "request.steady.p99.0 +9%!", ...medians, ...rest]);
+});
 
-test("a limit names a time or CPU of the measured phase, and how much more it may be", () => {
-  const text = "put.steady.p99 +10%";
-  assert.deepEqual(parseLimit(text, known), { text, figure: "put.steady.p99", share: 0.1 });
-  assert.deepEqual(parseLimit(" request.steady.cpu  2.5 % ", known), {
-    text: "request.steady.cpu  2.5 %",
-    figure: "request.steady.cpu",
-    share: 0.025,
-  });
+test("a limit names a metric of the measured phase, and how much worse it may be", () => {
+  for (const [text, figure, share] of [
+    ["put.steady.p99 +10%", "put.steady.p99", 0.1],
+    [" request.steady.cpu  2.5 % ", "request.steady.cpu", 0.025],
+    ["put.steady.longest +10%", "put.steady.longest", 0.1],
+    ["put.steady.p98.50 +10%", "put.steady.p98.5", 0.1],
+    ["request.steady.capacity -10%", "request.steady.capacity", -0.1],
+    ["member.steady.memory +10%", "member.steady.memory", 0.1],
+  ] as const)
+    assert.deepEqual(readLimits([text], plan, phase).limits, [{ text: text.trim(), figure, share, required: true }]);
   for (const [wrong, expected] of [
     ["put.steady.p99", /is not a limit; write, for example, 'put\.steady\.p99 \+10%'/],
     ["put.steady.p99 < 50ms", /is not a limit/],
-    ["put.stedy.p99 +10%", /no figure of this plan is named "put\.stedy\.p99"; did you mean put\.steady\.p99\?/],
-    ["put.steady.rate +10%", /cannot be compared: only times and CPU/],
+    ["put.steady.p99 -10%", /a limit lies above 0%/],
+    ["request.steady.capacity +10%", /less is worse/],
+    ["request.steady.capacity -100%", /less is worse/],
+    ["put.stedy.p99 +10%", /no metric "put\.stedy\.p99"; did you mean put\.steady\.p99\?/],
+    ["put.steady.rate +10%", /cannot be compared: only latency, CPU/],
     ["get-serializable.run.staleness +10%", /cannot be compared/],
     ["put.steady.p99 +0%", /a limit lies above 0%/],
     ["put.steady.p99 +1001%", /at most 1000%/],
   ] as const) {
-    const read = parseLimit(wrong, known);
-    assert.ok(typeof read === "string" && expected.test(read), `${wrong}: ${JSON.stringify(read)}`);
+    assert.match(readLimits([wrong], plan, phase).mistakes[0]?.message ?? "accepted", expected);
   }
 });
 

@@ -1,0 +1,49 @@
+/** The safety run: a build must pass the consistency and liveness checks under a fault before its speed counts. */
+import { type Evidence, evidenceOfPart } from "../../model/outcome.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { detailedOutcome } from "../../report/run-result.ts";
+import type { RunResult } from "../../run/run.ts";
+import type { Promises } from "./comparison.ts";
+
+/** An attempt that proved nothing, because its fault had no effect for example, is repeated once. */
+const ATTEMPTS_MAX = 2;
+
+export function safetySubject(name: string): string {
+  return `safety run of ${name}`;
+}
+
+/**
+ * Runs `attempt` (numbered from 1) and returns the last verdict, with evidence of every attempt. Only an inconclusive
+ * attempt is repeated, and it remains as a warning. Rejects as `attempt` does.
+ */
+export async function runSafety(
+  name: string,
+  attempt: (number: number) => Promise<RunResult>,
+): Promise<{ readonly verdict: Verdict; readonly evidence: readonly Evidence[] }> {
+  const earlier: Evidence[] = [];
+  for (let number = 1; ; number++) {
+    const startMs = performance.now();
+    const { verdict, samples, reportPath } = await attempt(number);
+    const subject = safetySubject(name);
+    const part = {
+      subject,
+      summary: `${subject}: ${verdict.headline}`,
+      details: [`report: ${reportPath}`, `repeat this run: ${samples.command}`],
+      durationMs: performance.now() - startMs,
+    };
+    if (number === ATTEMPTS_MAX || !mayRepeat(verdict))
+      return { verdict, evidence: [...earlier, ...evidenceOfPart(part, detailedOutcome(verdict, samples))] };
+    earlier.push({ ...part, kind: "warning", summary: `${subject} was repeated: ${verdict.headline}` });
+  }
+}
+
+/** A silent phase may have been a hang, which a second attempt must not erase. */
+function mayRepeat({ outcome: { reasons }, silentPhases = [] }: Verdict): boolean {
+  return reasons.length > 0 && reasons.every(({ kind }) => kind === "inconclusive") && silentPhases.length === 0;
+}
+
+/** The safety run's result as comparison.json records it. */
+export function promisesOf({ outcome, headline, run }: Verdict, flushed: number | null): Promises {
+  const isBroken = outcome.reasons.some(({ kind }) => kind === "violation");
+  return { run, flushed, headline, verdict: outcome.status === "PASS" ? "kept" : isBroken ? "broken" : "unknown" };
+}

@@ -1,0 +1,49 @@
+/** The sync probe: whether a cluster flushes its disk before it acknowledges a put. */
+import { Prng } from "../../../base/prng.ts";
+import { EtcdClient } from "../../../client/client.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { nodeStreams } from "../../../env/node/streams.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { Plan } from "../../model/plan.ts";
+import { countsFlushes, flushedShare, flushesDone } from "./flushes.ts";
+
+/**
+ * The share of sequential puts during which a disk was flushed, on a cluster whose data lies in `folder`. Null if that
+ * disk counts no flushes, or if a put fails: the load that follows reports errors with their rate.
+ */
+export async function syncsOf(cluster: Cluster, folder: string, plan: Plan): Promise<number | null> {
+  const [member] = cluster.members;
+  if (member === undefined || !countsFlushes(folder)) return null;
+  // A slow server gets fewer puts: the probe takes no longer than the load.
+  const untilMs = performance.now() + plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
+  const key = new TextEncoder().encode(probeKey(plan.keys.prefix));
+  const client = new EtcdClient({
+    endpoints: [member.directClientEndpoint],
+    network: nodeStreams,
+    clock: nodeClock,
+    prng: new Prng(plan.seed),
+    pinned: true,
+    timeoutMs: plan.clients.deadlineMs,
+  });
+  try {
+    return await flushedShare(
+      () => client.kv.put({ key, value: key }),
+      () => flushesDone() ?? 0,
+      () => performance.now() > untilMs,
+    ).catch(() => null);
+  } finally {
+    client.close();
+  }
+}
+
+/** Sorts before or after every key of the load, whose watchers would otherwise get an event that they cannot know. */
+function probeKey(prefix: string): string {
+  return prefix.startsWith("!") ? "~sync-probe" : "!sync-probe";
+}
+
+/** What is wrong with a server that acknowledges unsynced puts. Null if there is no sign of that. */
+export function unsynced(flushed: number | null): string | null {
+  if (flushed === null || flushed === 1) return null;
+  const percent = Math.floor(flushed * 100);
+  return `acknowledges puts before they are synced: with one put at a time, no disk was flushed for ${100 - percent} % of them`;
+}

@@ -1,0 +1,55 @@
+/** Which results of a safety run are repeated. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { combine, type VerdictInput } from "../../../../src/harness/checks/verdict.ts";
+import type { RunResult } from "../../../../src/harness/run/run.ts";
+import { runSafety } from "../../../../src/harness/series/compare/safety.ts";
+
+function result(input: Partial<VerdictInput>): RunResult {
+  const check = { check: "watch", verdict: "valid", summary: "", findings: [], findingsTotal: 0, tookMs: 0 } as const;
+  const verdict = combine({
+    run: "run",
+    planned: ["watch"],
+    checks: [check],
+    silentPhases: [],
+    staleness: [],
+    serializableAsLinearizable: "valid",
+    interruptedBy: null,
+    crashed: [],
+    doubts: [],
+    ...input,
+  });
+  return {
+    verdict,
+    samples: { command: "faultline run", durationNs: 1 } as RunResult["samples"],
+    leases: null,
+    reportPath: "",
+  };
+}
+
+/** The kinds of evidence when the first attempt ends so and a second one would pass. */
+async function kindsAfter(first: Partial<VerdictInput>): Promise<readonly string[]> {
+  const { evidence } = await runSafety("B", async (attempt) => result(attempt === 1 ? first : {}));
+  return evidence.map(({ kind }) => kind);
+}
+
+test("an inconclusive attempt is repeated once, and remains as a warning", async () => {
+  const doubts = ["the fault had no effect"];
+  assert.deepEqual(await kindsAfter({ doubts }), ["warning", "pass"]);
+  const { evidence } = await runSafety("B", async () => result({ doubts }));
+  assert.deepEqual(
+    evidence.map(({ kind }) => kind),
+    ["warning", "inconclusive"],
+  );
+});
+
+test("a crash, a liveness failure, a silent phase or a signal is never repeated", async () => {
+  const doubts = ["the fault had no effect"];
+  assert.deepEqual(await kindsAfter({ crashed: ["n1"], doubts }), ["crash", "inconclusive"]);
+  assert.deepEqual(await kindsAfter({ liveness: [{ subject: "liveness", kind: "liveness", summary: "" }] }), [
+    "liveness",
+  ]);
+  const silentPhases = [{ phase: "steady" }] as unknown as VerdictInput["silentPhases"];
+  assert.deepEqual(await kindsAfter({ silentPhases, doubts }), ["inconclusive"]);
+  assert.deepEqual(await kindsAfter({ interruptedBy: "SIGINT" }), ["SIGINT"]);
+});
