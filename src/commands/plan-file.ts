@@ -1,6 +1,7 @@
 import { randomInt } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { nearest } from "../base/nearest.ts";
 import { TextError } from "../base/text.ts";
 import { readTextFile, STANDARD_INPUT, shownName } from "../env/node/text-files.ts";
 import { CHECK_KINDS } from "../harness/checks/catalogue.ts";
@@ -39,12 +40,12 @@ export interface PlanOverrides {
 
 /**
  * A plan from a file, from standard input ("-"), from a run's folder, or by name from the plans that ship with the package. What is set in
- * `overrides` wins over the plan's own. Throws `CommandError`.
+ * `overrides` wins over the plan's own. `text`: the file's, if it has been read already. Throws `CommandError`.
  */
-export async function loadPlan(argument: string, overrides: PlanOverrides): Promise<Plan> {
+export async function loadPlan(argument: string, overrides: PlanOverrides, text?: string): Promise<Plan> {
   const file = findPlan(argument);
   if (file === null) throw new CommandError(noSuchPlan(argument));
-  const plan = await readPlanFile(file);
+  const plan = await readPlanFile(file, text);
   const target = overrides.target ?? plan.target;
   const members = target.kind === "endpoints" ? target.endpoints.length : plan.members;
   const runtime = overrides.runtime ?? plan.runtime;
@@ -87,6 +88,11 @@ function withScale(plan: Plan, scale: Scale, file: string): Plan {
 export async function readThresholdFile(file: string): Promise<readonly string[]> {
   const written = await readFile(file, (text) => readPlanText(text, shownName(file), "list of thresholds"));
   const { thresholds = written.value } = (written.value ?? {}) as { readonly thresholds?: unknown };
+  const misspelt = Object.keys(thresholds ?? {}).find((key) => nearest(key, ["thresholds"]) !== null);
+  if (misspelt !== undefined)
+    throw new CommandError(
+      written.refusal([{ path: [misspelt], message: "unknown setting; did you mean thresholds?" }]).message,
+    );
   if (!Array.isArray(thresholds) || !thresholds.every((one) => typeof one === "string"))
     throw new CommandError(`${shownName(file)}: a list is wanted, with lines such as "- put.steady.p99 < 50ms"`);
   return thresholds;
@@ -99,7 +105,8 @@ function withThresholds(plan: Plan, thresholds: readonly string[], from: string)
   return { ...plan, thresholds: [...(plan.thresholds ?? []), ...thresholds] };
 }
 
-function findPlan(argument: string): string | null {
+/** The file that `loadPlan` reads for `argument`; null if there is none. */
+export function findPlan(argument: string): string | null {
   if (argument === "") return null;
   if (argument === STANDARD_INPUT) return argument;
   if (existsSync(argument) && !statSync(argument).isDirectory()) return argument;
@@ -107,14 +114,18 @@ function findPlan(argument: string): string | null {
   return existsSync(recorded) ? recorded : shippedFile(argument);
 }
 
-function readPlanFile(file: string): Promise<Plan> {
-  return readFile(file, (text) => parsePlan(text, shownName(file), () => randomInt(SEED_BOUND), PLAN_KINDS));
+function readPlanFile(file: string, known?: string): Promise<Plan> {
+  return readFile(file, (text) => parsePlan(text, shownName(file), () => randomInt(SEED_BOUND), PLAN_KINDS), known);
 }
 
-/** Hands a file's text to `read`. What is wrong with the file, or with its text, is a `CommandError`. */
-export async function readFile<Read>(file: string, read: (text: string) => Read | Promise<Read>): Promise<Read> {
+/** Hands a file's text, or the `known` one, to `read`. What is wrong with the file, or with its text, is a `CommandError`. */
+export async function readFile<Read>(
+  file: string,
+  read: (text: string) => Read | Promise<Read>,
+  known?: string,
+): Promise<Read> {
   try {
-    return await read(await readTextFile(file, PLAN_MAX_BYTES));
+    return await read(known ?? (await readTextFile(file, PLAN_MAX_BYTES)));
   } catch (error) {
     if (error instanceof PlanError || error instanceof TextError) throw new CommandError(error.message);
     const { code, message } = error as NodeJS.ErrnoException;

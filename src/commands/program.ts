@@ -31,8 +31,13 @@ const COMMANDS: readonly CommandEntry[] = [
   },
   {
     form: "compare [options] [a] [b]",
-    about: "say whether one build is slower than another, once both have kept their promises",
+    about: "check a build for regressions in CPU, latency, capacity and memory against a baseline",
     load: async () => (await import("./compare.ts")).addCompare,
+  },
+  {
+    form: "validate [options] <file>",
+    about: "check a plan or a suite without starting anything, and list its metrics",
+    load: async () => (await import("./validate.ts")).addValidate,
   },
   {
     form: "plans [options]",

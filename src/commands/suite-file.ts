@@ -24,12 +24,16 @@ export interface SuiteAsked {
 }
 
 /** A suite from a file, from standard input ("-"), or by name from those that ship. Rejects with `CommandError`. */
-export async function loadSuite(argument: string, asked: SuiteAsked): Promise<Suite> {
+export async function loadSuite(argument: string, asked: SuiteAsked, known?: string): Promise<Suite> {
   const { target = null, against = null, budget, thresholds, label = null } = asked;
   const file = findSuite(argument);
   if (file === null) throw new CommandError(noSuchSuite(argument));
   const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file));
-  const parsed = await readFile(file, (text) => parseSuite(text, shownName(file), find, { targets: target, against }));
+  const parsed = await readFile(
+    file,
+    (text) => parseSuite(text, shownName(file), find, { targets: target, against }),
+    known,
+  );
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label };
   if (thresholds === undefined) return suite;
   const judged = withThresholds(suite, await readThresholdFile(thresholds));

@@ -2,6 +2,7 @@ import { z } from "zod";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import { LEADER_CHANGE, MOMENTS, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
 import { duration, moment } from "./duration.ts";
+import { suggestion } from "./issues.ts";
 import type { Mistake } from "./text.ts";
 
 /** How a plan asks for one kind of fault: all that a plan's reader knows of it. */
@@ -97,8 +98,9 @@ export function faultMistakes({ faults, phases, members }: Plan, kinds: readonly
 function momentMistake({ name, phase, after }: PlannedFault, faults: readonly PlannedFault[]): string | null {
   if (after === undefined || MOMENTS.includes(after)) return null;
   const earlier = faults.find((fault) => fault.name === after);
+  const names = faults.map((each) => each.name);
   if (earlier === undefined)
-    return `neither \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` nor a fault's name; there are ${faults.map((each) => each.name).join(", ")}`;
+    return `neither \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` nor a fault's name; there are ${names.join(", ")}${suggestion(after, [...MOMENTS, ...names])}`;
   if (earlier.phase !== phase) return `${after} belongs to another phase`;
   const waits = new Set([name]);
   for (let next: PlannedFault | undefined = earlier; next !== undefined; ) {
@@ -115,8 +117,9 @@ function misplacedIn(
   { phase: name, atMs, durationMs, after }: PlannedFault,
 ): { readonly setting: "phase" | "at" | "duration"; readonly message: string } | null {
   const phase = phases.find((candidate) => candidate.name === name);
+  const names = phases.map((each) => each.name);
   if (phase === undefined)
-    return { setting: "phase", message: `no phase is named "${name}" (${phases.map((each) => each.name).join(", ")})` };
+    return { setting: "phase", message: `no phase is named "${name}" (${names.join(", ")})${suggestion(name, names)}` };
   const phaseMs = phase.durationMs;
   if (atMs >= phaseMs) return { setting: "at", message: `the fault begins when its phase is over (${phaseMs} ms)` };
   if (atMs + durationMs > phaseMs)

@@ -7,11 +7,12 @@ import { ASKED, KEYS_BY_DEFAULT, MEMBERS_MAX, type Phase, type Plan, RATE_MAX, W
 import { type CheckWords, checkMistakes, checksByDefault } from "./checks.ts";
 import { duration } from "./duration.ts";
 import { type FaultWords, faultMistakes, faultsSchema, plannedFaults } from "./faults.ts";
+import { mistakesOf } from "./issues.ts";
 import { type LoadWords, loadFields, loadMistakes } from "./load.ts";
 import { type PlanFrame, planYaml, wordsOfRecord } from "./record.ts";
 import { parseTarget, targetMistake } from "./target.ts";
 import { type Mistake, readPlanText } from "./text.ts";
-import { nearest, parseAsWanted } from "./wanted.ts";
+import { parseAsWanted } from "./wanted.ts";
 
 const CONCURRENCY_MAX = 10_000;
 const STEPS_MAX = 100;
@@ -209,7 +210,7 @@ export function parsePlan(text: string, file: string, drawSeed: () => number, ki
   const written = readPlanText(text, file);
   const settings = withoutExtensions(wordsOfRecord(written.value));
   const parsed = parseAsWanted(planSchema(kinds), settings, written.source);
-  if (!parsed.success) throw written.refusal(parsed.error.issues.flatMap(nearest).map(mistakeOf));
+  if (!parsed.success) throw written.refusal(mistakesOf(parsed.error.issues, planJsonSchema(kinds)));
   const { seed, faults, checks, ...rest } = parsed.data;
   const unjudged = { ...rest, faults: plannedFaults(faults, rest.phases), seed: seed ?? drawSeed(), checks: [] };
   const plan: Plan = { ...unjudged, checks: checks ?? checksByDefault(unjudged, kinds.checks) };
@@ -232,27 +233,6 @@ export function mistakesIn(plan: Plan, kinds: PlanKinds): readonly Mistake[] {
 export function withoutExtensions(value: unknown): unknown {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).filter(([key]) => !key.startsWith("x-")));
-}
-
-const WANTED: Readonly<Record<string, string>> = {
-  number: "a number",
-  int: "a whole number",
-  string: "a text",
-  boolean: "yes or no",
-  array: "a list",
-  object: "a map of settings",
-  record: "a map of settings",
-};
-
-/** What a schema refuses, for people. */
-export function mistakeOf(issue: z.core.$ZodIssue): Mistake {
-  // Point at the unknown key itself, not at the map around it.
-  if (issue.code === "unrecognized_keys")
-    return { path: [...issue.path, issue.keys[0] as string], message: "unknown setting; remove or correct it" };
-  if (issue.code !== "invalid_type") return issue;
-  const wanted = WANTED[issue.expected] ?? issue.expected;
-  if (issue.input === undefined) return { path: issue.path, message: `is missing (${wanted})` };
-  return { path: issue.path, message: `${wanted} is wanted, not ${JSON.stringify(issue.input).slice(0, 60)}` };
 }
 
 function crossChecks(plan: Plan): Mistake[] {

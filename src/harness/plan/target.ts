@@ -13,6 +13,7 @@ const DEFAULT_PORT = "2379";
 const PORT_MAX = 65_535;
 const ENDPOINTS_MAX = 7;
 
+const KINDS = ["ts", "etcd", "mutant", "endpoints"];
 const MUTANT = "mutant:";
 const DIRECTORY = "ts=";
 
@@ -36,7 +37,12 @@ export function parseTarget(text: string, scheme: "http" | "https" = "http"): Ta
 
 /** Why `parseTarget` takes a text for none, in one line. */
 export function targetMistake(text: string): string {
-  if (!text.startsWith(MUTANT)) return `"${text}" is not a target; write ${TARGET_FORMS}`;
+  if (!text.startsWith(MUTANT)) {
+    const [kind = ""] = text.split(/[=@:]/, 1);
+    const meant = `${nearest(kind, KINDS) ?? kind}${text.slice(kind.length)}`;
+    const advice = parseTarget(meant) === null ? "" : `; did you mean ${meant}?`;
+    return `"${text}" is not a target; write ${TARGET_FORMS}${advice}`;
+  }
   const name = text.slice(MUTANT.length);
   const meant = nearest(name, MUTANT_NAMES);
   const which = meant === null ? `there are ${MUTANT_NAMES.join(", ")}` : `the nearest name is ${meant}`;

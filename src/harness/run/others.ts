@@ -29,6 +29,12 @@ export function sparesOf({ faults }: Plan): number {
   return Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind)?.spares?.(fault) ?? 0));
 }
 
+/** `refuseBuilds` by what the targets' names tell, before anything is found or built. */
+export function refuseTargets(plan: Plan, target: LaunchedTarget): void {
+  const others = new Map([...otherTargets(plan)].map(([name, one]) => [name, buildOf(one)]));
+  refuseBuilds(plan, { own: buildOf(target), others });
+}
+
 /** As far as the target's own words tell. */
 export function buildOf(target: LaunchedTarget): Build {
   if (target.kind !== "etcd") return { kind: "ts" };

@@ -21,7 +21,7 @@ import { Journal } from "./journal.ts";
 import { judgeRecorded } from "./judge.ts";
 import { type Access, connectMembers, launchMembers, type Subject } from "./launch.ts";
 import { type LoadResult, runLoad } from "./load.ts";
-import { buildOf, diskNeeds, memberFlags, otherTargets, refuseBuilds, sparesOf } from "./others.ts";
+import { diskNeeds, memberFlags, otherTargets, refuseBuilds, refuseTargets, sparesOf } from "./others.ts";
 import { findRuntime, isEnvironmental, type Runtime } from "./runtime.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
 
@@ -200,11 +200,7 @@ class Run {
     const say = (text: string): void => progress.say(text);
     const others = otherTargets(plan);
     try {
-      // What can be told by the words alone, before anything is built.
-      refuseBuilds(plan, {
-        own: buildOf(target),
-        others: new Map([...others].map(([name, one]) => [name, buildOf(one)])),
-      });
+      refuseTargets(plan, target);
       // Only the embedded proxy says at once what it held back.
       const { users = 0 } = plan.clients;
       const proxy = plan.proxy === "auto" && plan.faults.length > 0 ? "embedded" : plan.proxy;

@@ -39,7 +39,7 @@ test("the plans that ship are valid, and a seed is drawn only when the plan name
 });
 
 test("each mistake is one line with file, line and column, and says what to do", () => {
-  assert.match(mistake("members: 3", "member: 3"), /^w\.yaml:6:1 member: unknown setting; remove or correct it$/);
+  assert.match(mistake("members: 3", "member: 3"), /^w\.yaml:6:1 member: unknown setting; did you mean members\?$/);
   assert.match(
     mistake("deadline: 2s", "deadline: 2 sec"),
     /^w\.yaml:16:3 clients\.deadline: "2 sec" is not a duration/,

@@ -85,7 +85,7 @@ test("a wrong value is said with what is wanted there", () => {
   for (const [from, to, expected] of [
     ["count: 1000", "count: many", '3:21 keys.count: a number is wanted, not "many"'],
     ["count: 1000", "count: 1.5", "3:21 keys.count: a whole number is wanted, not 1.5"],
-    ["phases:", "phase:", "1:1 phases: is missing (a list)\np.yaml:5:1 phase: unknown setting; remove or correct it"],
+    ["phases:", "phase:", "1:1 phases: is missing (a list)\np.yaml:5:1 phase: unknown setting; did you mean phases?"],
     ["name: small", "name:small", "1:1 no setting: write `name: value`, with a space behind the colon"],
   ] as const)
     assert.equal(refusal(changed(from, to)), `p.yaml:${expected}`);

@@ -1,6 +1,8 @@
 import { nearest as nearestWord } from "../../../base/nearest.ts";
 import { knownFigures } from "../../figures/known.ts";
 import type { Mistake } from "../../plan/text.ts";
+import { readLimits } from "../compare/limits.ts";
+import { comparedPhase, NO_COMPARED_PHASE } from "../compare/load.ts";
 import { rulesOfCheck } from "./known.ts";
 import { FIGURES_MAX, LISTS, type SuiteSettings } from "./schema.ts";
 import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
@@ -27,6 +29,7 @@ export function mistakesInSuite(data: SuiteSettings, suite: Suite, overrides: Su
         ];
       }),
     ),
+    ...all.filter(({ part }) => part === "compare").flatMap(comparisonMistakes),
     ...againstMistakes(all, suite.against, overrides.against !== null),
     ...figureMistakes(
       data,
@@ -35,6 +38,15 @@ export function mistakesInSuite(data: SuiteSettings, suite: Suite, overrides: Su
     ...knownMistakes(all, suite, overrides.targets !== null),
     ...acceptedMistakes(all, suite, overrides.targets !== null),
   ];
+}
+
+function comparisonMistakes({ plan, limits }: SuitePlan, i: number): readonly Mistake[] {
+  const phase = comparedPhase(plan);
+  if (phase === null) return [{ path: ["compare", i], message: NO_COMPARED_PHASE }];
+  return readLimits(limits, plan, phase).mistakes.map(({ place, message }) => ({
+    path: ["compare", i, "limits", place],
+    message,
+  }));
 }
 
 function againstMistakes(all: readonly SuitePlan[], against: string | null, isAsked: boolean): readonly Mistake[] {

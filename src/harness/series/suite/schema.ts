@@ -1,12 +1,12 @@
 import { z } from "zod";
 import { durationMistake, parseDurationMs } from "../../../base/duration.ts";
-import { nearest as nearestWord } from "../../../base/nearest.ts";
 import type { Acceptance } from "../../model/night.ts";
 import { duration } from "../../plan/duration.ts";
-import { mistakeOf, withoutExtensions } from "../../plan/plan.ts";
+import { mistakesOf } from "../../plan/issues.ts";
+import { withoutExtensions } from "../../plan/plan.ts";
 import { parseTarget, targetMistake } from "../../plan/target.ts";
-import type { Mistake, PlanText } from "../../plan/text.ts";
-import { nearest, parseAsWanted } from "../../plan/wanted.ts";
+import type { PlanText } from "../../plan/text.ts";
+import { parseAsWanted } from "../../plan/wanted.ts";
 import type { KnownFailure, Part } from "./suite.ts";
 
 /** Those of a suite's parts that are lists of plans. */
@@ -180,19 +180,6 @@ const suiteSchema = z.strictObject({
     .default(keep.parse({})),
 });
 
-/** What a setting may be called, by the setting that it stands in. */
-const SETTINGS: Readonly<Record<string, readonly string[]>> = {
-  "": Object.keys(suiteSchema.shape),
-  upgrades: Object.keys(entry.shape),
-  plans: Object.keys(entry.shape),
-  compare: Object.keys(compared.shape),
-  search: Object.keys(entry.shape),
-  mustFail: Object.keys(mustFail.shape),
-  known: Object.keys(known.shape),
-  accepted: Object.keys(accepted.shape),
-  keep: Object.keys(keep.shape),
-};
-
 /** JSON schema of a suite, for editors. */
 export function suiteJsonSchema(): object {
   return { ...z.toJSONSchema(suiteSchema, { io: "input" }), patternProperties: { "^x-": {} } };
@@ -201,13 +188,6 @@ export function suiteJsonSchema(): object {
 /** Throws `PlanError` with a line for each setting that cannot stand there. */
 export function readSettings(written: PlanText): SuiteSettings {
   const parsed = parseAsWanted(suiteSchema, withoutExtensions(written.value), written.source);
-  if (!parsed.success) throw written.refusal(parsed.error.issues.flatMap(nearest).map(settingMistake));
+  if (!parsed.success) throw written.refusal(mistakesOf(parsed.error.issues, suiteJsonSchema()));
   return parsed.data;
-}
-
-function settingMistake(issue: z.core.$ZodIssue): Mistake {
-  const mistake = mistakeOf(issue);
-  if (issue.code !== "unrecognized_keys") return mistake;
-  const close = nearestWord(issue.keys[0] as string, SETTINGS[String(issue.path[0] ?? "")] ?? []);
-  return close === null ? mistake : { ...mistake, message: `unknown setting; did you mean ${close}?` };
 }

@@ -1,0 +1,139 @@
+/** `faultline validate`: checks a plan, or a suite with its plans, without starting anything, and lists its metrics. */
+import type { Command } from "commander";
+import { shownName } from "../env/node/text-files.ts";
+import { planMetrics } from "../harness/figures/known.ts";
+import { type FigureUnit, splitMetricName } from "../harness/model/figure.ts";
+import type { Plan } from "../harness/model/plan.ts";
+import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { readPlanText } from "../harness/plan/text.ts";
+import { refuseTargets } from "../harness/run/others.ts";
+import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/series/compare/limits.ts";
+import { comparedPhase } from "../harness/series/compare/load.ts";
+import { LISTS } from "../harness/series/suite/schema.ts";
+import { CommandError } from "./exit.ts";
+import { checkTarget } from "./option-values.ts";
+import { findPlan, loadPlan, readFile } from "./plan-file.ts";
+import { print } from "./print.ts";
+import { accessOf } from "./run-endpoints.ts";
+import { noSuchPlan } from "./shipped-plans.ts";
+import { loadSuite } from "./suite-file.ts";
+
+export interface Options {
+  readonly target?: string;
+  readonly thresholds?: string;
+  readonly json?: true;
+}
+
+/** What `--json` prints. */
+export interface Validated {
+  readonly kind: "plan" | "suite";
+  readonly name: string;
+  /** The plan itself, or a suite's entries without its self-checks. */
+  readonly plans: readonly ValidatedPlan[];
+}
+
+interface ValidatedPlan {
+  readonly name: string;
+  readonly checks: readonly string[];
+  /** Of a comparison: its limits. */
+  readonly thresholds: readonly string[];
+  readonly metrics: readonly { readonly name: string; readonly unit: FigureUnit }[];
+}
+
+/** Keys that only a suite has. Several, so that a suite with one of them misspelt is still read as a suite. */
+const SUITE_KEYS = ["budget", "targets", ...LISTS];
+
+export function addValidate(program: Command): void {
+  program
+    .command("validate")
+    .argument("<file>", "a plan or a suite: a file, - for standard input, or the name of one that ships")
+    .option("--target <target>", `${TARGET_FORMS}: overrides the file's`, checkTarget)
+    .option("--thresholds <file>", "check these thresholds against its metrics, too")
+    .option("--json", "print the result as JSON")
+    .action(async (argument: string, options: Options) => {
+      const validated = await validate(argument, options);
+      await print(options.json ? JSON.stringify(validated, null, 2) : validatedText(validated));
+    });
+}
+
+/** Rejects with what `run` or `suite` would say of the same file before they start anything. */
+export async function validate(argument: string, options: Options): Promise<Validated> {
+  const file = findPlan(argument);
+  if (file === null) throw new CommandError(noSuchPlan(argument));
+  // A pipe can be read only once.
+  const { text, value } = await readFile(file, (text) => ({ text, value: readPlanText(text, shownName(file)).value }));
+  const keys = typeof value === "object" && value !== null ? Object.keys(value) : [];
+  if (Array.isArray(value) || keys.join() === "thresholds")
+    throw new CommandError(`${shownName(file)}: thresholds need their plan: faultline validate PLAN --thresholds FILE`);
+  const isSuite = !keys.includes("phases") && SUITE_KEYS.some((key) => keys.includes(key));
+  return isSuite ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
+}
+
+async function validatePlan(file: string, text: string, { target, thresholds }: Options): Promise<Validated> {
+  const overrides = { target: target === undefined ? null : parseTarget(target), seed: 0, thresholdFile: thresholds };
+  const plan = await loadPlan(file, overrides, text);
+  // Nothing is sent, so endpoints on other machines need no consent here.
+  if (plan.target.kind === "endpoints") accessOf(plan, { yes: true });
+  else refuseTargets(plan, plan.target);
+  return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [])] };
+}
+
+async function validateSuite(
+  file: string,
+  text: string,
+  keys: readonly string[],
+  options: Options,
+): Promise<Validated> {
+  // The baseline build usually comes from `suite --against`, and its absence is no error of the file.
+  const lacksBaseline = !keys.includes("against") && (keys.includes("upgrades") || keys.includes("compare"));
+  const asked = {
+    ...(options.target === undefined ? {} : { target: [options.target] }),
+    ...(options.thresholds === undefined ? {} : { thresholds: options.thresholds }),
+    ...(lacksBaseline ? { against: "ts" } : {}),
+  };
+  const { name, entries } = await loadSuite(file, asked, text);
+  const plans = entries.flatMap(({ name, part, plan, thresholds, limits }) => {
+    const phase = part === "compare" ? comparedPhase(plan) : null;
+    if (phase === null) return LISTS.some((one) => one === part) ? [described(name, plan, thresholds)] : [];
+    const all = withDefaultLimits(phase, readLimits(limits, plan, phase).limits).map(({ text }) => text);
+    return [{ name, checks: [], thresholds: all, metrics: listed(comparedMetrics(plan, phase, planMetrics)) }];
+  });
+  return { kind: "suite", name, plans };
+}
+
+function described(name: string, plan: Plan, more: readonly string[]): ValidatedPlan {
+  return {
+    name,
+    checks: plan.checks,
+    thresholds: [...(plan.thresholds ?? []), ...more],
+    metrics: listed(planMetrics(plan)),
+  };
+}
+
+function listed(metrics: ReadonlyMap<string, FigureUnit>): ValidatedPlan["metrics"] {
+  return [...metrics].map(([name, unit]) => ({ name, unit }));
+}
+
+function validatedText({ kind, name, plans }: Validated): string {
+  const list = (title: string, lines: readonly string[]): readonly string[] =>
+    lines.map((line, i) => `  ${(i === 0 ? title : "").padEnd(10)}  ${line}`);
+  return [
+    `${kind} ${name} has no errors`,
+    ...plans.flatMap(({ name, checks, thresholds, metrics }) => [
+      ...(kind === "suite" ? ["", name] : []),
+      ...list("checks", checks.length === 0 ? [] : [checks.join(", ")]),
+      ...list("thresholds", thresholds),
+      ...list("metrics", metricLines(metrics.map((one) => one.name))),
+    ]),
+    "",
+    "Where p50 is listed, a threshold can name any percentile, such as p99.5.",
+  ].join("\n");
+}
+
+/** "put.steady.{throughput,errors,p50}": a line for each WHAT.WHERE. */
+function metricLines(names: readonly string[]): readonly string[] {
+  const measures = new Map<string, string[]>();
+  for (const { what, where, measure } of names.flatMap((name) => splitMetricName(name) ?? []))
+    measures.set(`${what}.${where}`, [...(measures.get(`${what}.${where}`) ?? []), measure]);
+  return [...measures].map(([start, all]) => `${start}.${all.length === 1 ? all[0] : `{${all.join(",")}}`}`);
+}

@@ -1,0 +1,118 @@
+/** `faultline validate`: what it accepts and lists, and the suggestion that each kind of typo gets. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { shippedPlans, shippedSuites } from "../../src/commands/shipped-plans.ts";
+import { type Validated, validate } from "../../src/commands/validate.ts";
+import { FAULTLINE, faultline, Workplace } from "../support/faultline.ts";
+
+const place = new Workplace();
+after(() => place.remove());
+
+function file(name: string, text: string): string {
+  writeFileSync(join(place.folder, name), text);
+  return join(place.folder, name);
+}
+
+const PLAN = `name: mine
+runtime: process
+keys: { distribution: zipfian }
+phases:
+  - { name: steady, open: { ratePerSecond: 100 }, duration: 9s, mix: { put: 1 } }
+faults:
+  - { partition: { isolate: leader }, phase: steady, at: 3s, duration: 3s, name: cut }
+checks: [linearizable]
+thresholds: [put.steady.p99 < 50ms]
+`;
+const SUITE = `name: night
+budget: 1h
+plans: [{ plan: mine.yaml, duration: 18s }]
+compare: [{ plan: steady, limits: [put.steady.p99 +10%] }]
+keep: { nights: 3 }
+`;
+
+test("a plan is listed with its checks, thresholds and metrics, and its target is never looked for", async () => {
+  const { code, stdout, stderr } = await faultline(
+    "validate",
+    file("mine.yaml", PLAN),
+    "--target",
+    "etcd=/no/such/etcd",
+  );
+  assert.deepEqual([code, stderr], [0, ""]);
+  assert.match(stdout, /^plan mine has no errors\n {2}checks +linearizable\n {2}thresholds +put\.steady\.p99 < 50ms\n/);
+  assert.match(stdout, /^ +put\.after-cut\.\{throughput,errors,p50,.*max,outage\}$/m);
+  assert.match(stdout, /^ +member\.run\.memory$/m);
+});
+
+test("a suite from standard input is listed with its plans, as JSON", async () => {
+  const input = SUITE.replace("mine.yaml", file("mine.yaml", PLAN));
+  const stdout = execFileSync(process.execPath, [FAULTLINE, "validate", "-", "--json"], { input, encoding: "utf8" });
+  const { kind, plans } = JSON.parse(stdout) as Validated;
+  assert.deepEqual([kind, plans.length], ["suite", 2]);
+  assert.deepEqual(plans[0]?.metrics.find(({ name }) => name === "put.cut.errors")?.unit, "share");
+  assert.ok(plans[1]?.metrics.some(({ name }) => name === "request.steady.capacity"));
+});
+
+test("an error is exit code 64, with a line for each misspelt key", async () => {
+  const { code, stdout, stderr } = await faultline("validate", file("bad.yaml", `${PLAN}membrs: 3\nsead: 7\n`));
+  assert.deepEqual([code, stdout], [64, ""]);
+  assert.match(stderr, /^\S+:10:1 membrs: .* did you mean members\?\n\S+:11:1 sead: .* did you mean seed\?\n$/);
+});
+
+test("misspelt keys, values and metrics get a suggestion, at any depth of a plan or a suite", async () => {
+  file("mine.yaml", PLAN);
+  const typos: readonly (readonly [text: string, right: string, wrong: string, meant?: string])[] = [
+    [PLAN, "phases", "phase"],
+    [PLAN, "distribution", "distrbution"],
+    [PLAN, "zipfian", "zipf"],
+    [PLAN, "process", "proces"],
+    [PLAN, "ratePerSecond", "rate"],
+    [PLAN, "ratePerSecond", "rate_per_second"],
+    [PLAN, "put:", "putt:", "put"],
+    [PLAN, "partition", "partiton"],
+    [PLAN, "isolate", "isolated"],
+    [PLAN, "leader", "leeder"],
+    [PLAN, "phase: steady", "phase: stedy", "steady"],
+    [PLAN, "linearizable", "linearisable"],
+    [PLAN, "put.steady.p99", "put.stedy.p99"],
+    [`${PLAN}target: etcd\n`, "target: etcd", "target: etdc", "etcd"],
+    [SUITE, "budget", "budjet"],
+    [SUITE, "duration", "duraton"],
+    [SUITE, "limits", "limit"],
+    [SUITE, "nights", "night"],
+    [SUITE, "put.steady.p99", "put.stedy.p99"],
+    [SUITE, "plan: steady", "plan: stedy", "steady"],
+  ];
+  for (const [text, right, wrong, meant = right] of typos)
+    await assert.rejects(validate(file("typo.yaml", text.replace(right, wrong)), {}), ({ message }: Error) => {
+      assert.ok(message.includes(`did you mean ${meant}?`), `${wrong}: ${message}`);
+      return true;
+    });
+});
+
+test("a suite fails with the error of its plan, and a threshold file is checked against its plan", async () => {
+  file("mine.yaml", PLAN.replace("checks", "cheks"));
+  await assert.rejects(
+    validate(file("night.yaml", SUITE), {}),
+    /plans\.0: \S+mine\.yaml:8:1 cheks: .*did you mean checks\?/,
+  );
+  const against = (text: string): Promise<Validated> => validate("steady", { thresholds: file("limits.yaml", text) });
+  assert.deepEqual((await against("- put.run.errors < 1%")).plans[0]?.thresholds, ["put.run.errors < 1%"]);
+  await assert.rejects(against("- put.run.erors < 1%"), /did you mean put\.run\.errors\?/);
+  await assert.rejects(
+    against("treshold: [put.run.errors < 1%]"),
+    /treshold: unknown setting; did you mean thresholds\?/,
+  );
+  await assert.rejects(validate(file("limits.yaml", "- put.run.errors < 1%"), {}), /thresholds need their plan/);
+});
+
+test("what a target cannot run is an error, as it is for run", async () => {
+  await assert.rejects(validate("promises", { target: "endpoints=127.0.0.1:1" }), /is not for endpoints/);
+});
+
+test("every plan and suite that ships is accepted", async () => {
+  for (const { name } of shippedPlans()) assert.equal((await validate(name, {})).kind, "plan", name);
+  for (const { name } of shippedSuites()) assert.equal((await validate(name, {})).kind, "suite", name);
+});
