@@ -154,20 +154,3 @@ function write(file: string, text: string, how: (file: string, text: string) => 
     return [`${file} cannot be written: ${(error as Error).message}`];
   }
 }
-
-/** Replaced by `addOutputOptions`. */
-export function checkOutputs(_: OutputOptions): void {}
-
-/** Replaced by `publishResult`. */
-export function writeTexts(
-  texts: { readonly junit: string; readonly markdown: string; readonly annotations: readonly string[] },
-  { junit, markdown, github }: OutputOptions,
-  environment: NodeJS.ProcessEnv,
-): void {
-  if (junit !== undefined) write(junit, texts.junit);
-  if (markdown !== undefined) write(markdown, `${texts.markdown}\n`);
-  if (github !== true && environment["GITHUB_ACTIONS"] !== "true") return;
-  for (const line of texts.annotations) console.error(line);
-  const summary = environment["GITHUB_STEP_SUMMARY"];
-  if (summary !== undefined) appendFileSync(summary, `${texts.markdown}\n`);
-}

@@ -75,7 +75,7 @@ async function failing(name: string, b: string, cause: RegExp): Promise<Comparis
 describe("compare fails a build that", { concurrency: 2 }, () => {
   test("hangs in its first safety run only", async () => {
     const b = brokenBuild("hangs", "if (inSafetyRun && once()) return new Promise(() => {});");
-    const { pairs } = await failing("hangs", b, /safety run of ts=\S+: .*put/);
+    const { pairs } = await failing("hangs", b, /safety run of ts=\S+: Liveness failure: .*(put|writes)/);
     assert.deepEqual(pairs, []);
   });
 
@@ -94,7 +94,7 @@ describe("compare fails a build that", { concurrency: 2 }, () => {
 
   test("rejects every put", async () => {
     const b = brokenBuild("rejects", 'return { code: 13, message: "etcdserver: internal error" };');
-    await failing("rejects", b, /capacity run of ts=\S+: .*(requests failed|put)/);
+    await failing("rejects", b, /capacity run of ts=\S+: Liveness failure: 100 % of put requests failed/);
   });
 
   test("crashes in its first safety run only", async () => {

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { judge } from "../checks/judge.ts";
+import type { LivenessOptions } from "../checks/liveness.ts";
 import { FAULT_KINDS } from "../faults/catalogue.ts";
 import { measuredStretches } from "../figures/stretches.ts";
 import { judgeRunThresholds, readThresholds } from "../figures/thresholds.ts";
@@ -60,6 +61,23 @@ export function judgeRecorded(run: RunFacts, header: HistoryHeader, recorder: Re
   });
 }
 
+/** What the liveness check needs to know of a run of `plan`; errors count in `stretches`. */
+export function livenessOptionsOf(
+  plan: Plan,
+  stretches: LivenessOptions["stretches"],
+  starvation: LivenessOptions["starvation"],
+): LivenessOptions {
+  return {
+    stretches,
+    faults: plan.faults,
+    thresholds: readThresholds(plan).thresholds,
+    electionTimeoutMs: electionTimeoutMsOf(plan),
+    deadlineMs: plan.clients.deadlineMs,
+    hasQuota: "--quota-backend-bytes" in memberFlags(plan),
+    starvation,
+  };
+}
+
 function judgeTables({ plan, events, samples }: RunFacts, tables: ReadTables): Verdict {
   const interrupted = events.find((event) => event.kind === "interrupted");
   const { thresholds } = readThresholds(plan);
@@ -72,15 +90,7 @@ function judgeTables({ plan, events, samples }: RunFacts, tables: ReadTables): V
     ),
     windows: samples.windows,
     stretches,
-    liveness: {
-      stretches,
-      faults: plan.faults,
-      thresholds,
-      electionTimeoutMs: electionTimeoutMsOf(plan),
-      deadlineMs: plan.clients.deadlineMs,
-      hasQuota: "--quota-backend-bytes" in memberFlags(plan),
-      starvation: starvationOf(samples),
-    },
+    liveness: livenessOptionsOf(plan, stretches, starvationOf(samples)),
     interruptedBy: interrupted === undefined ? null : interrupted.signal,
     doubts: tables.doubts ?? [],
     nowMs: () => performance.now(),

@@ -3,23 +3,26 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../../base/assert.ts";
 import { Prng } from "../../../base/prng.ts";
+import { checkLiveness } from "../../checks/liveness.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { figuresOf } from "../../figures/figures.ts";
 import { samplesOf } from "../../figures/samples.ts";
+import { measuredStretches } from "../../figures/stretches.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Figure } from "../../model/figure.ts";
-import { type Evidence, statusOf } from "../../model/outcome.ts";
+import type { Evidence } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import { RUN_SUBJECT } from "../../model/verdict.ts";
 import { RunError } from "../../run/error.ts";
 import type { Interruption, Progress } from "../../run/handed-in.ts";
 import { Journal } from "../../run/journal.ts";
+import { livenessOptionsOf } from "../../run/judge.ts";
 import { launchMembers, type Subject } from "../../run/launch.ts";
 import { type LoadResult, runLoad } from "../../run/load.ts";
 import type { Runtime } from "../../run/runtime.ts";
-import { noWorkIn } from "./work.ts";
+import { headerOf } from "../../run/write.ts";
 
 /** Every figure of a run that nothing was checked in. */
 export function measuredIn(samples: Samples): readonly Figure[] {
@@ -69,7 +72,14 @@ export class Bench {
     assert(subject !== null && journal !== null, "a cluster is launched before its load");
     const { plan, machine, description, cluster } = subject;
     const prng = new Prng(plan.seed);
-    const context = { ...subject, prng, journal, signal: this.#interruption.signal, progress: silent(show) };
+    const context = {
+      ...subject,
+      prng,
+      journal,
+      signal: this.#interruption.signal,
+      progress: silent(show),
+      diskFolder: this.folder,
+    };
     let load: LoadResult;
     try {
       load = await runLoad(context);
@@ -91,23 +101,30 @@ export class Bench {
       cpu: load.cpu,
       percentiles,
     };
-    // Apart, so that the saturated closed loop stays out of the metrics of the whole run.
-    const samplesIn = (kind: Phase["loop"]["kind"]): Samples => {
-      const phases = plan.phases.map((phase) => (phase.loop.kind === kind ? phase : { ...phase, measured: false }));
-      return samplesOf({ ...measured, phases }, operations, watchEvents);
-    };
-    const [open, closed] = [samplesIn("open"), samplesIn("closed")];
-    const idle = noWorkIn(open) ?? noWorkIn(closed);
-    const liveness: readonly Evidence[] =
-      idle === null ? [] : [{ subject: RUN_SUBJECT, kind: "liveness", summary: idle }];
-    return {
-      ...this.#ended(journal, liveness),
-      samples: open,
-      capacityPerSecond: closed.total?.requests?.perSecond ?? 0,
-    };
+    const { events } = journal;
+    const phasesOf = (kind: Phase["loop"]["kind"]): readonly Phase[] =>
+      plan.phases.map((phase) => (phase.loop.kind === kind ? phase : { ...phase, measured: false }));
+    // Apart, so that the deliberately saturated closed loop stays out of the metrics of the run.
+    const open = samplesOf({ ...measured, phases: phasesOf("open") }, operations, watchEvents);
+    const closed = samplesOf({ ...measured, phases: phasesOf("closed") }, operations, watchEvents);
+    const capacityPerSecond = capacityIn(closed);
+    const run = { header: headerOf("", plan, load.driver, subject), operations, events };
+    const options = livenessOptionsOf(
+      plan,
+      measuredStretches(plan.phases, events, measured.durationNs),
+      load.starvation,
+    );
+    const liveness = checkLiveness(run, options).filter(({ kind }) => kind !== "pass");
+    if (capacityPerSecond === 0)
+      liveness.push({
+        subject: RUN_SUBJECT,
+        kind: "inconclusive",
+        summary: "No request succeeded in the capacity phase",
+      });
+    return { ...this.#ended(journal, liveness), samples: open, capacityPerSecond };
   }
 
-  /** Keeps the members' logs only after a failure. */
+  /** Keeps the members' logs only if something went wrong. */
   #ended(journal: Journal, liveness: readonly Evidence[]): Pick<Loaded, "reasons" | "durationMs"> {
     const { events } = journal;
     const broken = events.flatMap((event) => (event.kind === "harness-broke" ? [event.reason] : []));
@@ -115,10 +132,13 @@ export class Bench {
     const served =
       broken.length === 0
         ? liveness
-        : broken.map((summary) => ({ subject: RUN_SUBJECT, kind: "environment", summary }) as const);
-    const details = [`logs: ${join(this.folder, RUN_FILES.logs)}`];
-    const reasons = [...events.flatMap(crashEvidence), ...served].map((one) => ({ ...one, details }));
-    if (!reasons.some(({ kind }) => statusOf(kind) === "FAIL")) this.#remove(RUN_FILES.logs);
+        : broken.map((summary): Evidence => ({ subject: RUN_SUBJECT, kind: "environment", summary }));
+    const logs = `logs: ${join(this.folder, RUN_FILES.logs)}`;
+    const reasons = [...events.flatMap(crashEvidence), ...served].map((one) => ({
+      ...one,
+      details: [...(one.details ?? []), logs],
+    }));
+    if (reasons.length === 0) this.#remove(RUN_FILES.logs);
     return { reasons, durationMs: journal.nowNs() / 1e6 };
   }
 
@@ -143,6 +163,16 @@ export class Bench {
   #remove(name: string): void {
     rmSync(join(this.folder, name), { recursive: true, force: true });
   }
+}
+
+/**
+ * Throughput counts requests by their start, so in a short phase a slow server is credited with those that it finishes
+ * afterwards. By Little's law a closed loop completes no more than its concurrency per mean latency.
+ */
+function capacityIn({ total, capacity: [phase] }: Samples): number {
+  const { perSecond = 0, latency } = total?.requests ?? {};
+  const meanNs = latency?.meanNs ?? null;
+  return meanNs === null || phase === undefined ? perSecond : Math.min(perSecond, (phase.concurrency * 1e9) / meanNs);
 }
 
 /** No fault is injected here, so every exit is a crash. */

@@ -18,13 +18,16 @@ import { conclude, type Findings, isDecided } from "./conclude.ts";
 import { Duet } from "./duet.ts";
 import { type Found, failuresIn, findBuild, knowBuild, untried } from "./know.ts";
 import { capacityMetric } from "./limits.ts";
-import { fixedRate, measuredMs, pairPlan } from "./load.ts";
+import { fixedRate, measuredMs, pairPlan, whereOf } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
 import { comparisonPage } from "./page.ts";
 import { PAIR_MS, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
+
+/** Discarding more pairs could hide a build that fails whenever the host is busy. */
+const DISCARDED_MAX = 2;
 
 /**
  * Compares two builds and leaves a folder with comparison.json and a report. A crash, hang or violation in any run ends
@@ -49,6 +52,7 @@ class Comparing {
   readonly #pairs: Pair[] = [];
   readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
   #pairsMs = 0;
+  #discarded = 0;
   /** Of all figures that any run had. */
   readonly #units = new Map<string, FigureUnit>();
   #run = "";
@@ -143,7 +147,8 @@ class Comparing {
     if (failures.length > 0 || a.samples === null || b.samples === null) return "failed";
     const [doubt] = [...a.reasons, ...b.reasons];
     if (doubt !== undefined) {
-      this.#evidence.push({ subject, kind: "warning", summary: `${subject} was discarded: ${doubt.summary}` });
+      const kind = ++this.#discarded > DISCARDED_MAX ? "inconclusive" : "warning";
+      this.#evidence.push({ subject, kind, summary: `${subject} was discarded: ${doubt.summary}` });
       return "discarded";
     }
     this.#pairs.push({
@@ -171,7 +176,7 @@ class Comparing {
     const { phase, limits, thresholds, budgetMs, interruption } = this.#options;
     return {
       names: this.#names,
-      phase: phase.name,
+      phase: whereOf(phase),
       limits,
       thresholds,
       looks: plannedLooks(budgetMs).length,

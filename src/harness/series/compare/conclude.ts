@@ -14,7 +14,7 @@ import { judgeWork, WORK_SUBJECT } from "./work.ts";
 export interface Findings {
   /** Of A and B: see `namesOf`. */
   readonly names: readonly [string, string];
-  /** The name of the compared phase. */
+  /** The compared phase, as metrics name it. */
   readonly phase: string;
   readonly limits: readonly Limit[];
   readonly thresholds: readonly Threshold[];

@@ -104,10 +104,13 @@ export function untried({ text, runtime: { label, identity } }: Found): Build {
   return { target: text, label, build: identity, promises, capacityPerSecond: null };
 }
 
-/** The proven failures of a measured run, as evidence about `subject`. */
-export function failuresIn({ reasons, durationMs }: Loaded, subject: string): readonly Evidence[] {
+/**
+ * What ends a comparison after a measured run, as evidence about `subject`: a proven failure, or any doubt about a run
+ * without capacity, which may have hung.
+ */
+export function failuresIn({ reasons, capacityPerSecond, durationMs }: Loaded, subject: string): readonly Evidence[] {
   return reasons
-    .filter(({ kind }) => statusOf(kind) === "FAIL")
+    .filter(({ kind }) => statusOf(kind) === "FAIL" || capacityPerSecond === 0)
     .map((one, i) => ({
       ...one,
       subject,

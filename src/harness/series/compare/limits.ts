@@ -5,7 +5,7 @@ import { type FigureUnit, standardName } from "../../model/figure.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";
-import { steadyPlan } from "./load.ts";
+import { steadyPlan, whereOf } from "./load.ts";
 
 const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*%\s*$/;
 /** A difference of more than ten times needs no statistics. */
@@ -14,13 +14,13 @@ const SHARE_MAX = 10;
 const DEFAULT_PERCENT = { cpu: 5, p50: 20, p99: 50, capacity: -20, memory: 20 } as const;
 
 /** Server CPU per successful request, the metric that varies least between runs. */
-export function cpuMetric({ name }: Phase): string {
-  return `request.${name}.cpu`;
+export function cpuMetric(phase: Phase): string {
+  return `request.${whereOf(phase)}.cpu`;
 }
 
 /** Successful requests per second in a closed loop with the phase's mix. Only comparisons measure it. */
-export function capacityMetric({ name }: Phase): string {
-  return `request.${name}.capacity`;
+export function capacityMetric(phase: Phase): string {
+  return `request.${whereOf(phase)}.capacity`;
 }
 
 /** The metrics of a pair's runs, with their units. `metricsOf` decides whether older spellings are among them. */
@@ -34,7 +34,7 @@ export function comparedMetrics(
 
 /** The limits of a comparison: those in `asked`, and the default of each default metric that `asked` leaves out. */
 export function withDefaultLimits(phase: Phase, asked: readonly Limit[]): readonly Limit[] {
-  const { name, mix } = phase;
+  const [name, { mix }] = [whereOf(phase), phase];
   const classes = OPERATION_CLASSES.filter((one) => (mix[one] ?? 0) > 0).sort((a, b) => (mix[b] ?? 0) - (mix[a] ?? 0));
   // In a read-heavy mix, slower writes do not move the median of all requests.
   const write = classes.length > 1 ? classes.find((one) => OPERATIONS[one].request !== "get") : undefined;

@@ -1,6 +1,7 @@
 /** The plans that a comparison derives from the user's plan: their phases, rates and durations. */
+import { planMetrics } from "../../figures/known.ts";
 import { samplesNeeded } from "../../figures/percentiles.ts";
-import { splitMetricName, standardName } from "../../model/figure.ts";
+import { splitMetricName, standardName, WHOLE_RUN } from "../../model/figure.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 
 const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
@@ -22,21 +23,27 @@ export function comparedPhase({ phases }: Plan): Phase | null {
   return phases.find(({ loop, measured }) => measured && loop.kind === "open") ?? null;
 }
 
+/** The WHERE in the names of the phase's metrics: "busy-hour" for the phase "Busy hour". */
+export function whereOf(phase: Phase): string {
+  const [first = ""] = planMetrics({ phases: [phase], faults: [] }).keys();
+  return splitMetricName(first)?.where ?? phase.name;
+}
+
 /** A warm-up, then the phase's mix in a closed loop. `measuredMs` is that of the pairs, and scales both. */
 export function capacityPlan(plan: Plan, phase: Phase, measuredMs: number): Plan {
-  return withPhases(plan, [closedLoop("warmUp", phase, measuredMs), closedLoop("capacity", phase, measuredMs)]);
+  return withPhases(plan, phase, [closedLoop("warmUp", phase, measuredMs), closedLoop("capacity", phase, measuredMs)]);
 }
 
 /** The phase alone, at a fixed rate: what limits and thresholds can refer to. */
 export function steadyPlan(plan: Plan, phase: Phase, ratePerSecond: number, durationMs: number): Plan {
   const arrivals = phase.loop.kind === "open" ? phase.loop.arrivals : "poisson";
-  return withPhases(plan, [{ ...phase, loop: { kind: "open", ratePerSecond, arrivals }, durationMs }]);
+  return withPhases(plan, phase, [{ ...phase, loop: { kind: "open", ratePerSecond, arrivals }, durationMs }]);
 }
 
 /** One run of a pair. Capacity comes last, so that the data it writes does not affect the other metrics. */
 export function pairPlan(plan: Plan, phase: Phase, ratePerSecond: number, durationMs: number): Plan {
   const { phases } = steadyPlan(plan, phase, ratePerSecond, durationMs);
-  return withPhases(plan, [
+  return withPhases(plan, phase, [
     closedLoop("warmUp", phase, durationMs),
     ...phases,
     closedLoop("capacity", phase, durationMs),
@@ -87,7 +94,12 @@ function closedLoop(kind: keyof typeof CONCURRENCY, phase: Phase, measuredMs: nu
   };
 }
 
-/** Consistency is checked in the safety run, not here. */
-function withPhases(plan: Plan, phases: readonly Phase[]): Plan {
-  return { ...plan, phases, faults: [], checks: [], thresholds: [] };
+/**
+ * Consistency is checked in the safety run. Thresholds are not judged here, but the error rate that the plan allows in
+ * the compared phase is allowed in every phase derived from it.
+ */
+function withPhases(plan: Plan, compared: Phase, phases: readonly Phase[]): Plan {
+  const own = `.${whereOf(compared)}.`;
+  const thresholds = (plan.thresholds ?? []).map((text) => text.replace(own, `.${WHOLE_RUN}.`));
+  return { ...plan, phases, faults: [], checks: [], thresholds };
 }

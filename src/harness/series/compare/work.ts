@@ -1,8 +1,7 @@
 /** Whether both builds did the same work. A build that rejects requests saves CPU and time, and would look faster. */
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import type { RequestSummary, Samples } from "../../model/samples.ts";
-import { formatCount, formatFigure } from "../../report/format.ts";
+import { formatFigure } from "../../report/format.ts";
 import { estimateMiddle } from "../signed-rank.ts";
 import type { Pair } from "./comparison.ts";
 import { medianOf } from "./judge.ts";
@@ -13,19 +12,6 @@ export const WORK_SUBJECT = "same work";
 const ERROR_RATE_GAP_MAX = 0.01;
 /** Ten pairs are enough to prove a gap at this level. */
 const GAP_TAIL = 0.001;
-/** Fewer failed requests than this do not show that a whole class is rejected. */
-const REJECTED_MIN = 10;
-
-/** Why one run did no useful work: no request succeeded, or none of one class. Null if it did, or has no interval. */
-export function noWorkIn({ total }: Samples): string | null {
-  if (total === undefined || total.classes.length === 0) return null;
-  const sent = ({ ok, failed, unknown }: RequestSummary): number => ok + failed + unknown;
-  const all = total.classes.reduce((sum, one) => sum + sent(one), 0);
-  // Timeouts of one expensive class may come from the overload of a closed loop; error responses do not.
-  const rejected = total.classes.find((one) => one.ok === 0 && sent(one) - (one.timeouts ?? 0) >= REJECTED_MIN);
-  if (rejected !== undefined) return `every ${rejected.class} failed (${formatCount(sent(rejected))} requests)`;
-  return total.classes.every(({ ok }) => ok === 0) ? `all ${formatCount(all)} requests failed or timed out` : null;
-}
 
 /**
  * Compares the error rates of each class over at least one pair. More errors in B, if proven, are a regression. Any

@@ -78,7 +78,7 @@ export async function runOnce(wanted: RunWanted, { program, environment }: Here)
   if (report === null) return bare;
   if ("samples" in report) return { ...bare, ...factsOf(report, wanted) };
   if (!("pairs" in report)) return bare;
-  return { ...bare, headline: report.headline, version: report.b.label, folder: report.run };
+  return { ...bare, headline: report.headline, version: report.b.label, build: report.b.build, folder: report.run };
 }
 
 /** The child's evidence other than passes. Its exit code counts even where its JSON is missing or says less. */

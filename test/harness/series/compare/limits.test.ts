@@ -10,6 +10,7 @@ test("the default limits are the documented ones, and --limit replaces one and m
   const [cpu, p99] = ["request.steady.cpu +5%!", "request.steady.p99 +50%"];
   const medians = ["request.steady.p50 +20%", "put.steady.p50 +20%"];
   const rest = ["request.steady.capacity -20%", "member.steady.memory +20%"];
+  assert.equal(withDefaultLimits({ ...phase, name: "Busy hour" }, [])[0]?.figure, "request.busy-hour.cpu");
   assert.deepEqual(texts(), [cpu, ...medians, p99, ...rest]);
   assert.deepEqual(texts("request.steady.p99.0 +9%"), [cpu, "request.steady.p99.0 +9%!", ...medians, ...rest]);
 });
