@@ -54,16 +54,19 @@ for (const words of [["ts", "ts"], ["--calibrate"]])
     assert.deepEqual(existsSync(place.reports) ? readdirSync(place.reports) : [], before);
   });
 
+/** If a wrong option were accepted, this build would end the command before a comparison of many minutes. */
+const MISSING = "ts=/no/such/build";
+
 test("what cannot be compared is said in one line, before anything starts", async () => {
   for (const [words, line] of [
     [["ts"], /^faultline compare: name two builds/],
     [["ts", "tss"], /^faultline compare: "tss" is not a target; write ts, /],
     [["ts", "endpoints=127.0.0.1"], /each run has a new cluster/],
-    [["ts", "ts", "--duration", "5m"], /lasts 1s to 1m/],
-    [["ts", "ts", "--label", "two\nlines"], /a label is one line/],
-    [["ts", "ts", "--budget", "3m"], /a comparison takes 8m to 24h/],
-    [["ts", "ts", "--limit", "put.stedy.p99 +10%"], /^--limit: .* did you mean put\.steady\.p99\?/],
-    [["ts", "ts", "--limit", "put.steady.p99 +1%", "--limit", "put.steady.p99 +2%"], /has two limits/],
+    [[MISSING, "ts", "--duration", "5m"], /lasts 1s to 1m/],
+    [[MISSING, "ts", "--label", "two\nlines"], /a label is one line/],
+    [[MISSING, "ts", "--budget", "3m"], /a comparison takes 8m to 24h/],
+    [[MISSING, "ts", "--limit", "put.stedy.p99 +10%"], /^--limit: .* did you mean put\.steady\.p99\?/],
+    [[MISSING, "ts", "--limit", "put.steady.p99 +1%", "--limit", "put.steady.p99 +2%"], /has two limits/],
   ] as const) {
     const { code, stdout, stderr } = await faultline("compare", ...words);
     assert.deepEqual([code, stdout], [64, ""], stderr);
