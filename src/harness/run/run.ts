@@ -7,7 +7,6 @@ import { makeLogins } from "../cluster/logins.ts";
 import { sweep } from "../cluster/sweep.ts";
 import { HistoryError } from "../history/reader.ts";
 import { RUN_FILES, writeEvents, writePlan, writePlanText, writeSamples, writeVerdict } from "../history/run-files.ts";
-import { LoadError } from "../load/kind.ts";
 import { EXIT } from "../model/exit.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
@@ -239,7 +238,7 @@ class Run {
       if (this.#folder !== "") this.#removeData();
       return new RunError("interrupted before there was anything to report", by);
     }
-    if (isEnvironmental(error) || error instanceof LoadError) return new RunError(error.message, "environment");
+    if (isEnvironmental(error)) return new RunError(error.message, "environment");
     return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "") ? this.#unwritten(error, null) : error;
   }
 }

@@ -11,6 +11,7 @@ import { sweep } from "../cluster/sweep.ts";
 import { type Program, programLabel, TargetError } from "../cluster/targets.ts";
 import { proxyProgram } from "../faults/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
+import { LoadError } from "../load/kind.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
@@ -64,7 +65,7 @@ export async function findRuntime(options: RuntimeOptions, reportsDir: string): 
 
 /** The machine lacks something, or does not let it be done: the message says what, and no stack is needed. */
 export function isEnvironmental(error: unknown): error is Error {
-  return error instanceof TargetError || error instanceof LaunchError || error instanceof ImageError;
+  return [TargetError, LaunchError, ImageError, LoadError].some((kind) => error instanceof kind);
 }
 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {

@@ -3,7 +3,6 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import { judgeRunThresholds, percentilesIn } from "../../figures/thresholds.ts";
-import { LoadError } from "../../load/kind.ts";
 import type { FigureUnit } from "../../model/figure.ts";
 import { type Evidence, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -89,7 +88,7 @@ class Comparing {
       return this.#end(builds, rate);
     } catch (error) {
       if (this.#run !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
-      throw isEnvironmental(error) || error instanceof LoadError ? new RunError(error.message, "environment") : error;
+      throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
     }
   }
 
