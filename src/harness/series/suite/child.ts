@@ -37,7 +37,7 @@ export interface ChildOptions {
 export interface ChildEnd {
   readonly exitCode: number;
   /** Null: it ended without. */
-  readonly report: RunReport | (Comparison & ErrorReport) | ErrorReport | null;
+  readonly report: RunReport | Comparison | ErrorReport | null;
   /** What it said first that was no progress, or why it said nothing; for one without a report. */
   readonly error: string;
 }
