@@ -16,6 +16,8 @@ const run = fc.record({
   ),
   checksum: fc.option(fc.integer({ min: 0, max: 2 ** 32 - 1 }), { freq: 2 }),
   forks: fc.boolean(),
+  /** Zeros in front: the number then lies within a key's rank, at its end, or behind it. */
+  indent: fc.constantFrom(0, 6, 6, 9),
 });
 
 test("a table holds what a map does, in the order of bytes, and a fork leaves the earlier one as it was", () => {
@@ -23,14 +25,14 @@ test("a table holds what a map does, in the order of bytes, and a fork leaves th
     fc.property(fc.array(run, { maxLength: 25 }), fc.uint8Array({ maxLength: 3 }), (runs, from) => {
       let [table, model] = [new ChecksumTable(), new Map<string, number>()];
       const earlier: (readonly [ChecksumTable, Map<string, number>])[] = [];
-      for (const { first, count, stride, tail, checksum, forks } of runs) {
+      for (const { first, count, stride, tail, checksum, forks, indent } of runs) {
         if (forks) {
           earlier.push([table, model]);
           [table, model] = [table.fork(), new Map(model)];
         }
         for (let n = 0; n < count; n++) {
           const number = first + n * stride;
-          const key = Buffer.from([number >> 8, number, ...tail]);
+          const key = Buffer.from([...Array(indent).fill(0), number >> 8, number, ...tail]);
           const name = key.toString("hex");
           assert.equal(checksum === null ? table.delete(key) : table.set(key, checksum), model.get(name) ?? null);
           if (checksum === null) model.delete(name);

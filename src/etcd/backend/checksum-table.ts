@@ -11,6 +11,7 @@ const CHUNK_ENTRIES = 64;
 const CHECKSUM = 0;
 const LENGTH = 1;
 const KEY = 2;
+const STRIDE_MIN = KEY + 2;
 
 class Chunk {
   /** The only table that may change it. */
@@ -38,19 +39,28 @@ class Chunk {
 
 /** The key being looked up, laid out as an entry. */
 let probe = new Uint32Array(16);
-let probeStride = KEY;
+let probeStride = STRIDE_MIN;
 
 function setProbe(key: Uint8Array): void {
   const { length } = key;
-  probeStride = KEY + ((length + 3) >>> 2);
-  if (probeStride > probe.length) probe = new Uint32Array(probeStride);
+  if (KEY + length / 4 > probe.length) probe = new Uint32Array(KEY + length);
   probe[LENGTH] = length;
-  let word = 0;
-  for (let at = 0; at < length; at++) {
-    word = (word << 8) | (key[at] as number);
-    if ((at & 3) === 3) probe[KEY + (at >>> 2)] = word;
-  }
-  if ((length & 3) !== 0) probe[probeStride - 1] = word << (32 - 8 * (length & 3));
+  probe[KEY] = 0;
+  probe[KEY + 1] = 0;
+  let word = KEY;
+  // Bytes past the end count as 0; the test spares the slow path of reading there.
+  for (let at = 0; at < length; at += 4)
+    probe[word++] =
+      ((key[at] as number) << 24) |
+      (at + 1 < length ? (key[at + 1] as number) << 16 : 0) |
+      (at + 2 < length ? (key[at + 2] as number) << 8 : 0) |
+      (at + 3 < length ? (key[at + 3] as number) : 0);
+  probeStride = word < STRIDE_MIN ? STRIDE_MIN : word;
+}
+
+/** A key's first 8 bytes as a number, so a revision key's revision. Keys of different ranks sort as these do. */
+function rankOf(words: Uint32Array, start: number): number {
+  return (words[start + KEY] as number) * 2 ** 32 + (words[start + KEY + 1] as number);
 }
 
 /** Negative when the entry's key sorts before the probe, 0 when they are equal. */
@@ -65,21 +75,11 @@ function compareToProbe({ words, stride }: Chunk, entry: number): number {
   return (words[start + LENGTH] as number) - (probe[LENGTH] as number);
 }
 
-/** The first entry that does not sort before the probe; `count` when there is none. */
-function lowerBound(chunk: Chunk): number {
-  let low = 0;
-  let high = chunk.count;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareToProbe(chunk, middle) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
 export class ChecksumTable {
   /** In order; none is empty. */
   #chunks: Chunk[] = [];
+  /** Of each chunk's first key. Searching these instead of the chunks saves two cache misses per step. */
+  #ranks: number[] = [];
   /** Stands for this table in its chunks: a reference to the table would keep all its earlier versions alive. */
   #owner: object = {};
 
@@ -87,15 +87,17 @@ export class ChecksumTable {
   fork(): ChecksumTable {
     const fork = new ChecksumTable();
     fork.#chunks = this.#chunks.slice();
+    fork.#ranks = this.#ranks.slice();
     this.#owner = {};
     return fork;
   }
 
   /** The checksum of a key's value; null when the key is absent. */
   get(key: Uint8Array): number | null {
-    const chunk = this.#chunks[this.#locate(key)];
+    const place = this.#locate(key);
+    const chunk = this.#chunks[place];
     if (chunk === undefined) return null;
-    const entry = lowerBound(chunk);
+    const entry = this.#lowerBound(place);
     return isProbe(chunk, entry) ? (chunk.words[entry * chunk.stride + CHECKSUM] as number) : null;
   }
 
@@ -106,14 +108,17 @@ export class ChecksumTable {
     const last = this.#chunks.at(-1);
     // Revisions arrive in order: they need no search, and leave full chunks behind.
     if (last === undefined || compareToProbe(last, last.count - 1) < 0) {
-      if (last === undefined || last.count === CHUNK_ENTRIES) this.#chunks.push(new Chunk(this.#owner, probeStride));
+      if (last === undefined || last.count === CHUNK_ENTRIES) {
+        this.#chunks.push(new Chunk(this.#owner, probeStride));
+        this.#ranks.push(rankOf(probe, 0));
+      }
       const chunk = this.#writable(this.#chunks.length - 1, probeStride);
       insertProbe(chunk, chunk.count);
       return null;
     }
     const place = this.#locate(key);
     const chunk = this.#writable(place, probeStride);
-    const entry = lowerBound(chunk);
+    const entry = this.#lowerBound(place);
     if (isProbe(chunk, entry)) {
       const before = chunk.words[entry * chunk.stride + CHECKSUM] as number;
       chunk.words[entry * chunk.stride + CHECKSUM] = checksum;
@@ -121,6 +126,7 @@ export class ChecksumTable {
     }
     if (chunk.count < CHUNK_ENTRIES) insertProbe(chunk, entry);
     else this.#splitAndInsert(place, chunk, entry);
+    this.#ranks[place] = rankOf(chunk.words, 0);
     return null;
   }
 
@@ -128,13 +134,14 @@ export class ChecksumTable {
   delete(key: Uint8Array): number | null {
     const place = this.#locate(key);
     const found = this.#chunks[place];
-    const entry = found === undefined ? 0 : lowerBound(found);
+    const entry = found === undefined ? 0 : this.#lowerBound(place);
     if (found === undefined || !isProbe(found, entry)) return null;
     const chunk = this.#writable(place, found.stride);
     const { words, stride } = chunk;
     const before = words[entry * stride + CHECKSUM] as number;
     words.copyWithin(entry * stride, (entry + 1) * stride, chunk.count-- * stride);
-    if (chunk.count === 0) this.#chunks.splice(place, 1);
+    this.#ranks[place] = rankOf(words, 0);
+    if (chunk.count === 0) this.#remove(place);
     else this.#mergeIfSparse(place);
     this.#mergeIfSparse(place - 1);
     return before;
@@ -144,21 +151,46 @@ export class ChecksumTable {
   seek(from: Uint8Array): ChecksumCursor {
     const place = this.#locate(from);
     const chunk = this.#chunks[place];
-    return new ChecksumCursor(this.#chunks, place, chunk === undefined ? 0 : lowerBound(chunk));
+    return new ChecksumCursor(this.#chunks, place, chunk === undefined ? 0 : this.#lowerBound(place));
   }
 
   /** Makes `key` the probe, and returns the last chunk that begins at or before it, or 0. */
   #locate(key: Uint8Array): number {
     setProbe(key);
-    const chunks = this.#chunks;
+    const ranks = this.#ranks;
+    const rank = rankOf(probe, 0);
     let low = 0;
-    let high = chunks.length - 1;
+    let high = ranks.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      if (compareToProbe(chunks[middle] as Chunk, 0) <= 0) low = middle;
+      const first = ranks[middle] as number;
+      if (first < rank || (first === rank && compareToProbe(this.#chunks[middle] as Chunk, 0) <= 0)) low = middle;
       else high = middle - 1;
     }
     return low;
+  }
+
+  /** A chunk's first entry that does not sort before the probe; `count` when there is none. */
+  #lowerBound(place: number): number {
+    const chunk = this.#chunks[place] as Chunk;
+    const first = this.#ranks[place] as number;
+    const span = place + 1 < this.#ranks.length ? (this.#ranks[place + 1] as number) - first : chunk.count;
+    let low = 0;
+    let high = chunk.count;
+    // The first look is where evenly spaced revisions would have it.
+    const guess = span > 0 ? Math.round(((rankOf(probe, 0) - first) * high) / span) : high >>> 1;
+    for (let middle = Math.max(0, Math.min(guess, high - 1)) | 0; low < high; middle = (low + high) >>> 1) {
+      const order = compareToProbe(chunk, middle);
+      if (order === 0) return middle;
+      if (order < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #remove(place: number): void {
+    this.#chunks.splice(place, 1);
+    this.#ranks.splice(place, 1);
   }
 
   /** The chunk at `place`, copied first if it is shared or its stride is too small. */
@@ -175,6 +207,7 @@ export class ChecksumTable {
     const upper = new Chunk(this.#owner, lower.stride).append(lower, half, CHUNK_ENTRIES);
     lower.count = half;
     this.#chunks.splice(place + 1, 0, upper);
+    this.#ranks.splice(place + 1, 0, rankOf(upper.words, 0));
     if (entry <= half) insertProbe(lower, entry);
     else insertProbe(upper, entry - half);
   }
@@ -184,7 +217,7 @@ export class ChecksumTable {
     const [chunk, next] = [this.#chunks[place], this.#chunks[place + 1]];
     if (chunk === undefined || next === undefined || chunk.count + next.count > CHUNK_ENTRIES / 2) return;
     this.#writable(place, next.stride).append(next, 0, next.count);
-    this.#chunks.splice(place + 1, 1);
+    this.#remove(place + 1);
   }
 }
 

@@ -24,11 +24,19 @@ export function putKeyForLookup(main: number, sub: number): Uint8Array {
 }
 
 function writePutKey(key: Buffer, main: number, sub: number): void {
-  key.writeUInt32BE(Math.floor(main / HALF), 0);
-  key.writeUInt32BE(main >>> 0, 4);
+  writeWord(key, 0, Math.floor(main / HALF));
+  writeWord(key, 4, main);
   key[8] = SEPARATOR;
-  key.writeUInt32BE(Math.floor(sub / HALF), 9);
-  key.writeUInt32BE(sub >>> 0, 13);
+  writeWord(key, 9, Math.floor(sub / HALF));
+  writeWord(key, 13, sub);
+}
+
+/** The low 32 bits. `Buffer.writeUInt32BE` spends more on checking its arguments than on writing. */
+function writeWord(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >>> 24;
+  bytes[at + 1] = value >>> 16;
+  bytes[at + 2] = value >>> 8;
+  bytes[at + 3] = value;
 }
 
 export function mainOf(key: Uint8Array): number {

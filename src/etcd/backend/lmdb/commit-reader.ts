@@ -38,11 +38,14 @@ export class CommitReader implements BucketReader {
   }
 
   get(bucket: Bucket, key: Uint8Array): Uint8Array | null {
-    const found = this.peek(bucket, key);
-    return found === null ? null : copyOf(found, 0, found.length);
+    return this.#read(bucket, key, true);
   }
 
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | null {
+    return this.#read(bucket, key, false);
+  }
+
+  #read(bucket: Bucket, key: Uint8Array, copies: boolean): Uint8Array | null {
     const expected = this.checksums.tables[bucket].get(key);
     if (expected === null) return null;
     const name = nameOf(bucket, key);
@@ -54,7 +57,9 @@ export class CommitReader implements BucketReader {
     }
     if (found === undefined) throw this.#damaged(`${describe(bucket, key)} is missing`);
     // Its length is a property that LMDB sets; as memory it is longer.
-    const value = new Uint8Array(found.buffer, found.byteOffset, found.length);
+    const value = copies
+      ? copyOf(found, 0, found.length)
+      : new Uint8Array(found.buffer, found.byteOffset, found.length);
     if (checksumOf(value) !== expected) throw this.#damaged(`checksum mismatch in ${describe(bucket, key)}`);
     return value;
   }
