@@ -73,7 +73,8 @@ export function openDatabase(path: string, readOnly: boolean): Database {
 export function statsOf(database: Database): Stats {
   const { pageSize, lastPageNumber, lastTxnId, root, free } = database.getStats() as RawStats;
   const pages = [root, free].map((tree) => tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages);
-  const inUse = META_PAGES + pages.reduce((sum, count) => sum + count);
+  // Nothing verifies these counters, and a damaged one must not keep the store from being defragmented.
+  const inUse = Math.min(lastPageNumber + 1, META_PAGES + pages.reduce((sum, count) => sum + count));
   return {
     sizeBytes: (lastPageNumber + 1) * pageSize,
     sizeInUseBytes: inUse * pageSize,
