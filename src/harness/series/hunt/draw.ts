@@ -91,9 +91,12 @@ export function drawPlan(prng: Prng, name: string, known: Avoided): object {
   // Drawn last: all else is what the same seed drew before there were locks. A rewrite would delete their keys.
   const locks = !avoided.locks && chance(15) && !asks(phases, "rewrite");
   const users = chance(15) ? 1 + prng.below(3) : 0;
+  // These are drawn to provoke timeouts, whatever the host can carry. Members must still serve again after the load.
+  const mayOverload = plan.clients.deadline === "200ms" || typeof plan.keys.valueBytes === "object";
   return {
     ...plan,
     clients: { ...plan.clients, users },
+    ...(mayOverload ? { thresholds: ["request.run.errors <= 100%"] } : {}),
     ...(locks ? { locks: drawLocks(prng) } : {}),
   };
 }
