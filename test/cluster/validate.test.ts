@@ -146,3 +146,10 @@ test("whatever is removed or added under the strict check, a majority of the sta
     ),
   );
 });
+
+test("peer URLs are compared in linear time", () => {
+  // Compared pair by pair, these were 40 billion comparisons.
+  const urlsOf = (host: string): string[] => Array.from({ length: 200_000 }, (_, i) => `http://${host}${i}:1`);
+  const view = new ClusterMembers({ cluster: 1n as ClusterId, member: id(1) }, [joining(1, urlsOf("a"))]);
+  assert.equal(addRefusal(view, joining(2, urlsOf("b")), 1), null);
+});
