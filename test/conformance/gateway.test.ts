@@ -164,12 +164,13 @@ test("a member's limits and gzip: the gateway follows --max-request-bytes", asyn
   const { text } = await post(server, "/v3/kv/range", '{"key":"aw==","limit":"9223372036854775807"}');
   assert.equal(Buffer.from(JSON.parse(text).kvs[0].value, "base64").length, 1_999_800);
   const session = http2.connect(server.clientUrl);
-  context.after(() => session.destroy());
   const zipped = gzipSync(RangeRequest.encode(RangeRequest.create({ key: Buffer.from("none") })));
   const head = { ":method": "POST", ":path": KV.Range.path, "content-type": "application/grpc" };
   const call = session.request({ ...head, "grpc-encoding": "gzip" });
   call.end(Buffer.concat([Buffer.of(1, 0, 0, 0, zipped.length), zipped]));
-  assert.equal(RangeResponse.decode(Buffer.concat(await call.toArray()).subarray(5)).header?.revision, 2);
+  // Not in `after`, where the member would be killed first and reset the session.
+  const parts = await call.toArray().finally(() => session.destroy());
+  assert.equal(RangeResponse.decode(Buffer.concat(parts).subarray(5)).header?.revision, 2);
 });
 
 test("users log in over JSON, and --enable-grpc-gateway=false leaves all that away", async (context) => {
