@@ -23,16 +23,18 @@ const SAFETY = file("safety.yaml", `name: safety\nmembers: 1\nkeys: { prefix: sa
 
 /**
  * A package whose server runs `onPut`, a function body that may return a response, before each put. `once()` is true
- * in only one of all its processes, so a repeated run would pass; `inSafetyRun` tells the run by its keys.
+ * only in the first process that calls it, so a repeated run would pass; in later processes `startedLater` is true.
+ * `inSafetyRun` tells the run by its keys.
  */
 function brokenBuild(name: string, onPut: string): string {
   file(`${name}/package.json`, JSON.stringify({ name: "faultline", version: "0.0.1", type: "module" }));
   file(
     `${name}/dist/src/etcd/main.js`,
-    `import { mkdirSync } from "node:fs";
+    `import { existsSync, mkdirSync } from "node:fs";
     import { serve } from ${JSON.stringify(pathToFileURL(resolve("dist/src/etcd/server/process.js")))};
-    let first;
-    const once = () => (first ??= mkdirSync(${JSON.stringify(join(place.folder, name, "once"))}, { recursive: true }) !== undefined);
+    const marker = ${JSON.stringify(join(place.folder, name, "once"))};
+    const startedLater = existsSync(marker);
+    const once = () => !startedLater && (mkdirSync(marker, { recursive: true }), true);
     const onPut = (inSafetyRun) => { ${onPut} };
     serve(process.argv.slice(2), process.env, {
       requests: (real) => ({
@@ -104,5 +106,11 @@ describe("compare fails a build that", { concurrency: 2 }, () => {
     );
     const { pairs } = await failing("crashes", b, /safety run of ts=\S+: n1 crashed \(out of luck\)/);
     assert.deepEqual(pairs, []);
+  });
+
+  test("crashes in a pair, after a good safety run", async () => {
+    const b = brokenBuild("late", "if (inSafetyRun) once(); else if (startedLater) process.exit(2);");
+    const { b: build } = await failing("late", b, /pair 1, run of ts=\S+: n1 crashed \(exit code 2\)/);
+    assert.equal(build.promises.verdict, "kept");
   });
 });
