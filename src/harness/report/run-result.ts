@@ -1,4 +1,5 @@
 /** What JUnit, Markdown and annotations show of a single run beyond the outcome that verdict.json holds. */
+import { labelledBuildText } from "../model/build.ts";
 import { OPERATIONS } from "../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome } from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
@@ -30,6 +31,7 @@ export function metricsMarkdown(samples: Samples): string {
       formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
     ]),
   );
+  const build = labelledBuildText(samples.environment);
   const metrics = table(["interval", "request", "ok/s", "p50", "p99", "error rate"], rows);
-  return `${plain(`${samples.environment.target}, run ${samples.run}`)}\n\n<details><summary>Metrics</summary>\n\n${metrics}\n\n</details>`;
+  return `${plain(`${samples.environment.target}${build === null ? "" : `, build ${build}`}, run ${samples.run}`)}\n\n<details><summary>Metrics</summary>\n\n${metrics}\n\n</details>`;
 }
