@@ -17,7 +17,7 @@ export function evidenceLines(evidence: readonly Evidence[]): string[] {
       word: isNote ? kind.toUpperCase() : statusOf(kind),
       colour: isNote ? "yellow" : COLOURS[statusOf(kind)],
       // Most summaries name their subject; a column for it would say it twice.
-      text: summary.includes(bare(subject)) ? summary : `${bare(subject)}: ${summary}`,
+      text: summary.toLowerCase().includes(bare(subject).toLowerCase()) ? summary : `${bare(subject)}: ${summary}`,
     } as const;
   });
   const width = rows.reduce((most, { word }) => Math.max(most, word.length), 0);

@@ -17,15 +17,15 @@ checks: [linearizable]
 `);
 after(() => place.remove());
 
-test("a full store ends a run undecided, with the reason before any figure", async (t) => {
+test("a full store fails liveness, with the reason before any metric", async (t) => {
   const [clientPort] = (await freePorts(t, 1)) as [number];
   const server = new ServerProcess(t, { clientPort, flags: ["--quota-backend-bytes=1000"] });
   server.start();
   await server.ready();
   const { code, stdout } = await place.run("--target", `endpoints=127.0.0.1:${clientPort}`).ended;
-  assert.equal(code, 3, stdout);
-  const [title, reason, check] = stdout.trim().split("\n") as [string, string, string];
-  assert.match(title, /^VERDICT INCONCLUSIVE {2}Not decided \(linearizable\): /);
+  assert.equal(code, 1, stdout);
+  const [title = "", reason = "", , check = ""] = stdout.split("\n");
+  assert.match(title, /^VERDICT FAIL {2}Liveness failure: 100 % of put requests failed .*database space exceeded$/);
   assert.match(
     reason,
     /^ {2}Nothing was answered in phase "only": 0 of \d+ requests; most: .*database space exceeded$/,

@@ -98,14 +98,23 @@ export function amendVerdict(verdict: Verdict, more: readonly Evidence[]): Verdi
 }
 
 function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict, "outcome" | "headline" | "exitCode"> {
-  const passed = `Every promise was kept: ${checks.map(({ check }) => check).join(", ")}`;
-  const violated = checks.filter(({ verdict }) => verdict === "invalid").map(({ check }) => check);
-  const others = outcome.reasons.filter(({ kind }) => kind !== "violation");
+  const naming = (words: string, wanted: VerdictKind): string => {
+    const names = checks.filter(({ verdict }) => verdict === wanted).map(({ check }) => check);
+    return names.length === 0 ? "" : `${words}: ${names.join(", ")}`;
+  };
+  const { status, reasons, exitCode } = outcome;
+  // What stayed undecided beside a failure is mostly its consequence: it is listed, but not in the headline.
+  const others = reasons.filter(
+    ({ subject, kind }) =>
+      !checks.some(({ check }) => checkSubject(check) === subject) && (status !== "FAIL" || kind !== "inconclusive"),
+  );
   const sentences = [
-    ...(violated.length > 0 ? [`A promise was broken: ${violated.join(", ")}`] : []),
-    ...(others.length > 0 ? [headlineOf({ ...outcome, reasons: others }, "")] : []),
+    naming("A promise was broken", "invalid"),
+    headlineOf({ ...outcome, reasons: others }, ""),
+    status === "INCONCLUSIVE" ? naming("Not decided", "unknown") : "",
+    status === "PASS" ? naming("Every promise was kept", "valid") : "",
   ];
-  return { outcome, headline: sentences.length > 0 ? sentences.join(". ") : passed, exitCode: outcome.exitCode };
+  return { outcome, headline: sentences.filter((text) => text !== "").join(". "), exitCode };
 }
 
 function checkEvidence({ check, verdict, summary }: CheckResult): Evidence {

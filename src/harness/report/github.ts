@@ -2,7 +2,7 @@
 import type { Evidence, Outcome } from "../model/outcome.ts";
 
 /** GitHub shows this many annotations of each level per step. */
-export const ANNOTATIONS_MAX = 10;
+const ANNOTATIONS_MAX = 10;
 /** The runner cuts a message off at 4,096 characters, and the command to reproduce comes last. */
 const DETAILS_MAX = 4;
 
@@ -17,7 +17,7 @@ export function annotationsOf({ reasons, notes }: Outcome): readonly string[] {
   return [...lines("error", reasons), ...lines("warning", warnings)];
 }
 
-export function annotation(level: "error" | "warning", title: string, message: string): string {
+function annotation(level: "error" | "warning", title: string, message: string): string {
   const property = escaped(title).replaceAll(":", "%3A").replaceAll(",", "%2C");
   return `::${level} title=${property}::${escaped(message)}`;
 }

@@ -3,7 +3,7 @@ import { type Evidence, evidenceOf, type Outcome, statusOf } from "../model/outc
 import { type Html, html, raw } from "./html.ts";
 
 /** One test. */
-export interface JunitCase {
+interface JunitCase {
   readonly className: string;
   readonly name: string;
   readonly seconds: number;
@@ -11,11 +11,6 @@ export interface JunitCase {
   readonly trouble: "" | "failure" | "error" | "skipped";
   readonly message: string;
   readonly details: readonly string[];
-}
-
-export interface JunitSuite {
-  readonly name: string;
-  readonly cases: readonly JunitCase[];
 }
 
 /** A run's checks and thresholds each have a class of their own, and go by their bare names. */
@@ -28,7 +23,8 @@ export function junitOf(name: string, outcome: Outcome): string {
     if (!bySubject.has(one.subject)) bySubject.set(one.subject, []);
     bySubject.get(one.subject)?.push(one);
   }
-  return junitXml([{ name: `faultline ${name}`, cases: [...bySubject.values()].map(caseOf) }]);
+  const tests = suite(`faultline ${name}`, [...bySubject.values()].map(caseOf));
+  return `<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${tests.markup}</testsuites>\n`;
 }
 
 /** `evidence` is of one subject, most severe first. */
@@ -52,11 +48,7 @@ function troubleOf(evidence: readonly Evidence[]): JunitCase["trouble"] {
   return kind === "known" || evidence.every((one) => one.kind === "warning") ? "skipped" : "";
 }
 
-export function junitXml(suites: readonly JunitSuite[]): string {
-  return `${raw('<?xml version="1.0" encoding="UTF-8"?>').markup}\n${html`<testsuites>\n${suites.map(suite)}</testsuites>\n`.markup}`;
-}
-
-function suite({ name, cases }: JunitSuite): Html {
+function suite(name: string, cases: readonly JunitCase[]): Html {
   const count = (trouble: JunitCase["trouble"]): number => cases.filter((one) => one.trouble === trouble).length;
   const seconds = cases.reduce((sum, one) => sum + one.seconds, 0);
   return html`<testsuite name="${legal(name)}" tests="${cases.length}" failures="${count("failure")}" errors="${count("error")}" skipped="${count("skipped")}" time="${seconds.toFixed(3)}">

@@ -22,8 +22,10 @@ test("what was judged before is judged alike", () => {
   for (const line of lines) {
     const { records, options, verdict }: Judged = JSON.parse(line);
     const now = judge(records, { ...options, nowMs: () => 0 });
-    // A verdict may say more than it did.
-    deepEqual({ ...JSON.parse(JSON.stringify(now)), ...verdict }, JSON.parse(JSON.stringify(now)));
+    // A verdict and its checks may gain fields.
+    const written: Verdict = JSON.parse(JSON.stringify(now));
+    const checks = verdict.checks.map((check, i) => ({ ...written.checks[i], ...check }));
+    deepEqual({ ...written, ...verdict, checks }, written);
     for (const { check, verdict: kind } of now.checks) found.add(`${check} ${kind}`);
   }
   for (const check of ["linearizable", "serializable", "watch", "converged", "lists"])
