@@ -108,6 +108,13 @@ async function join(
     throw new WalDamageError(
       `wal: the end of the log is lost: its last entry is ${ends}, and ${files.storeName} has entries up to ${backend.base?.index}`,
     );
+  // A truncated WAL also brings back the entries that its lost end had overwritten.
+  const applied = backend.base;
+  const logged = applied === null ? undefined : opened.entries[applied.index - begins - 1];
+  if (logged !== undefined && logged.term !== applied?.term)
+    throw new WalDamageError(
+      `wal: the end of the log is lost: its entry ${logged.index} is of term ${logged.term}, and that in ${files.storeName} of term ${applied?.term}`,
+    );
   const storage = new Storage(options, opened, files, backend);
   if (storage.base === null && options.founding !== null) {
     if (opened.entries.length > 0)

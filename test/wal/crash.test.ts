@@ -186,6 +186,24 @@ test("a log that lost the last entry of those the store has is refused, though i
   );
 });
 
+test("a log whose lost end had overwritten an entry that the store has applied is refused", async () => {
+  const disk = new MemoryDisk();
+  const storage = await open(disk);
+  const stale = { hardState: hardStateOf(1, 0), entries: [entryOf(1, 1), entryOf(1, 2)] };
+  await new Promise((synced) => storage.append(stale, synced));
+  const entry = entryOf(2, 1);
+  await new Promise((synced) => storage.append({ hardState: hardStateOf(2, 1), entries: [entry] }, synced));
+  storage.buffer.applied(baseOf(entry));
+  await storage.close();
+  const segment = `wal/${[...(await disk.list("wal"))].sort().at(-1)}`;
+  const lastBatch = disk.calls.findLast((call) => call.startsWith(`write ${segment}`)) as string;
+  disk.put(segment, disk.contents(segment).subarray(0, Number(/ at (\d+) /.exec(lastBatch)?.[1])));
+  await assert.rejects(
+    open(disk),
+    /^WalError: wal: the end of the log is lost: its entry 1 is of term 1, and that in snap\/db of term 2/,
+  );
+});
+
 /** The recorded workload, and its books. */
 class Life {
   readonly #disk: MemoryDisk;

@@ -26,13 +26,17 @@ const AFTER_DAMAGE =
   "Check the disk, then replace this member (member remove, member add, start with an empty data directory) " +
   "or, if no quorum is left, restore a backup";
 
+/** One line about damaged data: `what`, the cause, and how to recover. */
+export function damageLine(what: string, cause: Error): string {
+  return `${what}: ${cause.message}. ${AFTER_DAMAGE}`;
+}
+
 /**
  * One line about a storage that failed: `what` and why, and what to do when its data is damaged or the disk of one of its directories is
  * full. LMDB does not say why it cannot write.
  */
 export function storageFailure(directories: readonly string[], what: string, error: unknown): string {
-  if (error instanceof DamageError || error instanceof WalDamageError)
-    return `${what}: ${error.message}. ${AFTER_DAMAGE}`;
+  if (error instanceof DamageError || error instanceof WalDamageError) return damageLine(what, error);
   const full = directories.find(isDiskFull) ?? (isNoSpace(error) ? directories.join(" or ") : null);
   if (full === null) return `${what}: ${messageOf(error)}`;
   return (

@@ -16,7 +16,8 @@ import { Transfer } from "./transfer.ts";
 /**
  * One member's raft (D1): inputs in, Readys out, nothing else. The driver steps every input that has arrived, then calls `takeReady`
  * once, and does what it says in the order of its fields. Elections always ask for pre-votes first, and a leader that does not
- * hear a quorum for an election time steps down. Throws only when an invariant is broken; the member must then stop.
+ * hear a quorum for an election time steps down. Throws only when an invariant is broken, or LostEntriesError; the member
+ * must then stop.
  */
 export class RaftCore {
   readonly #state: RaftState;

@@ -5,30 +5,51 @@ import type { RaftState } from "./state.ts";
 
 type Kind<Name extends Message["kind"]> = Extract<Message, { readonly kind: Name }>;
 
+/** The log lacks an entry that this member acknowledged: its WAL was truncated, or replaced by an older copy. */
+export class LostEntriesError extends Error {
+  override readonly name = "LostEntriesError";
+
+  constructor(acknowledged: LogIndex) {
+    super(`wal: the end of the log is lost: this member acknowledged entry ${acknowledged} and no longer has it`);
+  }
+}
+
 /**
  * A follower's half: takes entries that fit its log, or says where the two logs may still agree. The answer is a promise and
- * waits for the sync (D3).
+ * waits for the sync (D3). Throws LostEntriesError.
  */
 export function takeAppend(state: RaftState, message: Kind<"append">): void {
-  const { log, outbox } = state;
+  const { log, outbox, agreement } = state;
   assert(state.leader === message.from, "entries come from the leader of the term", { from: message.from });
   const previous = { index: message.previousIndex, term: message.previousTerm };
   const matched = log.tryAppend(previous, message.entries);
   const { from, to, term } = state.address(message.from);
   if (matched === null) {
+    // The leader ignores a rejection of what it has seen acknowledged, so this member would never catch up.
+    if (previous.index <= agreement.acknowledged) throw new LostEntriesError(previous.index);
     const hint = log.lastNotAbove(message.previousIndex, message.previousTerm);
     const rejected = { hintIndex: hint.index, hintTerm: hint.term };
     outbox.promises.push({ kind: "append-response", from, to, term, index: message.previousIndex, rejected });
     return;
   }
+  if (matched > agreement.matched) agreement.matched = matched;
   log.commitTo(Math.min(message.commit, matched) as LogIndex);
   outbox.promises.push({ kind: "append-response", from, to, term, index: matched, rejected: null });
 }
 
-/** Answered at once: whoever answers in this term has helped no leader of a later one to power, and that is no new promise. */
+/**
+ * Answered at once: whoever answers in this term has helped no leader of a later one to power, and that is no new promise.
+ * A heartbeat commits only what this member has acknowledged. If the WAL has since lost its end, the entries are
+ * missing, or those that they had overwritten are back. Throws LostEntriesError.
+ */
 export function takeHeartbeat(state: RaftState, message: Kind<"heartbeat">): void {
   assert(state.leader === message.from, "heartbeats come from the leader of the term", { from: message.from });
-  state.log.commitTo(message.commit);
+  const { log, agreement } = state;
+  if (message.commit > log.lastIndex) throw new LostEntriesError(message.commit);
+  if (message.commit > agreement.acknowledged) agreement.acknowledged = message.commit;
+  // A log that ends with an entry of the leader's term is a prefix of the leader's (log matching, Raft, section 5.3).
+  const matched = log.lastTerm === state.term ? log.lastIndex : agreement.matched;
+  log.commitTo(Math.min(message.commit, matched) as LogIndex);
   const { from, to, term } = state.address(message.from);
   state.outbox.messages.push({ kind: "heartbeat-response", from, to, term, readRound: message.readRound });
 }

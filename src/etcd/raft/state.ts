@@ -88,6 +88,15 @@ export function emptyOutbox(): Outbox {
   };
 }
 
+/** What a follower has learned, in one term and since it started, about how far its log agrees with the leader's. */
+interface Agreement {
+  readonly term: Term;
+  /** Verified by an append. */
+  matched: LogIndex;
+  /** The leader holds this member's acknowledgement up to here, as its heartbeats show. */
+  acknowledged: LogIndex;
+}
+
 /** What all parts of the core see. Role, term and leader change in core.ts alone; the vote also where it is granted. */
 export class RaftState {
   readonly id: MemberId;
@@ -100,6 +109,7 @@ export class RaftState {
   role: Role = "follower";
   leader: MemberId = NO_MEMBER;
   outbox: Outbox = emptyOutbox();
+  #agreement: Agreement | null = null;
 
   constructor(options: RaftOptions) {
     const { appendBytes, windowAppends, uncommittedBytes, waitingReads } = options.limits;
@@ -125,6 +135,13 @@ export class RaftState {
   /** Of the configuration in effect. Ascending: every loop goes in this order, so that the same inputs give the same outputs. */
   get voters(): readonly MemberId[] {
     return this.log.configuration.voters;
+  }
+
+  /** With the leader of the current term. */
+  get agreement(): Agreement {
+    if (this.#agreement?.term !== this.term)
+      this.#agreement = { term: this.term, matched: 0 as LogIndex, acknowledged: 0 as LogIndex };
+    return this.#agreement;
   }
 
   get isVoter(): boolean {

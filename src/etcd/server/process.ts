@@ -5,11 +5,12 @@ import type { Trace } from "../../env/trace.ts";
 import { CLUSTER_VERSION, SERVER_VERSION } from "../api/version.ts";
 import { keepCollectionsShort } from "../boot/collector.ts";
 import { clearCopies, disksOf } from "../boot/data-directory.ts";
-import { EnvironmentError, messageOf, storageFailure } from "../boot/environment.ts";
+import { damageLine, EnvironmentError, messageOf, storageFailure } from "../boot/environment.ts";
 import { tellSystemd } from "../boot/systemd.ts";
 import { type Config, type ConfigResult, parseConfig } from "../config/config.ts";
 import { ConfigError } from "../config/flags.ts";
 import { CONFIG_FILE_MAX_BYTES } from "../config/table.ts";
+import { LostEntriesError } from "../raft/following.ts";
 import type { Wraps } from "../wraps.ts";
 import { type RunningServer, startServer } from "./server.ts";
 import { startFields } from "./start-line.ts";
@@ -43,7 +44,11 @@ function start(parsed: ConfigResult, wraps: Wraps): void {
     case "config": {
       const trace = openTrace(parsed.config);
       for (const warning of parsed.warnings) trace.warn(warning);
-      process.on("uncaughtException", (error) => end(EXIT_BUG, `a bug: ${error.stack ?? error.message}`));
+      process.on("uncaughtException", (error) => {
+        if (error instanceof LostEntriesError)
+          end(EXIT_ENVIRONMENT, damageLine(`the data in ${parsed.config.dataDir} cannot be used`, error));
+        end(EXIT_BUG, `a bug: ${error.stack ?? error.message}`);
+      });
       run(parsed.config, trace, wraps).catch((error: unknown) => {
         if (error instanceof EnvironmentError) end(EXIT_ENVIRONMENT, error.message);
         else if (error instanceof ConfigError) end(EXIT_USAGE, error.message);
