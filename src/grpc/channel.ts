@@ -37,6 +37,8 @@ export class GrpcChannel {
   #dialTimer: Timer | null = null;
   #backoffMs = BACKOFF_FIRST_MS;
   #retryAtMs = Number.NEGATIVE_INFINITY;
+  /** Why the last connection broke, such as a rejected certificate: a caller that retries reports only its last error. */
+  #cause: Error | null = null;
   #closed = false;
 
   constructor(options: ChannelOptions) {
@@ -111,7 +113,8 @@ export class GrpcChannel {
   }
 
   #refusal(): GrpcError {
-    const text = this.#closed ? "the channel is closed" : "the address does not answer; backing off";
+    const cause = this.#cause === null ? "" : ` (${this.#cause.message})`;
+    const text = this.#closed ? "the channel is closed" : `the address does not answer${cause}; backing off`;
     return new GrpcError(StatusCode.UNAVAILABLE, text, false);
   }
 
@@ -130,10 +133,11 @@ export class GrpcChannel {
       timer.cancel();
       this.#backoffMs = BACKOFF_FIRST_MS;
     });
-    connection.onClosed(() => {
+    connection.onClosed((error) => {
       timer.cancel();
       if (this.#connection !== connection) return;
       this.#connection = null;
+      this.#cause = error;
       this.#retryAtMs = clock.monotonicMs() + this.#backoffMs * (0.5 + prng.float() / 2);
       this.#backoffMs = Math.min(BACKOFF_MAX_MS, this.#backoffMs * 2);
     });

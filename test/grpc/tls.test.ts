@@ -13,6 +13,7 @@ import { GrpcChannel } from "../../src/grpc/channel.ts";
 import { PREFACE } from "../../src/grpc/frames.ts";
 import { GrpcServer } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
+import { ManualClock } from "../support/manual-clock.ts";
 import { CA, CLIENT, SERVER, STRANGER } from "../support/tls.ts";
 import { BYTES, ECHO } from "./echo.ts";
 
@@ -69,6 +70,19 @@ describe("a gRPC channel over TLS", () => {
       assert.match(String(error), /unable to verify/);
       return refused(error);
     });
+  });
+
+  it("still names the cause while it backs off", async (context) => {
+    const channel = new GrpcChannel({
+      network: tlsStreams({}),
+      address: listener.address,
+      clock: new ManualClock(),
+      prng: new Prng(1),
+      scheme: "https",
+    });
+    context.after(() => channel.close());
+    await assert.rejects(channel.callUnary(ECHO, Buffer.from("hello")), /connection broke: unable to verify/);
+    await assert.rejects(channel.callUnary(ECHO, Buffer.from("hello")), /\(unable to verify.*\); backing off/);
   });
 
   it("has not reached a server that does not trust it", async () => {
