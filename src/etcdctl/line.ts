@@ -31,7 +31,13 @@ async function lock(context: Context, args: readonly string[], options: { ttl: s
     const { key, header } = await session.unlessOver(locks.lock(bytesOf(name), session.lease));
     if (command.length > 0) {
       const rights = { ETCD_LOCK_KEY: Buffer.from(key).toString(), ETCD_LOCK_REV: String(header?.revision ?? 0) };
+      let isRunning = true;
+      // As in etcdctl, the command runs on and decides the exit code.
+      session.interrupted.catch(() => {
+        if (isRunning) context.world.error("Warning: session expired: the command runs on without the lock");
+      });
       const code = await context.world.run(command, rights);
+      isRunning = false;
       if (code !== 0) throw new CommandError(code, `exit status ${code}`);
       return;
     }

@@ -1,9 +1,13 @@
 /** Locks and elections by etcdctl-ts, on our server and on Go etcd where it is installed. */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { type TestContext, test } from "node:test";
+import { fileURLToPath } from "node:url";
 import type { EtcdClient } from "../../src/client/client.ts";
 import { clientOf } from "../client/member.ts";
 import { etcdctl } from "../etcdctl/world.ts";
+import { endsWithUs } from "../support/belongings.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../support/etcd-server.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
@@ -89,4 +93,22 @@ test("who gives up waiting for a lock leaves the line", async (context) => {
   const { id: other } = await client.lease.grant({ ttl: 600 });
   await assert.rejects(client.locks.lock(bytes("l"), other, { timeoutMs: 300 }), /deadline/);
   await eventually(async () => (await inLine(client, "l")) === 1, "its key is gone");
+});
+
+test("lock warns when its lease is lost under a running command", async (context) => {
+  const { client, endpoint } = await start(context, "etcd-ts");
+  const main = fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url));
+  const command = ["sh", "-c", "echo $$; exec sleep 60"];
+  const child = spawn(process.execPath, [main, `--endpoints=${endpoint}`, "lock", "--ttl=3", "l", "--", ...command]);
+  endsWithUs(child);
+  let stderr = "";
+  child.stderr.on("data", (text) => {
+    stderr += text;
+  });
+  const pid = Number(String(await once(child.stdout, "data")));
+  context.after(() => process.kill(pid));
+  const [held] = (await client.kv.range({ key: "l/", rangeEnd: "l0" })).kvs;
+  await client.lease.revoke(held?.lease ?? 0n);
+  await eventually(() => stderr.endsWith("\n"), "the warning");
+  assert.equal(stderr, "Warning: session expired: the command runs on without the lock\n");
 });
