@@ -1,6 +1,7 @@
 /** Ends a long wait early, on a deadline or an abort signal. */
 import type { Clock, Timer } from "../env/clock.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
+import { TIMEOUT_MAX_MS, toTimeoutMs } from "./request.ts";
 
 export interface WaitOptions {
   /** How long to wait, in milliseconds. Default: no limit. */
@@ -13,9 +14,6 @@ export interface WaitOptions {
   };
 }
 
-/** Timers overflow beyond this. */
-const TIMEOUT_MAX_MS = 2 ** 31 - 1;
-
 /**
  * Owns a timer and a listener on the signal until `dispose`.
  * @internal
@@ -26,7 +24,8 @@ export class Cancellation {
   readonly #racing = new Set<(reason: GrpcError) => void>();
   #reason: GrpcError | null = null;
 
-  constructor(clock: Clock, { timeoutMs = TIMEOUT_MAX_MS, signal }: WaitOptions = {}) {
+  constructor(clock: Clock, { timeoutMs: given, signal }: WaitOptions = {}) {
+    const timeoutMs = toTimeoutMs(given ?? TIMEOUT_MAX_MS);
     const expire = (): void => this.#end(new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded"));
     this.#timer = timeoutMs < TIMEOUT_MAX_MS ? clock.after(Math.max(0, timeoutMs), expire) : null;
     this.#signal = signal;

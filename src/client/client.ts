@@ -11,6 +11,7 @@ import { LeaseClient } from "./lease.ts";
 import { ElectionClient, LockClient } from "./line.ts";
 import { Login } from "./login.ts";
 import { MaintenanceClient } from "./maintenance.ts";
+import { toTimeoutMs } from "./request.ts";
 import { ATTEMPTS_MAX, Caller } from "./retry.ts";
 import { WatchClient } from "./watch.ts";
 
@@ -44,9 +45,11 @@ export class EtcdClient {
   readonly elections: ElectionClient;
   readonly #balancer: Balancer;
 
-  /** Throws EndpointError. */
+  /** Throws EndpointError, or TypeError for a timeout that is not a number. */
   constructor(options: ClientOptions) {
-    const { clock, prng, pinned = false, timeoutMs = 5000, dialTimeoutMs = 2000 } = options;
+    const { clock, prng, pinned = false } = options;
+    const timeoutMs = toTimeoutMs(options.timeoutMs ?? 5000);
+    const dialTimeoutMs = toTimeoutMs(options.dialTimeoutMs ?? 2000, "dialTimeoutMs");
     const endpoints = parseAll(options.endpoints);
     const networkOf = ({ secure, text }: Endpoint): StreamNetwork => {
       const network = secure ? options.secureNetwork : options.network;

@@ -19,7 +19,7 @@ import {
   type LeaseHandler,
   LeaseKeeper,
 } from "./lease-keeper.ts";
-import type { Input } from "./request.ts";
+import { type Input, toId } from "./request.ts";
 import { type Caller, type CallOptions, isRetriable, ROUND_PAUSE_MS } from "./retry.ts";
 
 /** @internal */
@@ -62,13 +62,15 @@ export class LeaseClient {
     return this.#options.caller.call(Lease.LeaseLeases, {}, "read", options);
   }
 
-  /** Keeps a lease alive until `stop` or until it is lost; all leases of the client share one stream. */
+  /** Keeps a lease alive until `stop` or until it is lost; all leases of the client share one stream. Throws TypeError. */
   keepAlive(id: bigint, handler: LeaseHandler, ttlSeconds?: number): Keeping {
-    return this.#keeper.keep(id, handler, ttlSeconds);
+    // Responses name the lease by its signed ID.
+    return this.#keeper.keep(BigInt.asIntN(64, toId(id, "keepAlive", "id")), handler, ttlSeconds);
   }
 
   /** Renews a lease once. Of one that is gone the time to live is 0. */
-  async keepAliveOnce(id: bigint): Promise<LeaseKeepAliveResponse> {
+  async keepAliveOnce(lease: bigint): Promise<LeaseKeepAliveResponse> {
+    const id = toId(lease, "keepAliveOnce", "id");
     const { balancer, clock, timeoutMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     for (;;) {

@@ -31,6 +31,15 @@ interface Schema {
 /** Per message type: a caller that passes data as field names must not fill memory and stderr. */
 const WARNINGS_MAX = 32;
 
+const ID_MIN = -(2n ** 63n);
+const ID_MAX = 2n ** 64n - 1n;
+
+/**
+ * Timers overflow beyond this, about 25 days.
+ * @internal
+ */
+export const TIMEOUT_MAX_MS: number = 2 ** 31 - 1;
+
 const schemas = new Map<MessageCodec<unknown>, Schema>();
 const utf8 = new TextEncoder();
 
@@ -74,6 +83,29 @@ export function toBytes(value: unknown, label: string, name: string): Uint8Array
   throw wrongType(`${label}: ${name}`, "a string or a Uint8Array", value);
 }
 
+/**
+ * A lease or member ID. Throws TypeError, naming `label` and `name`, for anything but a bigint of 64 bits or its text.
+ * @internal
+ */
+export function toId(value: unknown, label: string, name: string): bigint {
+  // JSON has no bigint, so IDs are often kept as strings.
+  const id = typeof value === "string" && /^(?:-?\d+|0x[\da-f]+)$/i.test(value) ? BigInt(value) : value;
+  if (typeof id !== "bigint") throw wrongType(`${label}: ${name}`, "a bigint", value);
+  // The encoder would keep the low 64 bits, which are another ID.
+  if (id < ID_MIN || id > ID_MAX) throw new TypeError(`${label}: ${name} must fit into 64 bits`);
+  return id;
+}
+
+/**
+ * A timeout in milliseconds, at most `TIMEOUT_MAX_MS`. Throws TypeError, naming `name`, for NaN or another type.
+ * @internal
+ */
+export function toTimeoutMs(value: unknown, name = "timeoutMs"): number {
+  if (typeof value !== "number") throw wrongType(name, "a number", value);
+  if (Number.isNaN(value)) throw new TypeError(`${name} must be a number (got NaN)`);
+  return Math.min(value, TIMEOUT_MAX_MS);
+}
+
 function toList(field: FieldInfo, given: unknown, label: string): readonly unknown[] {
   if (!Array.isArray(given)) throw wrongType(`${label}: ${field.key}`, "an array", given);
   // Holes and nulls are errors in a list: only a single sub-message may be absent.
@@ -92,10 +124,9 @@ function toValue({ key, type, big, message }: FieldInfo, value: unknown, label: 
       if (typeof value === "string") return value;
       throw wrongType(`${label}: ${key}`, "a string", value);
     default:
-      if (big ? typeof value === "bigint" : Number.isSafeInteger(value)) return value;
-      // JSON has no bigint, so IDs are often kept as strings.
-      if (big && typeof value === "string" && /^(?:-?\d+|0x[\da-f]+)$/i.test(value)) return BigInt(value);
-      throw wrongType(`${label}: ${key}`, big ? "a bigint" : "a safe integer", value);
+      if (big) return toId(value, label, key);
+      if (Number.isSafeInteger(value)) return value;
+      throw wrongType(`${label}: ${key}`, "a safe integer", value);
   }
 }
 

@@ -5,7 +5,7 @@ import { GrpcError, StatusCode } from "../grpc/status.ts";
 import type { MessageCodec } from "../proto/wire.ts";
 import type { Balancer } from "./balancer.ts";
 import { OLD_REVISION } from "./login.ts";
-import { type Input, toMessage } from "./request.ts";
+import { type Input, toMessage, toTimeoutMs } from "./request.ts";
 
 /** A read may be repeated at will; a write only when it certainly was not executed. */
 export type Effect = "read" | "write";
@@ -63,7 +63,7 @@ export class Caller {
     const request = toMessage(method.request as MessageCodec<Q>, input, method.path);
     const effect = typeof effectOf === "function" ? effectOf(request) : effectOf;
     const { balancer, clock, attemptsMax } = this.#options;
-    const totalMs = options.timeoutMs ?? this.#options.timeoutMs;
+    const totalMs = toTimeoutMs(options.timeoutMs ?? this.#options.timeoutMs);
     const deadlineMs = clock.monotonicMs() + totalMs;
     for (let attempt = 1; ; attempt++) {
       const route = balancer.pick();

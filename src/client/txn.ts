@@ -40,7 +40,9 @@ const TARGETS: Readonly<Record<string, CompareTarget>> = {
 
 /** `compare(key, { version: 0 })`: the key is absent. With `rangeEnd` all keys from `key` up to there have to fit. Throws TypeError. */
 export function compare(key: Bytes, compared: Compared, operator: Operator = "=", rangeEnd: Bytes = NO_END): Compare {
-  const [kind = "nothing", given] = Object.entries(compared)[0] ?? [];
+  const [[kind = "nothing", given] = [], ...others] = Object.entries(compared);
+  const second = others.find(([, value]) => value !== undefined);
+  if (second !== undefined) throw new TypeError(`a compare has one target, not ${kind} and ${second[0]}: use two`);
   const target = TARGETS[kind];
   const result = RESULTS[operator];
   if (target === undefined) throw new TypeError(`keys are compared by ${Object.keys(TARGETS).join(", ")}, not ${kind}`);

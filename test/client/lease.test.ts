@@ -242,3 +242,26 @@ test("a single keepalive rejects with what the members say when none of them can
   context.after(() => client.close());
   await assert.rejects(client.lease.keepAliveOnce(1n), /etcdserver: no leader/);
 });
+
+test("keepAlive takes an ID in every form that requests take, and refuses others at once", async (context) => {
+  const member = await startMember((server) =>
+    server.streaming(Lease.LeaseKeepAlive, (stream) =>
+      stream.receive({
+        message: ({ id }) => stream.send(LeaseKeepAliveResponse.create({ id, ttl: 60 })),
+        ended() {},
+        cancelled() {},
+      }),
+    ),
+  );
+  const client = clientOf([member.endpoint]);
+  context.after(async () => {
+    client.close();
+    await member.close();
+  });
+  const renewedId = (id: bigint): Promise<bigint> =>
+    new Promise((resolve, lost) => client.lease.keepAlive(id, { renewed: (response) => resolve(response.id), lost }));
+  assert.equal(await renewedId("12" as never), 12n);
+  assert.equal(await renewedId(2n ** 64n - 1n), -1n);
+  assert.throws(() => client.lease.keepAlive(12 as never, { lost() {} }), /keepAlive: id must be a bigint/);
+  await assert.rejects(client.lease.keepAliveOnce(12 as never), /keepAliveOnce: id must be a bigint/);
+});

@@ -101,3 +101,28 @@ test("an unknown field is reported once", async (context) => {
   op.put(Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`field${i}`, i])));
   assert.equal(warn.mock.callCount(), 2 + 32, "warnings are limited per message type");
 });
+
+test("a compare with two targets is refused: the second would not be checked", () => {
+  assert.throws(() => compare("k", { version: 1, modRevision: 9 }), /one target, not version and modRevision/);
+  assert.deepEqual(compare("k", { version: 1, value: undefined as never }), compare("k", { version: 1 }));
+});
+
+test("an ID beyond 64 bits is refused, not truncated to another", async (context) => {
+  const { client, received } = await record(context);
+  for (const lease of [2n ** 64n, -(2n ** 63n) - 1n])
+    await assert.rejects(client.kv.put({ key: "k", lease }), /lease must fit into 64 bits/);
+  for (const lease of [2n ** 64n - 1n, -(2n ** 63n)]) await client.kv.put({ key: "k", lease });
+  assert.equal(received.length, 2);
+});
+
+test("a timeout may be Infinity, and must be a number", async (context) => {
+  const { client, received } = await record(context);
+  await client.kv.range({ key: "k" }, { timeoutMs: Number.POSITIVE_INFINITY });
+  for (const timeoutMs of [Number.NaN, "5000" as never]) {
+    const refused = { name: "TypeError", message: /^timeoutMs must be a number/ };
+    await assert.rejects(client.kv.range({ key: "k" }, { timeoutMs }), refused);
+    await assert.rejects(client.locks.lock("l", 1n, { timeoutMs }), refused);
+    assert.throws(() => clientOf(["127.0.0.1:1"], { timeoutMs }), refused);
+  }
+  assert.equal(received.length, 1);
+});
