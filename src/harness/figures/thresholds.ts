@@ -124,12 +124,40 @@ export function judgeRunThresholds(
 ): readonly ThresholdResult[] {
   if (thresholds.length === 0) return [];
   return judgeThresholds(thresholds, figuresOf(samples, staleness)).map((plain, i) => {
-    const { what, where, measure } = splitMetricName(standardName(plain.figure)) ?? {};
-    if (measure === undefined || !(measure === "mean" || measure === "max" || percentileOf(measure) !== null))
-      return plain;
-    const population = populationOf(samples, what, where);
-    return population === undefined ? plain : judgeLatency(thresholds[i] as Threshold, measure, population);
+    const latency = latencyNamed(plain.figure, samples);
+    return latency === null ? plain : judgeLatency(thresholds[i] as Threshold, latency.measure, latency.population);
   });
+}
+
+/**
+ * The value of a metric with each timeout counted as a request that took `deadlineNs`, for comparisons that need a
+ * finite number. Any metric but a latency with timeouts keeps its value.
+ */
+export function valueWithTimeouts(
+  { name, value }: Pick<Figure, "name" | "value">,
+  samples: Samples,
+  deadlineNs: number,
+): number {
+  const latency = latencyNamed(name, samples);
+  if (latency === null) return value;
+  const { measure } = latency;
+  const { ok, timeouts = 0, withTimeoutsNs } = latency.population;
+  if (timeouts === 0) return value;
+  const timeoutNs = Math.max(value, deadlineNs);
+  if (measure === "mean") return (value * ok + timeoutNs * timeouts) / (ok + timeouts);
+  return rankOf(percentileOf(measure) ?? 100, ok + timeouts) > ok ? timeoutNs : (withTimeoutsNs?.[measure] ?? value);
+}
+
+/** Null where the metric is no latency, or the run has nothing to measure it on. */
+function latencyNamed(
+  name: string,
+  samples: Samples,
+): { readonly measure: string; readonly population: Population } | null {
+  const { what, where, measure } = splitMetricName(standardName(name)) ?? {};
+  if (measure === undefined || !(measure === "mean" || measure === "max" || percentileOf(measure) !== null))
+    return null;
+  const population = populationOf(samples, what, where);
+  return population === undefined ? null : { measure, population };
 }
 
 /** The requests, or watch events, that a latency is measured on. */

@@ -3,7 +3,12 @@ import { test } from "node:test";
 import { figuresOf } from "../../../src/harness/figures/figures.ts";
 import { knownFigures } from "../../../src/harness/figures/known.ts";
 import { type SamplesInput, samplesOf as samplesOfTables } from "../../../src/harness/figures/samples.ts";
-import { judgeRunThresholds, percentilesIn, readThresholds } from "../../../src/harness/figures/thresholds.ts";
+import {
+  judgeRunThresholds,
+  percentilesIn,
+  readThresholds,
+  valueWithTimeouts,
+} from "../../../src/harness/figures/thresholds.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
@@ -337,6 +342,21 @@ function evaluate(counts: Partial<Record<Outcome["kind"] | "timeout", number>>, 
     ({ verdict, value, reason }) => `${verdict}: ${reason ?? Math.round((value as number) / MS)}`,
   );
 }
+
+test("for a suite's history a timeout is a request that took the deadline", () => {
+  const records = Array.from({ length: 1000 }, (_, i) =>
+    i < 960
+      ? operation("steady", 5 * SECOND, (i < 490 ? 1 : 10) * MS, put(`${i}`))
+      : operation("steady", 5 * SECOND, 2 * SECOND, put(`${i}`), "timeout"),
+  );
+  const samples = samplesOf(input([]), records);
+  const ms = (measure: string, reportedMs: number): number =>
+    Math.round(valueWithTimeouts({ name: `put.steady.${measure}`, value: reportedMs * MS }, samples, 2 * SECOND) / MS);
+  assert.deepEqual(
+    [ms("p50", 1), ms("p99", 10), ms("longest", 10), ms("mean", 5), ms("outage", 7)],
+    [10, 2000, 2000, 85, 7],
+  );
+});
 
 test("in a threshold a timeout is slower than any limit", () => {
   const timedOut = "missed: 95 of 100 requests timed out";

@@ -1,8 +1,10 @@
 import { knownFigures } from "../../figures/known.ts";
-import type { Figure } from "../../model/figure.ts";
+import { valueWithTimeouts } from "../../figures/thresholds.ts";
 import type { NightFigure } from "../../model/night.ts";
 import type { Attempt } from "./attempt.ts";
+import type { RunReport } from "./child.ts";
 import type { SuitePlan } from "./suite.ts";
+import { trackedMetrics } from "./thresholds.ts";
 
 /** A plan that keeps those of the suite, too, as far as it has them. */
 export function withFigures(entry: SuitePlan, ofSuite: readonly string[]): SuitePlan {
@@ -10,10 +12,19 @@ export function withFigures(entry: SuitePlan, ofSuite: readonly string[]): Suite
   return { ...entry, figures: [...new Set([...entry.figures, ...ofSuite.filter((name) => known.has(name))])] };
 }
 
-/** Those that a suite names, as far as a run has them. */
-export function namedFigures(names: readonly string[], figures: readonly Figure[]): readonly NightFigure[] {
+/**
+ * The metrics that the history keeps of a run, as far as the run has them. Latencies include timeouts: otherwise a build
+ * whose slowest requests hang would look faster than its baseline.
+ */
+export function trackedFigures(
+  entry: SuitePlan,
+  { figures, samples }: Pick<RunReport, "figures" | "samples">,
+): readonly NightFigure[] {
+  const [names, deadlineNs] = [trackedMetrics(entry), entry.plan.clients.deadlineMs * 1e6];
   return figures.flatMap(({ name, value, unit, better }) =>
-    names.includes(name) ? [{ name, value, unit, better }] : [],
+    names.includes(name)
+      ? [{ name, value: valueWithTimeouts({ name, value }, samples, deadlineNs), unit, better }]
+      : [],
   );
 }
 

@@ -9,9 +9,8 @@ import { detailedOutcome } from "../../report/run-result.ts";
 import type { Interruption } from "../../run/handed-in.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type RunReport, runChild } from "./child.ts";
-import { namedFigures } from "./figures.ts";
+import { trackedFigures } from "./figures.ts";
 import { expectedMs, type Pair } from "./schedule.ts";
-import { trackedMetrics } from "./thresholds.ts";
 
 export interface RunWanted {
   readonly pair: Pair;
@@ -119,7 +118,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { pair, folder }: Run
     rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
     crashes: (verdict.crashed ?? []).length === 0 ? [] : crashesIn(join(folder, verdict.run)),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
-    figures: namedFigures(trackedMetrics(pair.entry), figures),
+    figures: trackedFigures(pair.entry, { figures, samples }),
   };
 }
 
