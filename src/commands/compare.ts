@@ -14,7 +14,7 @@ import { readLimits, withDefaultLimits } from "../harness/series/compare/limits.
 import { comparedPhase, NO_COMPARED_PHASE, steadyPlan } from "../harness/series/compare/load.ts";
 import { markdownOfComparison } from "../harness/series/compare/markdown.ts";
 import type { AskedTarget, CompareOptions } from "../harness/series/compare/options.ts";
-import { BUDGET_MIN_MS } from "../harness/series/compare/schedule.ts";
+import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../harness/series/compare/schedule.ts";
 import { calibrationText, comparisonText } from "./compare-text.ts";
 import { CommandError } from "./exit.ts";
 import { Interrupt } from "./interrupt.ts";
@@ -43,7 +43,6 @@ const COMPARE_MS = 15 * 60_000;
 /** 40 rounds of two pairs. */
 const CALIBRATE_MS = 48 * 60_000;
 const DURATION_MS = { min: 1000, max: 60_000 } as const;
-const BUDGET_MAX_MS = 24 * 3_600_000;
 
 /** `faultline compare A B`: whether B regressed against A, once both have passed a safety run. */
 export function addCompare(program: Command, exit: (code: number) => void): void {
@@ -202,8 +201,7 @@ function argumentsOf(options: Options): readonly string[] {
 
 /** As it was written, for the command that repeats the comparison. */
 function checkBudget(text: string): string {
-  const limits = "ten pairs of runs are the least that can say anything: a comparison takes 8m to 24h";
-  parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, limits);
+  parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, BUDGET_RANGE);
   return text;
 }
 

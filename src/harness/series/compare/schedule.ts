@@ -7,6 +7,9 @@ const PROMISES_MS = 75_000;
 const LOOKS = [10, 20, 40] as const;
 
 export const BUDGET_MIN_MS: number = PROMISES_MS + LOOKS[0] * PAIR_MS;
+export const BUDGET_MAX_MS: number = 24 * 3_600_000;
+/** Why any other budget is refused. */
+export const BUDGET_RANGE = "ten pairs of runs are the least that can say anything: a comparison takes 8m to 24h";
 
 /**
  * After how many pairs it is looked: 10, 20 and 40, as far as the budget reaches. Every look may err, so more of them make each less

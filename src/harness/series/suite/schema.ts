@@ -7,6 +7,7 @@ import { withoutExtensions } from "../../plan/plan.ts";
 import { parseTarget, targetMistake } from "../../plan/target.ts";
 import type { PlanText } from "../../plan/text.ts";
 import { parseAsWanted } from "../../plan/wanted.ts";
+import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../compare/schedule.ts";
 import type { KnownFailure, Part } from "./suite.ts";
 
 /** Those of a suite's parts that are lists of plans. */
@@ -89,11 +90,18 @@ const compared = z.strictObject({
   targets: entry.shape.targets,
   budget: z
     .string()
-    .refine((text) => parseDurationMs(text) !== null, { error: ({ input }) => durationMistake(String(input)) })
+    .refine((text) => budgetMistake(text) === null, { error: ({ input }) => budgetMistake(String(input)) })
     .describe("As --budget of faultline compare.")
     .default("15m"),
   limits: z.array(z.string().max(200)).max(THRESHOLDS_MAX).describe("As --limit of faultline compare.").default([]),
 });
+
+/** Why `faultline compare` would refuse this budget; null where it would not. */
+function budgetMistake(text: string): string | null {
+  const ms = parseDurationMs(text);
+  if (ms === null) return durationMistake(text);
+  return ms < BUDGET_MIN_MS || ms > BUDGET_MAX_MS ? BUDGET_RANGE : null;
+}
 
 function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<readonly EntrySettings[]> {
   return z

@@ -280,3 +280,11 @@ test("a threshold that a search misses is measured again with the same seed, and
   assert.deepEqual(await story({}, MISSED, {}, {}, {}, {}), [0, 4]);
   assert.deepEqual(await story({}, {}, {}, MISSED), [3, 4]);
 });
+
+test("a comparison's budget that `compare` would refuse is refused when the suite is read", async () => {
+  const read = (budget: string) =>
+    suiteOf(`name: own\nbudget: 24h\nagainst: ts\ncompare: [{ plan: steady, budget: ${budget} }]\n`);
+  for (const budget of ["7m", "25h"])
+    await assert.rejects(read(budget), /4:\d+ compare\.0\.budget: .* takes 8m to 24h/);
+  for (const budget of ["8m", "24h"]) await read(budget);
+});
