@@ -13,7 +13,7 @@ import { buildTexts, intervalText, namesOf, neededText, signed, syncText, values
 
 const BADGES = { pass: "valid", fail: "invalid", inconclusive: "unknown" } as const;
 const STATUS_BADGES = { PASS: "valid", FAIL: "invalid", INCONCLUSIVE: "unknown" } as const;
-const PLOT = { width: 900, left: 10, right: 10, height: 74, middle: 30 } as const;
+const PLOT = { width: 900, left: 10, right: 10, height: 74, middle: 35 } as const;
 
 /** The whole comparison as one file that needs neither network nor scripts. */
 export function comparisonPage(comparison: Comparison): string {
@@ -102,12 +102,14 @@ function plot({ figure, median, low, high, limit }: JudgedChange, pairs: readonl
     const width = PLOT.width - PLOT.left - PLOT.right;
     return (PLOT.left + (width * (share - least)) / (most - least)).toFixed(1);
   };
-  const line = (share: number, text: string): Html => {
-    const anchor = share === least ? "start" : share === most ? "end" : "middle";
-    return html`<line x1="${x(share)}" x2="${x(share)}" y1="6" y2="54" stroke="currentColor" opacity=".4" stroke-dasharray="3 3"/><text x="${x(share)}" y="68" font-size="11" fill="currentColor" text-anchor="${anchor}">${text}</text>`;
+  // One label above and one below, each turned away from a near edge: a large change squeezes both lines into a corner.
+  const line = (share: number, text: string, y: number): Html => {
+    const place = (share - least) / (most - least);
+    const anchor = place < 0.1 ? "start" : place > 0.9 ? "end" : "middle";
+    return html`<line x1="${x(share)}" x2="${x(share)}" y1="16" y2="54" stroke="currentColor" opacity=".4" stroke-dasharray="3 3"/><text x="${x(share)}" y="${y}" font-size="11" fill="currentColor" text-anchor="${anchor}">${text}</text>`;
   };
   return html`<div class="chart"><svg viewBox="0 0 ${PLOT.width} ${PLOT.height}" role="img" aria-label="${changes.length} pairs, median ${signed(median)}">
-${line(0, "no change")}${line(limit.share, `limit ${signed(limit.share)}`)}
+${line(0, "no change", 11)}${line(limit.share, `limit ${signed(limit.share)}`, 68)}
 ${low === null || high === null ? null : html`<rect x="${x(low)}" y="${PLOT.middle - 5}" width="${(Number(x(high)) - Number(x(low))).toFixed(1)}" height="10" rx="3" fill="var(--get-linearizable)" opacity=".35"/>`}
 ${changes.map((share) => html`<circle cx="${x(share)}" cy="${PLOT.middle}" r="4" fill="var(--get-linearizable)" opacity=".7"/>`)}
 <line x1="${x(median)}" x2="${x(median)}" y1="${PLOT.middle - 11}" y2="${PLOT.middle + 11}" stroke="currentColor" stroke-width="2.5"/>
