@@ -12,8 +12,8 @@ plans:
   - plan: reads
     duration: 30s
     figures:
-      - get-serializable.serializable-capacity.rate
-      - get-linearizable.linearizable-capacity.rate
+      - get-serializable.serializable-capacity.throughput
+      - get-linearizable.linearizable-capacity.throughput
       - get-serializable.steady.p99
       - get-linearizable.steady.p99
   - plan: watch-fan-out

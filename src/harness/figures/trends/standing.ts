@@ -2,7 +2,7 @@
 import { standardName } from "../../model/figure.ts";
 import type { Acceptance, BaselineThreshold, Night, NightFigure, NightRun } from "../../model/night.ts";
 import { holds } from "../thresholds.ts";
-import { BaselineTracker, CONFIRMING_RUNS, median } from "./baseline.ts";
+import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS, median } from "./baseline.ts";
 import { type MachineShare, machineShare } from "./machine.ts";
 import { FLOORS, machineName } from "./trends.ts";
 
@@ -48,11 +48,47 @@ const PROBED_RUNS = 10 * CONFIRMING_RUNS;
  * host. A shard counts only once it is merged.
  */
 export function comparableNights(night: SeriesNight, history: readonly Night[]): readonly SeriesNight[] {
-  const host = machineName(night.machine);
-  return history
+  return nightsByHost(night, history).get(machineName(night.machine)) ?? [];
+}
+
+/** For each kind of host, by its `machineName`, the suite runs before `night`, oldest first. */
+export function nightsByHost(
+  night: SeriesNight,
+  history: readonly Night[],
+): ReadonlyMap<string, readonly SeriesNight[]> {
+  const earlier = history
     .filter((one) => one.suite === night.suite && one.startedAt < night.startedAt && (one.shard?.of ?? 1) === 1)
-    .filter((one) => machineName(one.machine) === host)
     .sort((a, b) => Date.parse(a.startedAt) - Date.parse(b.startedAt));
+  const hosts = new Map<string, SeriesNight[]>();
+  for (const one of earlier) {
+    const name = machineName(one.machine);
+    const same = hosts.get(name) ?? [];
+    hosts.set(name, same);
+    same.push(one);
+  }
+  return hosts;
+}
+
+/**
+ * A regression that is still open on another kind of host, and that the host of `night` cannot see because it has no
+ * baseline from before it. Null where there is none. `hosts` is from `nightsByHost`.
+ */
+export function inheritedRegression(
+  series: Series,
+  night: SeriesNight,
+  hosts: ReadonlyMap<string, readonly SeriesNight[]>,
+  accepted: readonly Acceptance[],
+): Regression | null {
+  const host = machineName(night.machine);
+  const own = pointsOf(series, hosts.get(host) ?? []);
+  for (const [name, earlier] of hosts) {
+    if (name === host) continue;
+    const { regression } = standingOf(series, { ...night, runs: [] }, earlier, accepted);
+    if (regression === null) continue;
+    const before = own.filter((one) => one.night.startedAt < regression.first.night.startedAt);
+    if (before.length < BASELINE_MIN) return regression;
+  }
+  return null;
 }
 
 /** Replays the series over `earlier` (from `comparableNights`) and then `night`. */

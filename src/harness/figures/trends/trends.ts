@@ -80,9 +80,12 @@ function stepsOf(points: readonly TrendPoint[], figure: Trend["figure"]): readon
   return [...machines.values()].flatMap((same) => stepsOnMachine(same, figure));
 }
 
-/** What decides about figures; where it changes, a series breaks. */
+/**
+ * The kind of host; where it changes, a series breaks. Only Node's major version counts: CI runners pick up its other
+ * updates every few weeks, and each would discard the baseline.
+ */
 export function machineName({ cpu, cores, node, filesystem }: NightMachine): string {
-  return `${cpu}, ${cores} cores, Node ${node}, ${filesystem}`;
+  return `${cpu}, ${cores} cores, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 
 function stepsOnMachine(points: readonly TrendPoint[], { unit, better }: Trend["figure"]): readonly Step[] {

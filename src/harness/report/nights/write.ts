@@ -1,6 +1,8 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { NIGHTS_FILE, readNights } from "../../history/nights.ts";
+import { standardName } from "../../model/figure.ts";
+import type { Night } from "../../model/night.ts";
 import { indexPage } from "./page.ts";
 
 export const INDEX_FILE = "index.html";
@@ -10,7 +12,7 @@ const NIGHTS_MAX = 800;
 /** Writes index.html beside the history of nights, from that history alone, and returns its path. Throws the system's errors. */
 export function writeIndex(reportsDir: string): string {
   const history = readNights(reportsDir);
-  const nights = history.nights.slice(-NIGHTS_MAX);
+  const nights = history.nights.slice(-NIGHTS_MAX).map(withStandardNames);
   const reports = nights.flatMap(({ runs }) => runs.flatMap(({ report }) => (report === null ? [] : [report])));
   const links = new Set(reports.filter((report) => existsSync(join(reportsDir, report))));
   const missing = [
@@ -24,4 +26,13 @@ export function writeIndex(reportsDir: string): string {
   const path = join(reportsDir, INDEX_FILE);
   writeFileSync(path, indexPage({ folder: reportsDir, nights, missing }, links));
   return path;
+}
+
+/** The history has each metric as its suite spelt it, so one that was renamed from an alias would get two charts. */
+function withStandardNames(night: Night): Night {
+  const runs = night.runs.map((run) => {
+    const figures = run.figures.map((figure) => ({ ...figure, name: standardName(figure.name) }));
+    return { ...run, figures: [...new Map(figures.map((figure) => [figure.name, figure])).values()] };
+  });
+  return { ...night, runs };
 }

@@ -3,7 +3,9 @@ import { BASELINE_MIN } from "../../figures/trends/baseline.ts";
 import {
   comparableNights,
   figureNamed,
+  inheritedRegression,
   judgeAgainstBaseline,
+  nightsByHost,
   type Regression,
   type Series,
   type SeriesNight,
@@ -11,6 +13,7 @@ import {
   type Standing,
   standingOf,
 } from "../../figures/trends/standing.ts";
+import { FLOORS, machineName } from "../../figures/trends/trends.ts";
 import {
   type BaselineThreshold,
   type HistoryGate,
@@ -25,27 +28,34 @@ import type { Attempt } from "./attempt.ts";
 
 /** Judges the measured plans of `night` against `history`, which is every suite run of the folder. */
 export function historyEvidence(night: SeriesNight, gate: HistoryGate, history: readonly Night[]): readonly Evidence[] {
-  const earlier = comparableNights(night, history);
+  const [earlier, hosts] = [comparableNights(night, history), nightsByHost(night, history)];
   const tracked = night.runs
     // Each run of a search has other faults, so its metrics are no series.
     .filter(({ part }) => part !== "search")
     .flatMap((run) =>
       [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
         const series = { plan: run.plan, target: run.target, metric };
-        return { run, series, ...standingOf(series, night, earlier, gate.accepted) };
+        const { baseline, regression } = standingOf(series, night, earlier, gate.accepted);
+        return {
+          run,
+          series,
+          baseline,
+          regression: regression ?? inheritedRegression(series, night, hosts, gate.accepted),
+        };
       }),
     );
   const regressions = tracked
     .flatMap(({ run, series, regression }) => (regression === null ? [] : [{ run, series, regression }]))
     .sort((a, b) => sizeOf(b.regression) - sizeOf(a.regression))
-    .map(({ run, series, regression }) => regressionEvidence(run, series, regression, gate));
+    .map(({ run, series, regression }) => regressionEvidence(run, series, regression, night, gate));
   const thresholds = tracked.flatMap(({ run, series, baseline }) =>
     gate.thresholds
       .filter(({ plan, metric }) => plan === series.plan && metric === series.metric)
       .map((threshold) => thresholdEvidence(threshold, run, night, baseline)),
   );
   const unchecked = tracked.filter(
-    ({ run, series, baseline }) => baseline.length < BASELINE_MIN || run.unmeasured?.includes(series.metric),
+    ({ run, series, baseline, regression }) =>
+      regression === null && (baseline.length < BASELINE_MIN || run.unmeasured?.includes(series.metric)),
   );
   return [
     ...regressions,
@@ -74,23 +84,40 @@ function sizeOf({ before, after }: Regression): number {
   return Math.abs(Math.log(after / before));
 }
 
-function regressionEvidence(run: NightRun, series: Series, regression: Regression, gate: HistoryGate): Evidence {
-  const { last, first, before, after, host } = regression;
-  const level = (value: number): string => formatFigure({ value, unit: first.figure.unit });
+function regressionEvidence(
+  run: NightRun,
+  series: Series,
+  regression: Regression,
+  night: SeriesNight,
+  gate: HistoryGate,
+): Evidence {
+  const { last, first, before, after } = regression;
+  const { unit } = first.figure;
+  // Values below the floor, such as no errors at all, count as the floor. The margin covers the logarithm's rounding.
+  const level = (value: number): string =>
+    `${value < FLOORS[unit] * 1.001 ? "at most " : ""}${formatFigure({ value, unit })}`;
   const size = `${formatChange(after / before)} (${level(before)} to ${level(after)})`;
   const [from, to] = [buildOf(last), buildOf(first)];
   const builds = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
-  const hostNote =
-    host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
+  const doubt = doubtText(regression, night);
+  const [nodeBefore, nodeAfter] = [last.night.machine.node, first.night.machine.node];
+  const node = nodeBefore === nodeAfter ? "" : `; Node changed too, from ${nodeBefore} to ${nodeAfter}`;
   const day = first.night.startedAt.slice(0, 10);
-  // A host that got slower may or may not explain it: a person has to decide.
-  const failure = hostNote === "" ? "regression" : "inconclusive";
+  const failure = doubt === "" ? "regression" : "inconclusive";
   return {
     subject: `${series.metric} of ${runSubject(run)}`,
     kind: gate.failsOnRegression ? failure : "warning",
-    summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${builds}${hostNote}`,
+    summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${builds}${node}${doubt}`,
     details: [acceptanceText(series, first.night), `repeat: ${run.command}`],
   };
+}
+
+/** Why a person has to decide whether the build under test has this regression; empty where it is certain. */
+function doubtText({ first, host }: Regression, night: SeriesNight): string {
+  const foundOn = machineName(first.night.machine);
+  if (foundOn !== machineName(night.machine))
+    return `; it is open on another kind of host (${foundOn}), and this one has no baseline from before it`;
+  return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
 }
 
 function buildOf({ run, night }: SeriesPoint): string {

@@ -1,4 +1,5 @@
 /** The progress line of each run that has ended. */
+import { EXIT } from "../../model/exit.ts";
 import { formatDuration } from "../../report/format.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { outcomeOfLine } from "./outcome.ts";
@@ -7,8 +8,10 @@ import { isFound } from "./schedule.ts";
 export function attemptText(attempt: Attempt): string {
   const { plan, target, tookMs, headline, command } = attempt;
   const word = wordOf(attempt);
+  // A run does not know the thresholds on the baseline, so its own headline may report a pass.
+  const unnamed = word === "MISSED" && attempt.exitCode === EXIT.pass;
   const repeat = ["PASS", "FOUND", "KNOWN"].includes(word) ? "" : `\n         repeat: ${command}`;
-  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${headline}${repeat}`;
+  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : headline}${repeat}`;
 }
 
 function wordOf(attempt: Attempt): string {

@@ -1,10 +1,12 @@
 /** Regressions and thresholds on the baseline, over many suite runs in one folder. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { nightResult } from "../../../../src/commands/suite-text.ts";
 import { parseThreshold } from "../../../../src/harness/figures/thresholds.ts";
+import { NIGHTS_FILE, readNights } from "../../../../src/harness/history/nights.ts";
+import type { NightMachine } from "../../../../src/harness/model/night.ts";
 import { annotationsOf } from "../../../../src/harness/report/github.ts";
 import type { DecidedNight } from "../../../../src/harness/series/suite/outcome.ts";
 import { nights, type PuppetNights, suiteOf } from "./puppet.ts";
@@ -70,6 +72,58 @@ test("a regression that coincides with a slower host is inconclusive, and says s
   assert.match(last?.headline ?? "", /the host's cpu probe changed too, 4\.00 times/);
 });
 
+/** Rewrites the history as if the suite runs at `places` had been on another host. */
+function moveHost(
+  { reports }: PuppetNights,
+  host: Partial<NightMachine>,
+  places: (i: number) => boolean = () => true,
+): void {
+  const moved = readNights(reports).nights.map((one, i) =>
+    places(i) ? { ...one, machine: { ...one.machine, ...host } } : one,
+  );
+  writeFileSync(join(reports, NIGHTS_FILE), moved.map((one) => `${JSON.stringify(one)}\n`).join(""));
+}
+
+test("an update of Node within its major version keeps the baseline, and is named where it coincides", async (t) => {
+  const [place, node] = [nights(t), `${process.version.split(".")[0]}.0.99`];
+  await play(place, FAILING, GOOD);
+  moveHost(place, { node });
+  const played = await play(place, FAILING, [25, 25, 25]);
+  assert.deepEqual(exitCodes(played), [0, 0, 1]);
+  assert.ok(played[2]?.headline.includes(`; Node changed too, from ${node} to ${process.version}`));
+});
+
+test("an open regression outlives a change of host until it is accepted", async (t) => {
+  const place = nights(t);
+  await play(place, FAILING, [...GOOD, 25, 25, 25]);
+  moveHost(place, { cpu: "a retired CPU" });
+  const played = await play(place, FAILING, [25, 25, 25, 25]);
+  assert.deepEqual(exitCodes(played), [3, 3, 3, 3], "also once the new host has a baseline");
+  const last = played.at(-1) as DecidedNight;
+  assert.match(last.headline, /^Regression .* since 2026-01-07, .* open on another kind of host \(a retired CPU, /);
+  assert.deepEqual(exitCodes(await play(place, `${FAILING}${accepting(last)}`, [25])), [0]);
+});
+
+test("a host with a baseline from before another host's regression decides for itself", async (t) => {
+  const place = nights(t);
+  await play(place, FAILING, [5, 5, 5, ...GOOD, 25, 25, 25]);
+  moveHost(place, { cpu: "another CPU" }, (i) => i >= 3);
+  assert.deepEqual(exitCodes(await play(place, FAILING, [5])), [0]);
+});
+
+test("a metric renamed from its alias keeps its baseline and its chart; a level of zero is not shown as the floor", async (t) => {
+  const place = nights(t);
+  const night = async (name: string, value: number): Promise<DecidedNight> =>
+    await place.night(await suiteOf(`${HEAD}figures: [${name}]\nregressions: fail\n`), () => ({
+      figures: [{ name, value, unit: "share", better: "lower" }],
+    }));
+  for (let i = 0; i < 6; i++) await night("put.steady.unanswered", 0);
+  for (let i = 0; i < 2; i++) await night("put.steady.errors", 0.04);
+  assert.match((await night("put.steady.errors", 0.04)).headline, /^Regression .* \(at most 0\.1 % to 4 %\)/);
+  const page = readFileSync(join(place.reports, "index.html"), "utf8");
+  assert.deepEqual(page.match(/(?<=<figure><h3><code>)[^<]+/g), ["put.steady.errors"]);
+});
+
 test("a suite that fails on regressions warns while it has no baseline", async (t) => {
   const played = await play(nights(t), FAILING, [5, 5, 5, 5]);
   assert.deepEqual(
@@ -86,6 +140,7 @@ test("a threshold on the baseline is inconclusive without one, and a miss never 
   const last = played.at(-1) as DecidedNight;
   assert.match(last.headline, /baseline \+ 10%: missed with 5\.80 ms \(baseline 5\.10 ms, limit 5\.61 ms\)/);
   assert.equal(last.runs[0]?.times, 3, "a miss is measured again");
+  assert.match(place.said.at(-1) ?? "", /^MISSED .*: put\.steady\.p99 < baseline \+ 10%\n/);
   assert.doesNotMatch(last.runs[0]?.command ?? "", /baseline/);
   assert.deepEqual(exitCodes(await play(place, `${suite}${accepting(last)}`, [5.8, 6.5])), [0, 1]);
 });
