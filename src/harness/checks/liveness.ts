@@ -10,9 +10,10 @@ import type { Evidence } from "../model/outcome.ts";
 import type { PlannedFault } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import type { Threshold } from "../model/threshold.ts";
+import { count } from "./findings.ts";
 import type { RunTables } from "./kind.ts";
 import { type Disruptions, disruptionsOf } from "./liveness/disruptions.ts";
-import { type ErrorRate, errorRates } from "./liveness/error-rates.ts";
+import { type ClassTotal, classTotals, type ErrorRate, errorRates } from "./liveness/error-rates.ts";
 import { SpanSet } from "./liveness/span-set.ts";
 
 /** After a fault the cluster has so many election timeouts to recover. */
@@ -42,7 +43,7 @@ export interface LivenessOptions {
 
 type Run = Pick<RunTables, "header" | "operations" | "events">;
 
-/** Failures and doubts, or one pass. An interrupted run has no pass, and needs no further doubt. */
+/** Failures and doubts, or one pass and its warnings. An interrupted run has no pass, and needs no further doubt. */
 export function checkLiveness(run: Run, options: LivenessOptions): readonly Evidence[] {
   const { header, operations, events } = run;
   if (events.some(({ kind }) => kind === "harness-broke"))
@@ -71,7 +72,53 @@ export function checkLiveness(run: Run, options: LivenessOptions): readonly Evid
   if (found.length > 0 || events.some(({ kind }) => kind === "interrupted")) return found;
   if (!events.some(({ kind }) => kind === "converged"))
     return [evidence("inconclusive", "Liveness is not decided: the members were not probed after the load")];
-  return [evidence("pass", passText(rates, [...disruptions.lostNs.keys()]))];
+  const doubts = mostlyFailing(rates, disruptions, options.thresholds);
+  if (doubts.length > 0) return doubts;
+  return [
+    evidence("pass", passText(rates, [...disruptions.lostNs.keys()])),
+    ...unchecked(classTotals(operations, options.stretches), rates),
+  ];
+}
+
+/**
+ * Too few errors to fail a run are still no pass if they are most of a class's fault-free requests. A store that hangs
+ * gets few requests from a closed loop, which sends the next one only after the deadline.
+ */
+function mostlyFailing(
+  rates: readonly ErrorRate[],
+  { spans }: Disruptions,
+  thresholds: readonly Threshold[],
+): Evidence[] {
+  return [...new Set(rates.map((rate) => rate.class))].flatMap((name) => {
+    const own = rates.filter((rate) => rate.class === name);
+    // A fault takes effect a moment before it is recorded, so a few errors just before it prove nothing.
+    const over = own.filter(
+      (rate) => rate.errors / rate.requests > limitOf(rate, thresholds) && !spans.touches(rate.endNs, rate.endNs),
+    );
+    const [errors, requests] = [total(over, "errors"), total(own, "requests")];
+    if (errors <= requests / 2) return [];
+    const failed = `${errors.toLocaleString("en")} of ${count(requests, `${name} request`)} failed with no fault active`;
+    const most = reasonText(over.reduce((a, b) => (b.errors > a.errors ? b : a)));
+    return [
+      evidence(
+        "inconclusive",
+        `Liveness is not decided: ${failed}, but fewer than ${ERRORS_MIN} in any interval; ${most}`,
+      ),
+    ];
+  });
+}
+
+/** Warns of each class that mostly failed while faults excused it, and had too few other requests to fail the run. */
+function unchecked(totals: readonly ClassTotal[], rates: readonly ErrorRate[]): Evidence[] {
+  return totals.flatMap(({ class: name, requests, errors }) => {
+    const checked = total(
+      rates.filter((rate) => rate.class === name),
+      "requests",
+    );
+    if (checked >= ERRORS_MIN || errors < ERRORS_MIN || errors <= requests / 2) return [];
+    const summary = `The error rate of ${name} was not checked: ${percent(errors / requests)} of its requests failed, but only ${count(checked, "request")} fell outside faults and their recovery time`;
+    return [{ ...evidence("warning", summary), subject: `error rate of ${name}` }];
+  });
 }
 
 function checkRates(rates: readonly ErrorRate[], { thresholds, starvation }: LivenessOptions): Evidence[] {
@@ -142,24 +189,28 @@ function unservedOfRelease(
   );
 }
 
-function rateText(
-  { class: name, stretch, startNs, endNs, errors, requests, reason }: ErrorRate,
-  limit: number,
-): string {
+function rateText(rate: ErrorRate, limit: number): string {
+  const { class: name, stretch, startNs, endNs, errors, requests } = rate;
   const counts = `${errors.toLocaleString("en")} of ${requests.toLocaleString("en")}`;
   const where = `${stretch.name} (${seconds(startNs)} to ${seconds(endNs)})`;
-  const most = reason.replaceAll(/\s+/g, " ").slice(0, 200);
-  return `${percent(errors / requests)} of ${name} requests failed in ${where} with no fault active (${counts}, limit ${percent(limit)}); most frequent error: ${most}`;
+  return `${percent(errors / requests)} of ${name} requests failed in ${where} with no fault active (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
+}
+
+function reasonText({ reason }: ErrorRate): string {
+  return `most frequent error: ${reason.replaceAll(/\s+/g, " ").slice(0, 200)}`;
+}
+
+function total(rates: readonly ErrorRate[], part: "requests" | "errors" | "overload"): number {
+  return rates.reduce((sum, rate) => sum + rate[part], 0);
 }
 
 function passText(rates: readonly ErrorRate[], lost: readonly string[]): string {
-  const sum = (part: "requests" | "errors" | "overload"): string =>
-    rates.reduce((total, rate) => total + rate[part], 0).toLocaleString("en");
-  const overload = sum("overload") === "0" ? "" : ` (and ${sum("overload")} from deliberate overload)`;
+  const overloaded = total(rates, "overload");
+  const overload = overloaded === 0 ? "" : ` (and ${overloaded.toLocaleString("en")} from deliberate overload)`;
   const errors =
     rates.length === 0
       ? "No measured request fell outside faults and their recovery time"
-      : `${sum("errors")} errors${overload} in ${sum("requests")} requests with no fault active`;
+      : `${count(total(rates, "errors"), "error")}${overload} in ${count(total(rates, "requests"), "request")} with no fault active`;
   return `${errors}; ${lost.length === 0 ? "every member served after the load" : `${lost.join(", ")} stayed down`}.`;
 }
 
@@ -172,7 +223,7 @@ function starvationText(starvation: readonly Starvation[]): string {
     .join(", ");
 }
 
-function evidence(kind: "liveness" | "inconclusive" | "pass", summary: string): Evidence {
+function evidence(kind: "liveness" | "inconclusive" | "warning" | "pass", summary: string): Evidence {
   return { subject: SUBJECT, kind, summary };
 }
 

@@ -133,6 +133,34 @@ test("the limit is more than 5 % and at least 10 errors", () => {
   assert.equal(kindOf({ put: (_, __, i) => i < 10 && INTERNAL, events: fault(1, 40) }), "liveness");
 });
 
+test("a class whose few fault-free requests mostly fail is inconclusive, not a pass", () => {
+  // Only the last 9 requests follow the fault's recovery time.
+  const events = fault(0, 29.69);
+  const failing = (count: number) => (_: number, __: string, i: number) => i >= 1200 - count && DEADLINE_REASON;
+  assert.deepEqual(
+    evidenceOf({ events, put: failing(8) }).map(({ kind, summary }) => `${kind}: ${summary}`),
+    [
+      `inconclusive: Liveness is not decided: 8 of 9 put requests failed with no fault active, but fewer than 10 in any interval; most frequent error: ${DEADLINE_REASON}`,
+    ],
+  );
+  assert.equal(kindOf({ events, put: failing(5) }), "inconclusive");
+  assert.equal(kindOf({ events, put: failing(4) }), "pass");
+  assert.equal(kindOf({ events, put: failing(8), thresholds: ["put.run.errors <= 100%"] }), "pass");
+  // A kill is recorded after it took effect.
+  assert.equal(kindOf({ events: fault(0.1, 35), put: between(0, 3, "not connected") }), "pass");
+});
+
+test("a class that mostly fails while faults excuse nearly all of its requests gets a warning", () => {
+  const put = between(1, 39, INTERNAL);
+  const [pass, warning] = evidenceOf({ events: fault(0.1, 35), put });
+  assert.deepEqual([pass?.kind, warning?.kind], ["pass", "warning"]);
+  assert.equal(
+    warning?.summary,
+    "The error rate of put was not checked: 95 % of its requests failed, but only 3 requests fell outside faults and their recovery time",
+  );
+  assert.equal(kindOf({ events: fault(1, 35), put }), "pass");
+});
+
 test("a fault excuses what is in flight at its start, and ten election timeouts after its end", () => {
   const events = fault(5, 10);
   assert.equal(kindOf({ events, put: between(3, 20, DEADLINE_REASON) }), "pass");

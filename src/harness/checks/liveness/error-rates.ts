@@ -82,6 +82,30 @@ export function errorRates(operations: Operations, context: ErrorContext): reado
   );
 }
 
+/** One operation class in all measured stretches, faults included. */
+export interface ClassTotal {
+  readonly class: OperationClass;
+  readonly requests: number;
+  readonly errors: number;
+}
+
+/** `stretches` are in the order of their times. */
+export function classTotals(operations: Operations, stretches: readonly Span[]): readonly ClassTotal[] {
+  const classOf = classesOf(operations);
+  const totals = new Map<OperationClass, { requests: number; errors: number }>();
+  for (let row = 0; row < operations.length; row++) {
+    const intendedNs = operations.intendedNs.get(row);
+    const stretch = stretches[countWhile(stretches, (one) => one.endNs <= intendedNs)];
+    if (stretch === undefined || intendedNs < stretch.startNs) continue;
+    const name = classOf(row);
+    const total = totals.get(name) ?? { requests: 0, errors: 0 };
+    totals.set(name, total);
+    total.requests++;
+    if (!operations.isOk(row)) total.errors++;
+  }
+  return [...totals].map(([name, total]) => ({ class: name, ...total }));
+}
+
 /** What a correct store could have for an error: only `defect` has no innocent explanation. */
 type Cause = "delay" | "backpressure" | "unavailable" | "defect";
 

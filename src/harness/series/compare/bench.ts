@@ -11,7 +11,7 @@ import { measuredStretches } from "../../figures/stretches.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Figure } from "../../model/figure.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import { RUN_SUBJECT } from "../../model/verdict.ts";
@@ -114,7 +114,7 @@ export class Bench {
       measuredStretches(plan.phases, events, measured.durationNs),
       load.starvation,
     );
-    const liveness = checkLiveness(run, options).filter(({ kind }) => kind !== "pass");
+    const liveness = checkLiveness(run, options).filter(({ kind }) => statusOf(kind) !== "PASS");
     if (capacityPerSecond === 0)
       liveness.push({
         subject: RUN_SUBJECT,
