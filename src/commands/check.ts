@@ -1,7 +1,8 @@
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import type { Command } from "commander";
 import { STANDARD_INPUT } from "../env/node/text-files.ts";
 import { HistoryError } from "../harness/history/reader.ts";
+import { RUN_FILES } from "../harness/history/run-files.ts";
 import type { Verdict } from "../harness/model/verdict.ts";
 import { isRunFolder, judgeHistory, judgeRun } from "../harness/run/judge.ts";
 import { CommandError } from "./exit.ts";
@@ -25,7 +26,10 @@ export function addCheck(program: Command, exit: (code: number) => void): void {
 
 async function judged(path: string): Promise<Verdict> {
   try {
-    return isRunFolder(path) ? await judgeRun(path) : await judgeHistory(path);
+    if (isRunFolder(path)) return await judgeRun(path);
+    if (path !== STANDARD_INPUT && statSync(path).isDirectory())
+      throw new HistoryError(`${path} has no ${RUN_FILES.history}: name the folder of one run whose load began`);
+    return await judgeHistory(path);
   } catch (error) {
     if (error instanceof HistoryError) throw new CommandError(error.message);
     const { code, message } = error as NodeJS.ErrnoException;

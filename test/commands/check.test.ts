@@ -60,3 +60,20 @@ test("a run whose history somebody has unpacked is judged like before", async ()
   rmSync(packed);
   assert.equal((await judgeRun(run)).verdict, "valid");
 });
+
+test("a run that lacks its samples does not pass on its history alone", async () => {
+  const run = join(folder, "unfinished");
+  cpSync("test/harness/report/released-run", run, { recursive: true });
+  rmSync(join(run, "samples.json"));
+  const { exitCode, headline } = await judgeRun(run);
+  assert.equal(exitCode, 3);
+  assert.match(headline, /samples\.json is missing, so crashes, liveness and thresholds were not checked/);
+  rmSync(join(run, "plan.json"));
+  assert.equal((await judgeRun(run)).exitCode, 0);
+});
+
+test("a folder without a history is refused with the name of the missing file", () => {
+  const { status, stderr } = spawnSync(process.execPath, [FAULTLINE, "check", folder], { encoding: "utf8" });
+  assert.equal(status, 64);
+  assert.match(stderr, /has no history\.jsonl\.gz/);
+});

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { judge } from "../checks/judge.ts";
 import type { LivenessOptions } from "../checks/liveness.ts";
+import { amendVerdict } from "../checks/verdict.ts";
 import { FAULT_KINDS } from "../faults/catalogue.ts";
 import { measuredStretches } from "../figures/stretches.ts";
 import { judgeRunThresholds, readThresholds } from "../figures/thresholds.ts";
@@ -13,9 +14,9 @@ import type { RunEvent } from "../model/events.ts";
 import type { HistoryHeader } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
-import type { Verdict } from "../model/verdict.ts";
+import { RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
 import { askedOf } from "../plan/load.ts";
-import { gate } from "./gate.ts";
+import { afterInterrupt, gate } from "./gate.ts";
 import { memberFlags } from "./others.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
 import { electionTimeoutMsOf } from "./recovery.ts";
@@ -38,11 +39,19 @@ export interface RunFacts {
  * the system's errors.
  */
 export async function judgeRun(folder: string): Promise<Verdict> {
-  if (!existsSync(join(folder, RUN_FILES.samples))) return await judgeHistory(historyOf(folder));
+  if (!existsSync(join(folder, RUN_FILES.samples))) return await judgeUnfinished(folder);
   const run = { plan: readPlan(folder), events: readEvents(folder), samples: readSamples(folder) };
   const verdict = judgeTables(run, await readTables(historyOf(folder), run.events));
   writeVerdict(folder, verdict);
   return verdict;
+}
+
+/** A plan asks for more than its history can show, so a run without its samples can fail but not pass. */
+async function judgeUnfinished(folder: string): Promise<Verdict> {
+  const verdict = await judgeHistory(historyOf(folder));
+  if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
+  const summary = `Not decided: ${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
+  return amendVerdict(verdict, [{ subject: RUN_SUBJECT, kind: "inconclusive", summary }]);
 }
 
 /** Judges a run that has just ended from memory, whatever became of its files. */
@@ -96,7 +105,8 @@ function judgeTables({ plan, events, samples }: RunFacts, tables: ReadTables): V
     nowMs: () => performance.now(),
   });
   const measured = thresholds.length === 0 ? samples : currentSamples({ plan, events, samples }, tables);
-  return gate(checked, judgeRunThresholds(thresholds, measured, checked));
+  const results = judgeRunThresholds(thresholds, measured, checked);
+  return gate(checked, interrupted === undefined ? results : afterInterrupt(results, plan.phases, stretches));
 }
 
 /** Judges a history file alone: what needs the run's events is left out, and so is a check that finds nothing to judge. */
