@@ -22,6 +22,10 @@ import { measuredText } from "./threshold-text.ts";
 
 export function headline({ samples, verdict }: RunFiles): Html {
   const indicative = indicativeText(samples);
+  const warnings = [
+    ...verdict.outcome.notes.flatMap(({ kind, summary }) => (kind === "warning" ? [summary] : [])),
+    ...samples.environment.warnings,
+  ];
   return html`<header>
 ${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}<span class="soft">${samples.run} · ${samples.environment.target} · ${samples.startedAt}</span>
 <h1>${verdict.headline}</h1>
@@ -29,7 +33,7 @@ ${reasons(verdict)}
 ${(verdict.silentPhases ?? []).map((phase) => html`<p class="warning">${silenceText(phase)}</p>`)}
 ${verdict.interrupted ? html`<p class="warning">This run was interrupted; what follows is what it had.</p>` : null}
 ${indicative === null ? null : html`<p class="warning">These figures are ${indicative}.</p>`}
-${samples.environment.warnings.map((text) => html`<p class="warning">${text}</p>`)}
+${warnings.map((text) => html`<p class="warning">${text}</p>`)}
 </header>`;
 }
 
@@ -98,7 +102,7 @@ export function thresholds({ thresholds: results = [] }: Verdict): Html | null {
 `,
   );
   return html`<h2 id="thresholds">Thresholds</h2>
-<div class="scroll"><table><thead><tr><th></th><th class="name">wanted</th><th>measured</th></tr></thead><tbody>
+<div class="scroll"><table class="wrap"><thead><tr><th></th><th class="name">wanted</th><th>measured</th></tr></thead><tbody>
 ${rows}</tbody></table></div>`;
 }
 

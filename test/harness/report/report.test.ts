@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { writeEvents, writePlan, writeSamples, writeVerdict } from "../../../src/harness/history/run-files.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { charts } from "../../../src/harness/report/charts.ts";
@@ -43,6 +44,13 @@ test("hostile keys, values and log lines stay text: the page's script elements a
   const page = readFileSync(await report(HOSTILE), "utf8");
   onlyOwnScripts(page);
   assert.equal(/<script>alert|<b>bold/.test(page), false);
+});
+
+test("a warning of the outcome is in the page's header", async () => {
+  const run = exampleRun();
+  const verdict = amendVerdict(run.verdict, [{ subject: "error rate of put", kind: "warning", summary: "unchecked" }]);
+  const [header = ""] = readFileSync(await draw({ ...run, verdict }), "utf8").split("</header>");
+  assert.ok(header.includes('<p class="warning">unchecked</p>'));
 });
 
 test("every chart stands in the page as a picture in the page's own colours", async () => {
