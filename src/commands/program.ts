@@ -5,6 +5,8 @@ import { exitCodeOf } from "./exit.ts";
 import { faultlineVersion } from "./package.ts";
 import { printable } from "./printable.ts";
 
+const COMMANDER_PREFIX = /^error: /;
+
 interface CommandEntry {
   /** As help shows it: its name first. */
   readonly form: string;
@@ -125,7 +127,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     const known = isCommanders ? EXIT.usage : exitCodeOf(error);
     const message = known === null ? bugText(error) : (error as Error).message;
     if (!isCommanders) console.error(printable(message));
-    publish(known ?? EXIT.bug, message);
+    publish(known ?? EXIT.bug, isCommanders ? message.replace(COMMANDER_PREFIX, "") : message);
     return known ?? EXIT.bug;
   } finally {
     process.off("uncaughtExceptionMonitor", onUncaught);
@@ -156,14 +158,7 @@ export async function programFor(argv: readonly string[], exit: (code: number) =
     .version(faultlineVersion())
     .configureOutput({
       outputError: (text, write) =>
-        write(
-          `faultline: ${printable(
-            text
-              .replace(/^error: /, "")
-              .trim()
-              .replaceAll("\n", " "),
-          )}\n`,
-        ),
+        write(`faultline: ${printable(text.replace(COMMANDER_PREFIX, "").trim().replaceAll("\n", " "))}\n`),
     })
     .exitOverride();
   const called = argv.find((word) => !word.startsWith("-") && word !== "help");

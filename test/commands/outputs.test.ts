@@ -24,7 +24,7 @@ for (const [title, exitCode, cause, ...args] of [
   ["a failed launch", 69, /nonexistent/, "run", "short", "--target", "etcd=/nonexistent"],
   ["a failed launch of --repeat", 69, /nonexistent/, "run", "short", "--target", "etcd=/nonexistent", "--repeat", "2"],
   ["a hunt without its target", 69, /nonexistent/, "hunt", "--target", "etcd=/nonexistent"],
-  ["a refused option", 64, /seed/, "run", "short", "--seed", "x"],
+  ["a refused option", 64, /(?<!error: )option .{1,6}-seed/, "run", "short", "--seed", "x"],
   ["a missing suite", 64, /nowhere/, "suite", "nowhere.yaml"],
   ["a refused option of a subcommand", 64, /members/, "bench", "read-modes", "--members", "x"],
 ] as const)
