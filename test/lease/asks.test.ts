@@ -146,3 +146,28 @@ test("a question whose time was up while there was no leader is not asked when t
     [2n],
   );
 });
+
+test("requests for one lease's keys share a question and its answer", async () => {
+  const follower = new Follower();
+  const first = follower.asks.timeLeft(9n, true);
+  const asked = Array.from({ length: 1_000 }, (_, i) => follower.asks.timeLeft(BigInt(1 + (i % 2)), true));
+  await follower.reply(answers(1));
+  await first;
+  assert.deepEqual(
+    follower.sent[1]?.questions.map(({ id }) => id),
+    [1n, 2n],
+  );
+  await follower.reply(Answers.encode({ answers: [alive(10), alive(20)] }));
+  const left = await Promise.all(asked);
+  assert.deepEqual(left.slice(0, 2), [alive(10), alive(20)]);
+  assert.ok(left.every((answer, i) => answer === left[i % 2]));
+});
+
+test("a renewal does not wait for a lease's keys", async () => {
+  const follower = new Follower();
+  void follower.asks.timeLeft(1n, true);
+  const renewal = follower.renew(2n);
+  await follower.reply(answers(1));
+  assert.equal(renewal.answer, 60);
+  follower.asks.stop();
+});

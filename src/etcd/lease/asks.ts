@@ -42,6 +42,14 @@ interface Batch {
   readonly asks: readonly Ask[];
 }
 
+/** Requests that go to the leader one batch at a time. */
+class Lane {
+  /** To be asked, and to be asked again with the next tick. */
+  next: Ask[] = [];
+  again: Ask[] = [];
+  batch: Batch | null = null;
+}
+
 const WAITING_MAX = 50_000;
 const BATCH_MAX = 1_000;
 /** Fields per question that are decoded: twice what one has today. */
@@ -53,10 +61,8 @@ export class Asks {
   readonly #limits: AsksLimits;
   /** All that are not over, in order of deadline. */
   readonly #asks = new Set<Ask>();
-  /** To be asked, and to be asked again with the next tick. */
-  #next: Ask[] = [];
-  #again: Ask[] = [];
-  #batch: Batch | null = null;
+  /** Requests for a lease's keys take the second lane: their answers may be large, and must not delay renewals. */
+  readonly #lanes: readonly [Lane, Lane] = [new Lane(), new Lane()];
   #isStopped = false;
 
   constructor(lessor: Lessor, host: AsksHost, limits: AsksLimits) {
@@ -90,24 +96,30 @@ export class Asks {
       if (ask.deadlineMs > nowMs) break;
       this.#end(ask, this.#host.leader() === NO_MEMBER ? ETCD_ERRORS.noLeader : ETCD_ERRORS.timeout);
     }
-    const batch = this.#batch;
+    for (const lane of this.#lanes) this.#retry(lane);
+  }
+
+  #retry(lane: Lane): void {
+    const { batch } = lane;
     if (batch !== null && batch.leader !== this.#host.leader()) {
       // It may never answer; if it does, what it says holds all the same.
-      this.#batch = null;
-      this.#again.push(...batch.asks);
+      lane.batch = null;
+      lane.again.push(...batch.asks);
     }
     // Whose time was up is asked no more: a renewal that nobody waits for would still keep its lease.
-    this.#next = [...this.#again, ...this.#next].filter(({ settle }) => settle !== null);
-    this.#again = [];
-    this.#pump();
+    lane.next = [...lane.again, ...lane.next].filter(({ settle }) => settle !== null);
+    lane.again = [];
+    this.#pump(lane);
   }
 
   /** Answers all there are and all that come with "server stopped". */
   stop(): void {
     this.#isStopped = true;
     for (const ask of this.#asks) this.#end(ask, ETCD_ERRORS.stopped);
-    this.#next = [];
-    this.#again = [];
+    for (const lane of this.#lanes) {
+      lane.next = [];
+      lane.again = [];
+    }
   }
 
   #ask(question: Question): Promise<Answer | EtcdError> {
@@ -116,37 +128,37 @@ export class Asks {
     return new Promise((settle) => {
       const ask: Ask = { question, deadlineMs: this.#host.nowMs() + this.#limits.timeoutMs, settle };
       this.#asks.add(ask);
-      this.#next.push(ask);
-      this.#pump();
+      const lane = this.#lanes[question.keys ? 1 : 0];
+      lane.next.push(ask);
+      this.#pump(lane);
     });
   }
 
-  #pump(): void {
+  #pump(lane: Lane): void {
     const leader = this.#host.leader();
-    if (this.#next.length === 0 || this.#batch !== null || leader === NO_MEMBER) return;
-    const asks = this.#next.splice(0, BATCH_MAX);
-    this.#batch = { leader, asks };
-    void this.#carryOut(this.#batch);
+    if (lane.next.length === 0 || lane.batch !== null || leader === NO_MEMBER) return;
+    lane.batch = { leader, asks: lane.next.splice(0, BATCH_MAX) };
+    void this.#carryOut(lane, lane.batch);
   }
 
-  async #carryOut(batch: Batch): Promise<void> {
-    const answers = await this.#put(batch);
-    const isCurrent = this.#batch === batch;
-    if (isCurrent) this.#batch = null;
+  async #carryOut(lane: Lane, batch: Batch): Promise<void> {
+    const { questions, positions } = questionsOf(batch.asks);
+    const answers = await this.#put(batch.leader, questions);
+    const isCurrent = lane.batch === batch;
+    if (isCurrent) lane.batch = null;
     for (const [i, ask] of batch.asks.entries()) {
-      const answer = answers?.[i];
+      const answer = answers?.[positions[i] as number];
       if (answer !== undefined && answer.kind !== AnswerKind.AGAIN) this.#end(ask, answer);
-      else if (isCurrent && ask.settle !== null) this.#again.push(ask);
+      else if (isCurrent && ask.settle !== null) lane.again.push(ask);
     }
-    if (isCurrent) this.#pump();
+    if (isCurrent) this.#pump(lane);
   }
 
-  async #put({ leader, asks }: Batch): Promise<readonly Answer[] | null> {
-    const questions = asks.map(({ question }) => question);
+  async #put(leader: MemberId, questions: readonly Question[]): Promise<readonly Answer[] | null> {
     if (leader === this.#host.self) return this.#lessor.decide(questions);
     const reply = await this.#host.request(leader, Questions.encode({ questions }), this.#limits.peerTimeoutMs);
     const answers = reply === null ? null : (decoded(Answers, reply, reply.length)?.answers ?? null);
-    return answers?.length === asks.length ? answers : null;
+    return answers?.length === questions.length ? answers : null;
   }
 
   #end(ask: Ask, answer: Answer | EtcdError): void {
@@ -156,6 +168,22 @@ export class Asks {
     assert(this.#asks.delete(ask), "a question that is not over is among those that wait");
     settle(answer);
   }
+}
+
+/**
+ * A batch's questions, and for each ask the position of its own. Asks for the keys of one lease share a question, so a
+ * batch's answers hold no key twice.
+ */
+function questionsOf(asks: readonly Ask[]): { questions: readonly Question[]; positions: readonly number[] } {
+  const questions: Question[] = [];
+  const listed = new Map<bigint, number>();
+  const positions = asks.map(({ question }) => {
+    if (!question.keys) return questions.push(question) - 1;
+    const position = listed.get(question.id) ?? questions.push(question) - 1;
+    listed.set(question.id, position);
+    return position;
+  });
+  return { questions, positions };
 }
 
 /** Null for bytes that are no such message. */
