@@ -114,9 +114,9 @@ export class Membership {
     if (this.#waiting >= WAITING_MAX) return ETCD_ERRORS.tooManyRequests;
     this.#waiting++;
     const done = this.#last.then(() => this.#carryOut(wanted));
-    this.#last = done;
-    const refusal = await done;
-    this.#waiting--;
+    // An exception fails this change only, not those that queue behind it.
+    this.#last = done.catch(() => null);
+    const refusal = await done.finally(() => this.#waiting--);
     return refusal ?? this.#options.member.members.list();
   }
 

@@ -61,6 +61,8 @@ export interface ServerStream<Request, Response> extends ServerCall {
   end(error?: GrpcError): void;
   /** Ends it for whoever handles it, too, who hears that it is cancelled. */
   abort(error: GrpcError): void;
+  /** Takes over asynchronous work that nobody awaits: its rejection fails this call, like a handler's exception. */
+  guard(work: Promise<unknown>): void;
   /** It has ended, whoever ended it. */
   readonly finished: boolean;
 }
@@ -196,6 +198,10 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
 
   abort(error: GrpcError): void {
     this.owner.abort(this, error);
+  }
+
+  guard(work: Promise<unknown>): void {
+    work.catch((error: unknown) => this.owner.fail(this, error));
   }
 
   message(bytes: Uint8Array): void {

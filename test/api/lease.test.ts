@@ -155,6 +155,7 @@ test("a stream with a thousand unanswered keepalives, or one that is not read, i
       handler = given;
     },
     send: () => takes,
+    guard() {},
     pause: () => calls.push("pause"),
     resume: () => calls.push("resume"),
   };

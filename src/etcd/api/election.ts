@@ -47,12 +47,7 @@ export function serveElection(server: GrpcServer, options: LineOptions): void {
       });
     };
     stream.receive({
-      message: ({ name }) => {
-        observe(new Line(options, name, stream), stream, tell).catch((error: unknown) => {
-          if (!(error instanceof GrpcError)) throw error;
-          stream.end(error);
-        });
-      },
+      message: ({ name }) => stream.guard(observe(new Line(options, name, stream), stream, tell)),
       ended() {},
       cancelled: () => goOn(),
       drained: () => goOn(),

@@ -67,18 +67,18 @@ function streamRange(
     if (chunk !== undefined && (chunk === null || send(chunk))) sendMore();
   };
   // The stream's own queue limit is not enough: a connection may have thousands of streams.
-  const sendMore = (): void => void chunks?.turn().then(() => stream.whenRoom(sendNext));
-  const begin = async (request: RangeRequest): Promise<ServedChunks | EtcdError> =>
-    (await callers.refusal(stream, null)) ?? requests.rangeStream(request, callers.of(stream));
+  const sendMore = (): void => {
+    if (chunks !== null) stream.guard(chunks.turn().then(() => stream.whenRoom(sendNext)));
+  };
+  const begin = async (request: RangeRequest): Promise<void> => {
+    const found = (await callers.refusal(stream, null)) ?? (await requests.rangeStream(request, callers.of(stream)));
+    if (isEtcdError(found)) return stream.end(grpcErrorOf(found));
+    chunks = found;
+    if (stream.cancelled) close();
+    else sendMore();
+  };
   stream.receive({
-    message: (request) => {
-      void begin(request).then((found) => {
-        if (isEtcdError(found)) return stream.end(grpcErrorOf(found));
-        chunks = found;
-        if (stream.cancelled) close();
-        else sendMore();
-      });
-    },
+    message: (request) => stream.guard(begin(request)),
     ended() {},
     cancelled: close,
     drained: sendMore,

@@ -96,7 +96,7 @@ export class LeaseService {
     stream.receive({
       message: (request) => {
         unanswered++;
-        void renew(request);
+        stream.guard(renew(request));
         goOn();
       },
       drained: () => {

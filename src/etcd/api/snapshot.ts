@@ -48,7 +48,7 @@ export class SnapshotStreams {
           return;
         }
         this.#sending.add(stream);
-        void this.#send(stream, room).finally(() => this.#sending.delete(stream));
+        stream.guard(this.#send(stream, room).finally(() => this.#sending.delete(stream)));
       },
       ended() {},
       cancelled: () => room.made(),

@@ -72,7 +72,7 @@ export class WatchService {
     const known = this.#callers.refusal(stream, null);
     if (serving instanceof Promise || known instanceof Promise) {
       stream.pause();
-      void Promise.all([serving, known]).then(([refusal]) => begin(refusal));
+      stream.guard(Promise.all([serving, known]).then(([refusal]) => begin(refusal)));
     } else begin(serving);
   }
 
