@@ -20,8 +20,8 @@ export interface ByteStream extends StreamPeer {
   /** Stop and resume reading: back-pressure towards the sender. */
   pause(): void;
   resume(): void;
-  /** Sends what is queued, then closes. */
-  end(): void;
+  /** Sends what is queued, then closes. What the other end still sends is accepted for `lingerMs` (default: briefly). */
+  end(lingerMs?: number): void;
   /** Closes at once and drops what is queued. */
   destroy(): void;
 }

@@ -56,6 +56,12 @@ export interface Http1Options {
   answered(): void;
 }
 
+/**
+ * Many clients read the response only after their whole upload, and would see a reset instead of the 413. So the rest
+ * is read and dropped, for as long as an acceptable request may take: the server's request timeout still runs.
+ */
+const UPLOAD_LINGER_MS = 60_000;
+
 const REASONS: Readonly<Record<number, string>> = {
   200: "OK",
   204: "No Content",
@@ -98,6 +104,7 @@ export class Http1Connection {
   #full = false;
   #draining = false;
   #closed = false;
+  #lingerMs: number | undefined;
 
   constructor(stream: ByteStream, options: Http1Options) {
     this.#stream = stream;
@@ -116,7 +123,7 @@ export class Http1Connection {
     if (!this.#full) return;
     this.#full = false;
     if (this.#closed) {
-      this.#stream.end();
+      this.#stream.end(this.#lingerMs);
       return;
     }
     if (this.#source !== null) {
@@ -147,6 +154,7 @@ export class Http1Connection {
       }
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
+      if (error.status === 413) this.#lingerMs = UPLOAD_LINGER_MS;
       if (error.status === NO_ANSWER) this.#close();
       else this.#write({ status: error.status, body: `${error.message}\n` }, false, false);
     }
@@ -155,7 +163,7 @@ export class Http1Connection {
   /** An ended stream waits only briefly for its reader, so a backlog must leave first. The idle timeout bounds that. */
   #close(): void {
     this.#closed = true;
-    if (!this.#full) this.#stream.end();
+    if (!this.#full) this.#stream.end(this.#lingerMs);
   }
 
   /** Runs a step that no event of the stream has started, so that an exception costs this connection only. */

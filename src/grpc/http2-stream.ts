@@ -20,6 +20,8 @@ export abstract class Http2Stream extends Expiring {
   remoteClosed = false;
   /** We have sent END_STREAM. */
   localClosed = false;
+  /** The stream is not reset after a complete response: the rest of the request is read and dropped. */
+  lingers = false;
   /** The connection no longer knows the stream: nothing is sent, nothing arrives. */
   detached = false;
   /** What is sent are gRPC messages, each behind its length prefix; otherwise plain body bytes. */

@@ -84,7 +84,7 @@ export class OpenStreams<S extends Http2Stream> {
     stream.localClosed = true;
     if (stream.remoteClosed) {
       this.detach(stream);
-    } else if (this.#options.role === "server") {
+    } else if (this.#options.role === "server" && !stream.lingers) {
       // The answer is complete, so the rest of the request is of no interest (RFC 9113, section 8.1).
       this.reset(stream, ErrorCode.NO_ERROR);
     }

@@ -31,7 +31,7 @@ export class PlainCalls {
 
   /** The head has arrived. */
   begin(call: ServerRpc, head: RequestHead): void {
-    if (head.contentLength > this.#options.maxBodyBytes) this.answer(call, TOO_LARGE);
+    if (head.contentLength > this.#options.maxBodyBytes) this.#refuseBody(call);
     else if (!call.remoteClosed && expectsContinueIn(head.headers)) {
       this.#http2.encoder.field(":status", "100", "plain");
       this.#http2.headers(call, this.#http2.encoder.finish(), false);
@@ -42,12 +42,19 @@ export class PlainCalls {
   data(call: ServerRpc, bytes: Buffer, start: number, end: number): boolean {
     if (call.finished || start === end) return false;
     if (call.bodyBytes > this.#options.maxBodyBytes) {
-      this.answer(call, TOO_LARGE);
+      this.#refuseBody(call);
       return false;
     }
     call.body ??= new BodyBuffer();
     call.body.append(bytes, start, end);
     return true;
+  }
+
+  /** The stream stays open for the upload: curl 7 drops a response that is followed by a reset, even with NO_ERROR. */
+  #refuseBody(call: ServerRpc): void {
+    call.lingers = true;
+    call.body = null;
+    this.answer(call, TOO_LARGE);
   }
 
   /** The request is complete. */

@@ -116,6 +116,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     const length = end - start - MESSAGE_PREFIX_BYTES;
     if (route === null) {
       if (this.#plain.data(call, bytes, start, end)) this.#hold(call, call.bodyBytes);
+      else if (call.lingers) this.#letGo(call);
     } else if (
       call.reader === null &&
       route.kind === "unary" &&
@@ -187,6 +188,8 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
   }
 
   #requestEnded(call: ServerRpc): void {
+    // A client that has seen the refusal may end its upload early.
+    if (call.lingers) return;
     const head = call.head as RequestHead;
     if (head.contentLength >= 0 && head.contentLength !== call.bodyBytes) {
       this.#malformed(call);

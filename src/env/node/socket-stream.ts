@@ -72,14 +72,14 @@ export class SocketStream implements ByteStream {
     this.#socket.resume();
   }
 
-  end(): void {
+  end(lingerMs: number = LINGER_MS): void {
     const socket = this.#socket;
     this.#isOver = true;
     if (socket.destroyed || socket.writableEnded) return;
     socket.end();
     // What the peer still sends must be read and dropped, or its FIN is never seen.
     socket.resume();
-    const linger = setTimeout(() => socket.destroy(), LINGER_MS);
+    const linger = setTimeout(() => socket.destroy(), lingerMs);
     socket.once("close", () => clearTimeout(linger));
   }
 
