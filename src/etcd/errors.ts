@@ -37,6 +37,10 @@ export const ETCD_ERRORS = {
     code: 2,
     message: "etcdserver: request was applied, but its response exceeds --max-txn-read-bytes",
   },
+  appliedWithoutRoom: {
+    code: 2,
+    message: "etcdserver: request was applied, but its connection has too many unread responses",
+  },
 
   // Leases.
   leaseNotFound: { code: 5, message: "etcdserver: requested lease not found" },

@@ -153,10 +153,12 @@ export class LeaseRequests {
     return null;
   }
 
-  /** From what is here: no other member is asked. */
-  async list(caller: Caller = NOBODY): Promise<Answer<LeaseLeasesResponse>> {
-    const refusal = await this.#member.whenServing();
-    if (refusal !== null) return refusal;
+  /** From this member's state, like a serializable read: the list is made when the client has room for it. */
+  list(caller: Caller = NOBODY): Promise<EtcdError | (() => Answer<LeaseLeasesResponse>)> {
+    return this.#member.read(true, () => this.#list(caller));
+  }
+
+  #list(caller: Caller): Answer<LeaseLeasesResponse> {
     const ids = this.#lessor.list();
     for (const id of this.#member.users.isEnabled ? ids : []) {
       const hidden = refuseLease(this.#member, caller, "read", id);

@@ -322,3 +322,6 @@ export type Retention =
 export const SLICE: { readonly limit: number; readonly maxBytes: number } = { limit: 250, maxBytes: 128 * 1024 };
 /** The same where keys are only counted: two or three milliseconds at most. */
 export const SLICE_NAMES = 10_000;
+
+/** Charged for each key-value that is held for a response, beside its key and value: roughly what it takes on the heap. */
+export const HELD_BYTES = 512;

@@ -182,6 +182,7 @@ test("a lease is ended, and joined, by who may write what hangs on it", async ()
     assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
   assert.equal((await world.done(leases.timeToLive({ id, keys: true }, caller))).keys.length, 1, "he may read it");
   await world.done(requests.put(put("c", { lease: id }), THE_SERVER));
+  assert.equal(typeof (await leases.list(caller)), "function", "the list is made when the client has room for it");
   for (const refused of [leases.timeToLive({ id, keys: true }, caller), leases.list(caller)])
     assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
   await world.done(leases.timeToLive({ id, keys: false }, caller));

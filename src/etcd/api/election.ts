@@ -28,10 +28,13 @@ export function serveElection(server: GrpcServer, options: LineOptions): void {
     return { header };
   });
   server.unary(Election.Leader, async ({ name }, call) => {
-    const { header, kvs } = await new Line(options, name, call).first();
-    const [kv] = kvs;
-    if (kv === undefined) throw NO_LEADER;
-    return { header, kv };
+    const read = await new Line(options, name, call).first();
+    return () => {
+      const { header, kvs } = read();
+      const [kv] = kvs;
+      if (kv === undefined) throw NO_LEADER;
+      return { header, kv };
+    };
   });
   server.unary(Election.Resign, async ({ leader }, call) => {
     const { name, key, rev } = given(leader);
@@ -39,13 +42,15 @@ export function serveElection(server: GrpcServer, options: LineOptions): void {
   });
   server.streaming(Election.Observe, (stream) => {
     let goOn = (): void => {};
-    /** As fast as the client takes it. */
-    const tell: Tell = async (response) => {
-      if (stream.send(response) || stream.cancelled) return;
-      await new Promise<void>((resolve) => {
+    const tell: Tell = (make) =>
+      new Promise((resolve) => {
+        if (stream.cancelled) return resolve();
         goOn = resolve;
+        stream.whenRoom(() => {
+          const response = make();
+          if (response === null || stream.send(response)) resolve();
+        });
       });
-    };
     stream.receive({
       message: ({ name }) => stream.guard(observe(new Line(options, name, stream), stream, tell)),
       ended() {},
@@ -55,7 +60,11 @@ export function serveElection(server: GrpcServer, options: LineOptions): void {
   });
 }
 
-type Tell = (response: LeaderResponse) => Promise<void>;
+/**
+ * Sends what `make` returns, if anything, once the connection has room. Resolves when the stream takes more, or is
+ * cancelled.
+ */
+type Tell = (make: () => LeaderResponse | null) => Promise<void>;
 
 function given(leader: LeaderKey | null): LeaderKey {
   if (leader === null) throw NO_LEADER_GIVEN;
@@ -65,18 +74,31 @@ function given(leader: LeaderKey | null): LeaderKey {
 /** Who leads, each value that he puts, and then the next. */
 async function observe(line: Line, call: ServerCall, tell: Tell): Promise<void> {
   while (!call.cancelled) {
-    const { header, kvs } = await line.first();
-    const [kv] = kvs;
-    const startRevision = (header?.revision ?? 0) + 1;
-    if (kv === undefined) {
+    const { key, startRevision } = await tellLeader(line, tell);
+    if (key === null) {
       for await (const { events } of line.changes({ ...line.keys, startRevision })) if (events.length > 0) break;
       continue;
     }
-    await tell({ header, kv });
-    follow: for await (const response of line.changes({ key: kv.key, startRevision }))
+    follow: for await (const response of line.changes({ key, startRevision }))
       for (const event of response.events) {
         if (event.type === EventType.DELETE) break follow;
-        await tell({ header: response.header, kv: event.kv });
+        await tell(() => ({ header: response.header, kv: event.kv }));
       }
   }
+}
+
+/** Sends the present leader, if there is one. Resolves with its key and the next revision, and does not keep its value. */
+async function tellLeader(line: Line, tell: Tell): Promise<{ key: Uint8Array | null; startRevision: number }> {
+  const read = await line.first();
+  let key: Uint8Array | null = null;
+  let startRevision = 0;
+  await tell(() => {
+    const { header, kvs } = read();
+    const [kv] = kvs;
+    startRevision = (header?.revision ?? 0) + 1;
+    if (kv === undefined) return null;
+    key = new Uint8Array(kv.key);
+    return { header, kv };
+  });
+  return { key, startRevision };
 }

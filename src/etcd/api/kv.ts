@@ -13,6 +13,7 @@ import {
   settle,
   unwrap,
 } from "./served.ts";
+import { bytesOfDeleteRange, bytesOfPut, bytesOfTxn, WriteResponses } from "./write-responses.ts";
 
 /** Ranges come encoded as a rule: walking them here, or putting them together, would hold up everybody. */
 const RANGE: Method<RangeRequest, RangeResponse> = {
@@ -29,9 +30,15 @@ const RANGE_RESPONSE_TAG = 0x0a;
 /** etcdserverpb.KV. A serializable read is answered in the handler itself. */
 export function serveKv(server: GrpcServer, requests: ServedRequests, callers: ServedCallers): void {
   server.unary(RANGE, (request, call) => settle(requests.range(request, callers.of(call))));
-  server.unary(KV.Put, (request, call) => settle(requests.put(request, callers.of(call))));
-  server.unary(KV.DeleteRange, (request, call) => settle(requests.deleteRange(request, callers.of(call))));
-  server.unary(KV.Txn, (request, call) => settle(requests.txn(request, callers.of(call))));
+  const writes = new WriteResponses();
+  server.unary(KV.Put, (request, call) => {
+    const answer = requests.put(request, callers.of(call));
+    return request.prevKv ? writes.settle(answer, call, bytesOfPut) : settle(answer);
+  });
+  server.unary(KV.DeleteRange, (request, call) =>
+    writes.settle(requests.deleteRange(request, callers.of(call)), call, bytesOfDeleteRange),
+  );
+  server.unary(KV.Txn, (request, call) => writes.settle(requests.txn(request, callers.of(call)), call, bytesOfTxn));
   server.unary(KV.Compact, async (request) => unwrap(await requests.compact(request)));
   server.streaming(KV.RangeStream, (stream) => streamRange(stream, requests, callers));
 }

@@ -13,7 +13,7 @@ import type {
 import { Lease } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
-import { grpcErrorOf, type ServedCallers, settle } from "./served.ts";
+import { grpcErrorOf, type ServedCallers, type Soon, settle } from "./served.ts";
 
 /** Since the process began. */
 export interface LeaseCounts {
@@ -32,7 +32,7 @@ export interface ServedLeases {
   revoke(request: LeaseRevokeRequest, caller: Caller): Answer<LeaseRevokeResponse>;
   keepAlive(request: LeaseKeepAliveRequest, caller: Caller): Answer<LeaseKeepAliveResponse>;
   timeToLive(request: LeaseTimeToLiveRequest, caller: Caller): Answer<LeaseTimeToLiveResponse>;
-  list(caller: Caller): Answer<LeaseLeasesResponse>;
+  list(caller: Caller): Soon<LeaseLeasesResponse>;
 }
 
 type Stream = ServerStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;

@@ -117,7 +117,12 @@ export class Line {
 
   async #wait(place: Place): Promise<void> {
     while (!this.#call.cancelled) {
-      const { header, kvs } = await this.#one(SortOrder.DESCEND, place.revision - 1);
+      const read = await this.#one({
+        sortOrder: SortOrder.DESCEND,
+        maxCreateRevision: place.revision - 1,
+        keysOnly: true,
+      });
+      const { header, kvs } = read();
       const [before] = kvs;
       if (before === undefined) return;
       const gone = { key: before.key, startRevision: (header?.revision ?? 0) + 1, filters: [FilterType.NOPUT] };
@@ -125,9 +130,9 @@ export class Line {
     }
   }
 
-  /** Whose turn it is. */
-  first(): Promise<RangeResponse> {
-    return this.#one(SortOrder.ASCEND, 0);
+  /** Resolves with a function that reads the oldest key: call it when the client has room for the value. */
+  first(): Promise<() => RangeResponse> {
+    return this.#one({ sortOrder: SortOrder.ASCEND });
   }
 
   /**
@@ -140,8 +145,9 @@ export class Line {
     let isOver = call.cancelled;
     let wake = (): void => {};
     const stream = this.#options.watches.openStream({
-      send: ({ own, shared }) => {
-        arrived.push(WatchResponse.decode(Buffer.concat([own, shared])));
+      send: ({ shared }) => {
+        // The rest is the watch's id. Not copying leaves one value in memory, however many calls observe it.
+        arrived.push(WatchResponse.decode(shared));
         wake();
         // One at a time: whoever looks at them may be slow.
         return false;
@@ -194,19 +200,26 @@ export class Line {
 
   /** By default as the call's own caller, looked up each time: its token may have expired during a wait. */
   async txn(request: Partial<TxnRequest>, caller?: Caller): Promise<TxnResponse> {
+    return (await this.#prepare(request, caller))();
+  }
+
+  /** A read-only transaction is run by the function that this resolves with. */
+  async #prepare(request: Partial<TxnRequest>, caller?: Caller): Promise<() => TxnResponse> {
     const { requests, callers } = this.#options;
     const refusal = caller === undefined ? await callers.refusal(this.#call, null) : null;
     if (refusal !== null) throw grpcErrorOf(refusal);
     const answer = await settle(requests.txn(TxnRequest.create(request), caller ?? callers.of(this.#call)));
-    return typeof answer === "function" ? answer() : answer;
+    return typeof answer === "function" ? answer : () => answer;
   }
 
-  /** The first or the last that was made, of those made up to a revision (0: of all). A range in a transaction is never encoded. */
-  async #one(sortOrder: SortOrder, maxCreateRevision: number): Promise<RangeResponse> {
-    const sortTarget = SortTarget.CREATE;
-    const range = RangeRequest.create({ ...this.keys, limit: 1, sortOrder, sortTarget, maxCreateRevision });
-    const { header, responses } = await this.txn({ success: [operation("requestRange", range)] });
-    return { header, kvs: keysOf(responses[0]), more: false, count: 0 };
+  /** The oldest or the newest key that `filter` selects. A range in a transaction is never encoded. */
+  async #one(filter: Partial<RangeRequest>): Promise<() => RangeResponse> {
+    const range = RangeRequest.create({ ...this.keys, ...filter, limit: 1, sortTarget: SortTarget.CREATE });
+    const read = await this.#prepare({ success: [operation("requestRange", range)] });
+    return () => {
+      const { header, responses } = read();
+      return { header, kvs: keysOf(responses[0]), more: false, count: 0 };
+    };
   }
 
   async #grant(): Promise<bigint> {

@@ -140,7 +140,8 @@ export function settle<Response extends object>(
   return answer instanceof Promise ? answer.then(unwrapLater) : unwrap(answer);
 }
 
-function unwrapLater<Response extends object>(
+/** Like `unwrap`, also for an answer that is still to be made. */
+export function unwrapLater<Response extends object>(
   answer: Answer<Response> | (() => Answer<Response>),
 ): Response | (() => Response) {
   return typeof answer === "function" ? () => unwrap((answer as () => Answer<Response>)()) : unwrap(answer);

@@ -5,7 +5,7 @@
  */
 import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
-import type { StoredKeyValue } from "../model.ts";
+import { HELD_BYTES, type StoredKeyValue } from "../model.ts";
 import type { KeyRange } from "../mvcc/key.ts";
 import { NEWEST, type RangeOptions, type RangeResult, type StoreView } from "../mvcc/store.ts";
 import { copyOf, type RangeSource } from "./range.ts";
@@ -18,8 +18,6 @@ export const NO_READS = -1;
 
 /** Charged for each key that a range passes over in the index, deleted ones included. */
 const VISIT_BYTES = 16;
-/** Charged for each key-value that is held for a response, beside its key and value: roughly what it takes on the heap. */
-const HELD_BYTES = 512;
 
 export class ReadBudget implements RangeSource {
   readonly #view: StoreView;

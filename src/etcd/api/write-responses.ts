@@ -1,0 +1,81 @@
+/**
+ * Bounds the responses to writes that wait for room on their connection. A read is only run when its connection has
+ * room, but a write's ranges and previous values are read when it is applied, however slow its client is.
+ */
+import type { ServerCall } from "../../grpc/server.ts";
+import type { DeleteRangeResponse, PutResponse, TxnResponse } from "../../proto/gen/etcdserverpb.ts";
+import type { KeyValue } from "../../proto/gen/mvccpb.ts";
+import { ETCD_ERRORS } from "../errors.ts";
+import { HELD_BYTES } from "../model.ts";
+import { grpcErrorOf, type Soon, unwrap, unwrapLater } from "./served.ts";
+
+const WAITING_MAX_BYTES = 256 * 1024 ** 2;
+/** Responses up to this size are not counted: the limit on writes in flight bounds them. */
+const SMALL_BYTES = 16 * 1024;
+
+type Call = Pick<ServerCall, "remote" | "whenCancelled">;
+
+export class WriteResponses {
+  /** By client address; only connections with waiting responses have an entry. */
+  readonly #waitingBytes = new Map<string, number>();
+
+  /** Like `settle`, but rejects with `appliedWithoutRoom` if the call's connection is at the limit. */
+  settle<Response extends object>(
+    answer: Soon<Response>,
+    call: Call,
+    bytesOf: (response: Response) => number,
+  ): Response | Promise<Response | (() => Response)> {
+    if (!(answer instanceof Promise)) return unwrap(answer);
+    return answer.then((late) => {
+      const response = unwrapLater(late);
+      if (typeof response === "function") return response;
+      const bytes = bytesOf(response);
+      return bytes <= SMALL_BYTES ? response : this.#hold(response, bytes, call);
+    });
+  }
+
+  #hold<Response>(response: Response, bytes: number, call: Call): () => Response {
+    const { remote } = call;
+    if ((this.#waitingBytes.get(remote) ?? 0) >= WAITING_MAX_BYTES) throw grpcErrorOf(ETCD_ERRORS.appliedWithoutRoom);
+    this.#count(remote, bytes);
+    const forget = call.whenCancelled(() => this.#count(remote, -bytes));
+    return () => {
+      forget();
+      this.#count(remote, -bytes);
+      return response;
+    };
+  }
+
+  #count(remote: string, bytes: number): void {
+    const total = (this.#waitingBytes.get(remote) ?? 0) + bytes;
+    if (total === 0) this.#waitingBytes.delete(remote);
+    else this.#waitingBytes.set(remote, total);
+  }
+}
+
+export function bytesOfPut({ prevKv }: PutResponse): number {
+  return prevKv === null ? 0 : heldBytesOf(prevKv);
+}
+
+export function bytesOfDeleteRange({ prevKvs }: DeleteRangeResponse): number {
+  return bytesOfAll(prevKvs);
+}
+
+export function bytesOfTxn({ responses }: TxnResponse): number {
+  let bytes = 0;
+  for (const { response } of responses) {
+    if (response?.kind === "responseRange") bytes += bytesOfAll(response.value.kvs);
+    else if (response?.kind === "responsePut") bytes += bytesOfPut(response.value);
+    else if (response?.kind === "responseDeleteRange") bytes += bytesOfDeleteRange(response.value);
+    else if (response?.kind === "responseTxn") bytes += bytesOfTxn(response.value);
+  }
+  return bytes;
+}
+
+function bytesOfAll(kvs: readonly KeyValue[]): number {
+  return kvs.reduce((bytes, kv) => bytes + heldBytesOf(kv), 0);
+}
+
+function heldBytesOf({ key, value }: KeyValue): number {
+  return HELD_BYTES + key.length + value.length;
+}
