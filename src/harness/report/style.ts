@@ -39,7 +39,7 @@ th:first-child, td:first-child { text-align: left; }
 th { font-weight: 600; color: var(--soft); font-size: 13px; }
 td.text, th.text { text-align: left; white-space: normal; min-width: 16em; }
 th.name, td.name { text-align: left; }
-.wrap td { white-space: normal; }
+.wrap td { white-space: normal; } .wrap code { overflow-wrap: normal; }
 .facts td { white-space: normal; text-align: left; } .facts td:first-child { width: 34%; min-width: 8em; }
 tr:last-child td { border-bottom: 0; }
 tr.group td { border-top: 2px solid var(--line); }
