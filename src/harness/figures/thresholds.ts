@@ -64,7 +64,13 @@ function hintFor(name: string, known: KnownFigures): string {
   const standard = [...known.keys()].filter((one) => one === standardName(one));
   const prefix = `${what}.${where}.`;
   const measures = standard.flatMap((one) => (one.startsWith(prefix) ? [one.slice(prefix.length)] : []));
-  if (measures.length > 0) return `; ${what}.${where} has ${measures.join(", ")}`;
+  if (measures.length > 0) {
+    const meant = nearest(
+      measure,
+      measures.filter((one) => percentileOf(one) === null),
+    );
+    return meant === null ? `; ${what}.${where} has ${measures.join(", ")}` : `; did you mean ${prefix}${meant}?`;
+  }
   const candidates =
     percentileOf(measure) === null
       ? [...known.keys()]

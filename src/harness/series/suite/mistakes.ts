@@ -6,7 +6,7 @@ import { comparedPhase, NO_COMPARED_PHASE } from "../compare/load.ts";
 import { rulesOfCheck } from "./known.ts";
 import { FIGURES_MAX, LISTS, type SuiteSettings } from "./schema.ts";
 import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
-import { thresholdMistake } from "./thresholds.ts";
+import { thresholdMistake, trackedMetrics } from "./thresholds.ts";
 
 /** What a suite says of plans that are not so. */
 export function mistakesInSuite(data: SuiteSettings, suite: Suite, overrides: SuiteOverrides): readonly Mistake[] {
@@ -60,6 +60,7 @@ function againstMistakes(all: readonly SuitePlan[], against: string | null, isAs
 function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): readonly Mistake[] {
   const known = plans.map(({ plan }) => [...knownFigures(plan).keys()]);
   const count = plans.reduce((sum, { figures }) => sum + figures.length, 0);
+  const isIdleGate = data.regressions === "fail" && plans.every((entry) => trackedMetrics(entry).length === 0);
   const tooMany = `${count} with those of each plan, and at most ${FIGURES_MAX} are kept: name some at their plan`;
   return [
     ...data.figures.flatMap((figure, i) => notOneOf(["figures", i], "figure of these plans", figure, known.flat())),
@@ -69,6 +70,9 @@ function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): reado
       ),
     ),
     ...(count > FIGURES_MAX ? [{ path: ["figures"], message: tooMany }] : []),
+    ...(isIdleGate
+      ? [{ path: ["regressions"], message: "no metric is tracked, so nothing could fail: list some under `figures`" }]
+      : []),
   ];
 }
 

@@ -149,3 +149,7 @@ test("a single run says that it has no baseline", () => {
   const read = parseThreshold("put.steady.p99 < baseline + 10%", new Map([["put.steady.p50", "ns"]]));
   assert.match(String(read), /a single run has no history and so no baseline/);
 });
+
+test("a suite cannot gate on regressions without tracking a metric", async () => {
+  await assert.rejects(suiteOf(`${HEAD}regressions: fail\n`), /regressions: no metric is tracked/);
+});

@@ -98,7 +98,7 @@ test("a violation on one shard counts even where another is missing", async (t) 
 });
 
 test("the merge judges the shards against its own history, in which a repeated merge counts once", async (t) => {
-  const suite = `${SUITE}regressions: fail\n`;
+  const suite = `${SUITE}figures: [put.steady.p99]\nregressions: fail\n`;
   const history: Night[] = [];
   for (const [day, p99] of [5e6, 5e6, 5e6, 5e6, 25e6, 25e6, 25e6].entries()) {
     const asked = { of: 2, suite, startMs: TODAY_MS + day * DAY_MS, fate: withP99(p99) };
