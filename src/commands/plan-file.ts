@@ -40,7 +40,7 @@ export interface PlanOverrides {
 
 /**
  * A plan from a file, from standard input ("-"), from a run's folder, or by name from the plans that ship with the package. What is set in
- * `overrides` wins over the plan's own. `text`: the file's, if it has been read already. Throws `CommandError`.
+ * `overrides` replace the plan's own settings. `text`: the file's, if it has been read already. Throws `CommandError`.
  */
 export async function loadPlan(argument: string, overrides: PlanOverrides, text?: string): Promise<Plan> {
   const file = findPlan(argument);

@@ -38,7 +38,7 @@ export function takeAppend(state: RaftState, message: Kind<"append">): void {
 }
 
 /**
- * Answered at once: whoever answers in this term has helped no leader of a later one to power, and that is no new promise.
+ * Answered without waiting for a sync: the response only says that this member has not voted in a later term.
  * A heartbeat commits only what this member has acknowledged. If the WAL has since lost its end, the entries are
  * missing, or those that they had overwritten are back. Throws LostEntriesError.
  */
