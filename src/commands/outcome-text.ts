@@ -17,11 +17,17 @@ export function evidenceLines(evidence: readonly Evidence[]): string[] {
       word: isNote ? kind.toUpperCase() : statusOf(kind),
       colour: isNote ? "yellow" : COLOURS[statusOf(kind)],
       // Most summaries name their subject; a column for it would say it twice.
-      text: summary.toLowerCase().includes(bare(subject).toLowerCase()) ? summary : `${bare(subject)}: ${summary}`,
+      text: mentions(summary, bare(subject)) ? summary : `${bare(subject)}: ${summary}`,
     } as const;
   });
   const width = rows.reduce((most, { word }) => Math.max(most, word.length), 0);
   return rows.map(({ word, colour, text }) => `  ${paint(word.padEnd(width), colour)}  ${text}`);
+}
+
+/** As a whole word: "1 watcher" does not name the check "watch". */
+function mentions(summary: string, name: string): boolean {
+  const [, ...following] = summary.toLowerCase().split(name.toLowerCase());
+  return following.some((text) => !/^[a-z]/.test(text));
 }
 
 function bare(subject: string): string {

@@ -5,6 +5,11 @@ import { readSamples, readVerdict } from "../../src/harness/history/run-files.ts
 
 const EXAMPLE = "reports/example";
 
+test("each check's line names the check, also where its summary only has a similar word", () => {
+  const text = summaryText(readSamples(EXAMPLE), readVerdict(EXAMPLE), null, "report.html");
+  assert.match(text, /^ {2}PASS {2}watch: \d+ watchers/m);
+});
+
 test("a run's end has a column for each kind of request that there was, and no other", () => {
   const samples = readSamples(EXAMPLE);
   const { stretches = [] } = samples;
