@@ -10,7 +10,7 @@ import type { CallOptions, ClientCall, ClientStream, ClientStreamHandler, UnaryD
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import { Auth } from "../proto/gen/rpc.ts";
 import type { Credentials, Password, SharedLogin } from "./credentials.ts";
-import { LateStream } from "./late-stream.ts";
+import { LateStream } from "./deferred-stream.ts";
 
 /** What calls are made through. */
 export type Calls = Pick<GrpcChannel, "unary" | "stream" | "close">;

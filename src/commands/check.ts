@@ -4,10 +4,10 @@ import { STANDARD_INPUT } from "../env/node/text-files.ts";
 import { HistoryError } from "../harness/history/reader.ts";
 import { RUN_FILES } from "../harness/history/run-files.ts";
 import type { Verdict } from "../harness/model/verdict.ts";
-import { isRunFolder, judgeHistory, judgeRun } from "../harness/run/judge.ts";
-import { CommandError } from "./exit.ts";
-import { print } from "./print.ts";
-import { verdictLines } from "./summary.ts";
+import { isRunFolder, judgeHistory, judgeRun } from "../harness/run/evaluate.ts";
+import { verdictLines } from "./run/summary.ts";
+import { CommandError } from "./shared/exit.ts";
+import { print } from "./shared/print.ts";
 
 /** `faultline check <file>`: the verdict of a run's folder (verdict.json is written again) or of a history alone. */
 export function addCheck(program: Command, exit: (code: number) => void): void {

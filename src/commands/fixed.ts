@@ -7,15 +7,15 @@ import type { Target } from "../harness/model/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
 import { failuresOf } from "../harness/series/trials/failure.ts";
 import { askWhetherFixed, type FixedAnswer } from "../harness/series/trials/fixed.ts";
-import type { Rate } from "../harness/series/trials/statistics.ts";
 import type { Trial } from "../harness/series/trials/trial.ts";
-import { CommandError } from "./exit.ts";
-import { Interrupt, stoppedBy } from "./interrupt.ts";
-import { checkLaunched } from "./option-values.ts";
-import { loadPlan } from "./plan-file.ts";
-import { print } from "./print.ts";
-import { Progress } from "./progress.ts";
-import { TrialRuns } from "./trial-runs.ts";
+import type { Rate } from "../harness/stats/binomial.ts";
+import { CommandError } from "./shared/exit.ts";
+import { Interrupt, stoppedBy } from "./shared/interrupt.ts";
+import { checkLaunched } from "./shared/option-values.ts";
+import { loadPlan } from "./shared/plan-file.ts";
+import { print } from "./shared/print.ts";
+import { Progress } from "./shared/progress.ts";
+import { TrialRuns } from "./shared/trial-runs.ts";
 
 interface FixedCommandOptions {
   readonly old: string;

@@ -5,9 +5,9 @@ import { stringify } from "yaml";
 import { RUN_FILES, readPlan } from "../harness/history/run-files.ts";
 import { planText } from "../harness/plan/plan.ts";
 import { readEvidence } from "../harness/report/evidence.ts";
-import { CommandError } from "./exit.ts";
-import { PLAN_KINDS } from "./plan-file.ts";
-import { print } from "./print.ts";
+import { CommandError } from "./shared/exit.ts";
+import { PLAN_KINDS } from "./shared/plan-file.ts";
+import { print } from "./shared/print.ts";
 
 /** `faultline pack <run>`: a plan file that says what it did, small enough for an issue or a mail. */
 export function addPack(program: Command): void {

@@ -1,9 +1,9 @@
 import { Command, CommanderError } from "commander";
 import { EXIT } from "../harness/model/exit.ts";
 import { kindOfExitCode } from "../harness/model/outcome.ts";
-import { exitCodeOf } from "./exit.ts";
-import { faultlineVersion } from "./package.ts";
-import { printable } from "./printable.ts";
+import { exitCodeOf } from "./shared/exit.ts";
+import { faultlineVersion } from "./shared/package.ts";
+import { printable } from "./shared/printable.ts";
 
 const COMMANDER_PREFIX = /^error: /;
 
@@ -19,22 +19,22 @@ const COMMANDS: readonly CommandEntry[] = [
   {
     form: "run [options] [plan]",
     about: "launch a cluster, load it, break it, check it and write a report",
-    load: async () => (await import("./run.ts")).addRun,
+    load: async () => (await import("./run/run.ts")).addRun,
   },
   {
     form: "suite [options] [suite]",
     about: "run plans on several targets for a night, and remember what they measured and broke",
-    load: async () => (await import("./suite.ts")).addSuite,
+    load: async () => (await import("./suite/suite.ts")).addSuite,
   },
   {
     form: "merge [options] <reports...>",
     about: "make one night of what several machines did of a suite",
-    load: async () => (await import("./merge.ts")).addMerge,
+    load: async () => (await import("./suite/merge.ts")).addMerge,
   },
   {
     form: "compare [options] [a] [b]",
     about: "check a build for regressions in CPU, latency, capacity and memory against a baseline",
-    load: async () => (await import("./compare.ts")).addCompare,
+    load: async () => (await import("./compare/compare.ts")).addCompare,
   },
   {
     form: "validate [options] <file>",
@@ -84,7 +84,7 @@ const COMMANDS: readonly CommandEntry[] = [
   {
     form: "sim [options]",
     about: "simulate whole clusters under faults, each from one seed; judge every answer and what must always hold",
-    load: async () => (await import("./sim.ts")).addSim,
+    load: async () => (await import("./sim/sim.ts")).addSim,
   },
   {
     form: "bench <what>",
@@ -94,17 +94,17 @@ const COMMANDS: readonly CommandEntry[] = [
   {
     form: "doctor [options]",
     about: "say what this machine can do: the exit code is 0 when it can run the quickstart",
-    load: async () => (await import("./doctor.ts")).addDoctor,
+    load: async () => (await import("./doctor/doctor.ts")).addDoctor,
   },
   {
     form: "inspect [options] <data-dir>",
     about: "print the log and the snapshots in a member's data directory; changes nothing",
-    load: async () => (await import("./inspect.ts")).addInspect,
+    load: async () => (await import("./inspect/inspect.ts")).addInspect,
   },
   {
     form: "up [options]",
     about: "launch a cluster to play with; it stays until Ctrl-C",
-    load: async () => (await import("./up.ts")).addUp,
+    load: async () => (await import("./up/up.ts")).addUp,
   },
 ];
 
@@ -147,7 +147,7 @@ async function errorPublisher(
     options.some(({ long }) => long === "--junit") || commands.some(hasOutputs);
   const called = program.commands.find(hasOutputs);
   if (called === undefined) return () => undefined;
-  const { outputOptionsIn, publishError } = await import("./outputs.ts");
+  const { outputOptionsIn, publishError } = await import("./shared/outputs.ts");
   return (exitCode, message) => publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv));
 }
 

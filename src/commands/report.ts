@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { NIGHTS_FILE } from "../harness/history/nights.ts";
 import { RUN_FILES } from "../harness/history/run-files.ts";
-import { CommandError } from "./exit.ts";
-import { print } from "./print.ts";
+import { NIGHTS_FILE } from "../harness/history/suite-history.ts";
+import { CommandError } from "./shared/exit.ts";
+import { print } from "./shared/print.ts";
 
 /** `faultline report <folder> [run]`: writes a page from what lies there: of a run, of two side by side, or of all nights. */
 export function addReport(program: Command): void {
@@ -14,7 +14,7 @@ export function addReport(program: Command): void {
     .argument("[run]", "folder of a second run, to lay both side by side")
     .action(async (folder: string, second?: string) => {
       if (second === undefined && isOfNights(folder)) {
-        const { writeIndex } = await import("../harness/report/nights/write.ts");
+        const { writeIndex } = await import("../harness/report/dashboard/write.ts");
         await print(writeIndex(folder));
         return;
       }

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 import { planJsonSchema } from "../harness/plan/plan.ts";
 import { suiteJsonSchema } from "../harness/series/suite/schema.ts";
-import { PLAN_KINDS } from "./plan-file.ts";
-import { print } from "./print.ts";
+import { PLAN_KINDS } from "./shared/plan-file.ts";
+import { print } from "./shared/print.ts";
 
 const SCHEMAS: ReadonlyMap<string, () => object> = new Map([
   ["plan", () => planJsonSchema(PLAN_KINDS)],

@@ -9,13 +9,13 @@ import { mistakesIn, planText } from "../harness/plan/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
 import { rateText, type ShrinkOptions, type Shrunk, shrinkPlan } from "../harness/series/shrink/shrink.ts";
 import { checkOf, type Failure, failuresOf, isCrashFailure } from "../harness/series/trials/failure.ts";
-import { CommandError } from "./exit.ts";
-import { Interrupt, stoppedBy } from "./interrupt.ts";
-import { checkLaunched, parseCount } from "./option-values.ts";
-import { loadPlan, PLAN_KINDS } from "./plan-file.ts";
-import { print } from "./print.ts";
-import { Progress } from "./progress.ts";
-import { TrialRuns } from "./trial-runs.ts";
+import { CommandError } from "./shared/exit.ts";
+import { Interrupt, stoppedBy } from "./shared/interrupt.ts";
+import { checkLaunched, parseCount } from "./shared/option-values.ts";
+import { loadPlan, PLAN_KINDS } from "./shared/plan-file.ts";
+import { print } from "./shared/print.ts";
+import { Progress } from "./shared/progress.ts";
+import { TrialRuns } from "./shared/trial-runs.ts";
 
 interface ShrinkCommandOptions {
   readonly target?: string;

@@ -1,22 +1,22 @@
 /** `faultline validate`: checks a plan, or a suite with its plans, without starting anything, and lists its metrics. */
 import type { Command } from "commander";
 import { shownName } from "../env/node/text-files.ts";
-import { planMetrics } from "../harness/figures/known.ts";
-import { type FigureUnit, splitMetricName } from "../harness/model/figure.ts";
+import { planMetrics } from "../harness/metrics/known.ts";
+import { type FigureUnit, splitMetricName } from "../harness/model/metric.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
 import { readPlanText } from "../harness/plan/text.ts";
-import { refuseTargets } from "../harness/run/others.ts";
+import { refuseTargets } from "../harness/run/extra-targets.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/series/compare/limits.ts";
 import { comparedPhase } from "../harness/series/compare/load.ts";
 import { LISTS } from "../harness/series/suite/schema.ts";
-import { CommandError } from "./exit.ts";
-import { checkTarget } from "./option-values.ts";
-import { findPlan, loadPlan, readFile } from "./plan-file.ts";
-import { print } from "./print.ts";
-import { accessOf } from "./run-endpoints.ts";
-import { noSuchPlan } from "./shipped-plans.ts";
-import { loadSuite } from "./suite-file.ts";
+import { accessOf } from "./run/endpoints.ts";
+import { CommandError } from "./shared/exit.ts";
+import { checkTarget } from "./shared/option-values.ts";
+import { findPlan, loadPlan, readFile } from "./shared/plan-file.ts";
+import { print } from "./shared/print.ts";
+import { noSuchPlan } from "./shared/shipped-plans.ts";
+import { loadSuite } from "./suite/file.ts";
 
 export interface Options {
   readonly target?: string;

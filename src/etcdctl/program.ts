@@ -3,8 +3,9 @@ import { durationMistake, parseDurationMs } from "../base/duration.ts";
 import { EndpointError, splitEndpoints } from "../client/endpoints.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import { authGroup } from "./auth.ts";
-import { takeBeginnings } from "./beginnings.ts";
 import type { AddCommand } from "./command.ts";
+import { takeBeginnings } from "./command-prefixes.ts";
+import { addLineCommands } from "./concurrency.ts";
 import { Context, type GlobalFlags, type World } from "./context.ts";
 import { del, delCommand } from "./del.ts";
 import { downgradeGroup } from "./downgrade.ts";
@@ -30,7 +31,6 @@ import {
   leaseTimeToLive,
   leaseTimeToLiveCommand,
 } from "./lease.ts";
-import { addLineCommands } from "./line.ts";
 import { complete, LOGIN_OPTIONS, loginFlags } from "./login.ts";
 import {
   alarmDisarm,

@@ -6,8 +6,8 @@
 import type { Method, Pieces } from "../base/codec.ts";
 import { Queue } from "../base/queue.ts";
 import { CallRunner, type CallRunnerOptions } from "./call-runner.ts";
+import type { AnswerTime, Steps } from "./deferred-responses.ts";
 import { type RequestHead, readRequestHead } from "./heads.ts";
-import type { AnswerTime, Steps } from "./late-answers.ts";
 import { messageTooLarge } from "./messages.ts";
 import { MESSAGE_PREFIX_BYTES } from "./output.ts";
 import { ServerRpc } from "./server-call.ts";

@@ -5,12 +5,12 @@
 import { type LogIndex, NO_MEMBER } from "../base/ids.ts";
 import { withMethods } from "../base/with-methods.ts";
 import type { DiskFile } from "../env/disk.ts";
-import { SOUND } from "../etcd/backend/decisions.ts";
-import { CAREFUL } from "../etcd/member-decisions.ts";
-import type { MemberOptions } from "../etcd/member-options.ts";
-import { CORRECT, type RaftDecisions } from "../etcd/raft/decisions.ts";
-import { type MemberStorage, storageWith } from "../etcd/storage.ts";
-import type { ClientRequests, Wraps } from "../etcd/wraps.ts";
+import { SOUND } from "../etcd/backend/mutation-points.ts";
+import { CAREFUL } from "../etcd/member/mutation-points.ts";
+import type { MemberOptions } from "../etcd/member/options.ts";
+import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
+import { CORRECT, type RaftDecisions } from "../etcd/raft/mutation-points.ts";
+import type { ClientRequests, Wraps } from "../etcd/service/mutation-hooks.ts";
 import { applying, deleteTwo, ignoreCompares, isTheOne, keepDeleted, onOne, storeZeros } from "./commands.ts";
 import { compactsTooMuch } from "./compaction.ts";
 import { forwardsExpiry, hurriesLeases, keepsCheckpoints, provesNothing } from "./leases.ts";

@@ -1,6 +1,6 @@
 /** Members that carry out something else than what was committed. */
-import { CAREFUL } from "../etcd/member-decisions.ts";
-import type { MemberOptions } from "../etcd/member-options.ts";
+import { CAREFUL } from "../etcd/member/mutation-points.ts";
+import type { MemberOptions } from "../etcd/member/options.ts";
 import type { InternalRaftRequest } from "../proto/gen/etcdserverpb.ts";
 
 type Applied = (command: InternalRaftRequest) => InternalRaftRequest;

@@ -1,5 +1,5 @@
 /** A store whose compaction takes away too much. */
-import { type MemberStorage, storageWith } from "../etcd/storage.ts";
+import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
 
 type Buffer = MemberStorage["buffer"];
 type Bucket = Parameters<Buffer["delete"]>[0];

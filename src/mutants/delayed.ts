@@ -1,6 +1,6 @@
 /** Servers that are correct and use no more CPU, but make requests wait: `faultline compare` must fail them. */
 import type { Clock } from "../env/clock.ts";
-import type { Wraps } from "../etcd/wraps.ts";
+import type { Wraps } from "../etcd/service/mutation-hooks.ts";
 import type { MutantName } from "./names.ts";
 
 /** About a hundred times the usual latency, and well within a client's deadline. */

@@ -1,6 +1,6 @@
 /** Members that count the time of leases on their own clock alone, as etcd does when its leadership check is skipped (issue 15247). */
 import { withMethods } from "../base/with-methods.ts";
-import type { Member } from "../etcd/member.ts";
+import type { Member } from "../etcd/member/member.ts";
 
 /** Who takes itself for the leader is: nobody else is asked. */
 export function provesNothing(member: Member): Member {

@@ -6,11 +6,11 @@
 import { openSync, readFileSync, writeSync } from "node:fs";
 import { nodeClock } from "../env/node/clock.ts";
 import { serve } from "../etcd/server/process.ts";
-import type { Wraps } from "../etcd/wraps.ts";
+import type { Wraps } from "../etcd/service/mutation-hooks.ts";
 import { mutantOf } from "./catalogue.ts";
 import { delayedOf } from "./delayed.ts";
+import { type Told, toldDisk } from "./faulty-disk.ts";
 import { slower } from "./slower.ts";
-import { type Told, toldDisk } from "./told-disk.ts";
 import { unavailableOf } from "./unavailable.ts";
 
 const EXIT_USAGE = 64;

@@ -1,5 +1,5 @@
 /** Members that read something else than they were asked for. */
-import type { ClientRequests } from "../etcd/wraps.ts";
+import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 
 type Range = ClientRequests["range"];
 

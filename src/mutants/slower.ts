@@ -1,4 +1,4 @@
-import type { ClientRequests, Wraps } from "../etcd/wraps.ts";
+import type { ClientRequests, Wraps } from "../etcd/service/mutation-hooks.ts";
 
 /** Beyond what it would use by itself. */
 const SHARE = 0.1;

@@ -1,5 +1,5 @@
 /** A member that was sent the whole state, and has not kept all of it. */
-import { type MemberStorage, storageWith } from "../etcd/storage.ts";
+import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
 
 /** The newest change is gone when the store is opened. */
 export function losesNewest(storage: MemberStorage): MemberStorage {

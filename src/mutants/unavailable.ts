@@ -1,7 +1,7 @@
 /** Servers that violate no safety guarantee and are useless all the same: the liveness check must fail them. */
 import type { Clock } from "../env/clock.ts";
 import type { EtcdError } from "../etcd/errors.ts";
-import type { ClientRequests, Wraps } from "../etcd/wraps.ts";
+import type { ClientRequests, Wraps } from "../etcd/service/mutation-hooks.ts";
 import type { MutantName } from "./names.ts";
 
 /** One put in so many is served. */

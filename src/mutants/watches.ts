@@ -1,6 +1,6 @@
 /** Members that tell their watchers something else than what happened. */
-import { CAREFUL } from "../etcd/member-decisions.ts";
-import type { MemberOptions } from "../etcd/member-options.ts";
+import { CAREFUL } from "../etcd/member/mutation-points.ts";
+import type { MemberOptions } from "../etcd/member/options.ts";
 import type { StoreEvent } from "../etcd/model.ts";
 
 type Told = (changes: readonly StoreEvent[]) => readonly StoreEvent[];

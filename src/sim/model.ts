@@ -10,10 +10,11 @@
  *
  * Machines are numbered from 0 and called n1, n2, ... Simulated time is in whole microseconds since the beginning.
  */
-import type { LeaseRequests } from "../etcd/lease-requests.ts";
+
 import type { Change, Message, Retention } from "../etcd/model.ts";
-import type { Requests } from "../etcd/requests.ts";
-import type { ClientRequests } from "../etcd/wraps.ts";
+import type { Requests } from "../etcd/service/kv.ts";
+import type { LeaseRequests } from "../etcd/service/lease.ts";
+import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 
 // ------------------------------------------------------------------------------------------------------------- scenario
 

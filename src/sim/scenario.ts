@@ -1,6 +1,6 @@
 /** One seed -> one scenario. Swarm testing: each seed switches a random part of everything off, so that the rest meets more of itself. */
 
-import { chanceOf } from "../base/chance.ts";
+import { chanceOf } from "../base/named-prng.ts";
 import { Prng } from "../base/prng.ts";
 import type { Change } from "../etcd/model.ts";
 import {

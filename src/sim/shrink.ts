@@ -1,5 +1,5 @@
 /** A failing scenario made shorter as long as it fails in the same way: fewer faults, an earlier end, less of everything else. */
-import { fewest } from "../base/fewest.ts";
+import { fewest } from "../base/delta-debug.ts";
 import { applyEdit, EDIT_WORDS, type Edit, NO_EDIT } from "./edit.ts";
 import type { FailureKind, Scenario, SeedResult } from "./model.ts";
 

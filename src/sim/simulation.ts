@@ -5,27 +5,32 @@
  *     -> every key is read through every member -> the checks of the harness judge the history
  */
 import type { LogIndex, Revision, Term } from "../base/ids.ts";
-import type { Member } from "../etcd/member.ts";
+import type { Member } from "../etcd/member/member.ts";
 import type { ClusterMember, LogBase } from "../etcd/model.ts";
 import { NEWEST } from "../etcd/mvcc/store.ts";
-import type { Wraps } from "../etcd/wraps.ts";
-import { judge } from "../harness/checks/judge.ts";
+import type { Wraps } from "../etcd/service/mutation-hooks.ts";
+import { judge } from "../harness/checks/run-checks.ts";
 import type { RunEvent } from "../harness/model/events.ts";
 import type { LeaseRecord } from "../harness/model/history.ts";
 import type { CheckName } from "../harness/model/plan.ts";
-import { Asking } from "./clients/asking.ts";
+import { LeasePromises } from "./checkers/lease-guarantees.ts";
+import { RaftSafety } from "./checkers/raft-safety.ts";
+import { bytesOf, isSame, shownAs, Twin } from "./checkers/reference-model.ts";
+import { Answers } from "./checkers/responses.ts";
+import {
+  bucketsDifference,
+  isCompactionFinished,
+  keysDifference,
+  leasesDifference,
+} from "./checkers/store-contents.ts";
 import { Calls } from "./clients/calls.ts";
+import { PastReaders } from "./clients/historical-readers.ts";
 import { KEY_PREFIX, Load } from "./clients/key-clients.ts";
 import { LeaseHolders } from "./clients/lease-holders.ts";
 import { Operator } from "./clients/operator.ts";
-import { PastReaders } from "./clients/past-readers.ts";
 import { Probes } from "./clients/probes.ts";
+import { Asking } from "./clients/requests.ts";
 import { Watcher } from "./clients/watcher.ts";
-import { Answers } from "./judges/answers.ts";
-import { LeasePromises } from "./judges/lease-promises.ts";
-import { RaftSafety } from "./judges/raft-safety.ts";
-import { bucketsDifference, isCompactionFinished, keysDifference, leasesDifference } from "./judges/store-contents.ts";
-import { bytesOf, isSame, shownAs, Twin } from "./judges/twin.ts";
 import type { Scenario, SeedResult } from "./model.ts";
 import { Faults } from "./world/faults.ts";
 import { Machine } from "./world/machine.ts";

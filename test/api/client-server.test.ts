@@ -4,8 +4,8 @@ import type { Method } from "../../src/base/codec.ts";
 import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { SILENT } from "../../src/env/trace.ts";
+import type { ServedCallers } from "../../src/etcd/api/backend-interfaces.ts";
 import { ClientServer } from "../../src/etcd/api/client-server.ts";
-import type { ServedCallers } from "../../src/etcd/api/served.ts";
 import { ETCD_ERRORS } from "../../src/etcd/errors.ts";
 import { GrpcConnection } from "../../src/grpc/connection.ts";
 import {

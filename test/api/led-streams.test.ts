@@ -1,7 +1,7 @@
 /** A client that asks for a member with a leader, by metadata, is sent away when there has been none for three election times. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LedStreams } from "../../src/etcd/api/led-streams.ts";
+import { LedStreams } from "../../src/etcd/api/require-leader.ts";
 import type { GrpcError } from "../../src/grpc/status.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 

@@ -5,6 +5,7 @@ import type { ClusterId, LogIndex, MemberId, Revision, Term } from "../../src/ba
 import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { SILENT } from "../../src/env/trace.ts";
+import type { ServedMember, ServedRequests } from "../../src/etcd/api/backend-interfaces.ts";
 import { serveCluster } from "../../src/etcd/api/cluster.ts";
 import { Durations } from "../../src/etcd/api/durations.ts";
 import { serveHealth } from "../../src/etcd/api/health.ts";
@@ -12,7 +13,6 @@ import { clientPages, monitoringPages, servePages } from "../../src/etcd/api/htt
 import { serveKv } from "../../src/etcd/api/kv.ts";
 import { serveMaintenance } from "../../src/etcd/api/maintenance.ts";
 import { Metrics, type ServedProcess } from "../../src/etcd/api/metrics.ts";
-import type { ServedMember, ServedRequests } from "../../src/etcd/api/served.ts";
 import { WatchService } from "../../src/etcd/api/watch.ts";
 import { ETCD_ERRORS, type EtcdError } from "../../src/etcd/errors.ts";
 import type { MemberStatus } from "../../src/etcd/model.ts";

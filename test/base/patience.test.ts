@@ -1,7 +1,7 @@
 /** Members that are late on a busy machine are not accused of being apart. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Patience } from "../../src/base/patience.ts";
+import { Patience } from "../../src/base/progress-deadline.ts";
 
 /** When the waiting ends for a slowest member that is so far at each second. */
 function endOf(reached: (second: number) => number): number {

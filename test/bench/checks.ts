@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import { Prng } from "../../src/base/prng.ts";
-import { judge } from "../../src/harness/checks/judge.ts";
+import { judge } from "../../src/harness/checks/run-checks.ts";
 import { simulate } from "../harness/checks/simulated.ts";
 import { figuresOf, recordLongRun } from "./long-run.ts";
 

@@ -1,8 +1,8 @@
 import type { Prng } from "../../src/base/prng.ts";
-import { inspectMachine, storageEnvironment } from "../../src/harness/cluster/environment.ts";
-import { samplesOf } from "../../src/harness/figures/samples.ts";
 import { Recorder } from "../../src/harness/history/recorder.ts";
+import { inspectMachine, storageEnvironment } from "../../src/harness/host/environment.ts";
 import { keyPicker } from "../../src/harness/load/keys.ts";
+import { samplesOf } from "../../src/harness/metrics/samples.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../src/harness/model/operations.ts";
 import type { Phase } from "../../src/harness/model/plan.ts";
 import type { Samples } from "../../src/harness/model/samples.ts";

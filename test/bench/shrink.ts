@@ -10,12 +10,12 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
 import { parse } from "yaml";
-import { Interrupt } from "../../src/commands/interrupt.ts";
-import { PACKAGE_FOLDER } from "../../src/commands/package.ts";
-import { PLAN_KINDS } from "../../src/commands/plan-file.ts";
-import { Progress } from "../../src/commands/progress.ts";
+import { Interrupt } from "../../src/commands/shared/interrupt.ts";
+import { PACKAGE_FOLDER } from "../../src/commands/shared/package.ts";
+import { PLAN_KINDS } from "../../src/commands/shared/plan-file.ts";
+import { Progress } from "../../src/commands/shared/progress.ts";
+import { TrialRuns } from "../../src/commands/shared/trial-runs.ts";
 import { firstFailure, shrinkWith, shrunkText } from "../../src/commands/shrink.ts";
-import { TrialRuns } from "../../src/commands/trial-runs.ts";
 import type { Plan } from "../../src/harness/model/plan.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 

@@ -7,7 +7,7 @@ import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { isRunning, type ProcessIdentity, processStart } from "../../src/harness/cluster/identity.ts";
+import { isRunning, type ProcessIdentity, processStart } from "../../src/harness/host/pid.ts";
 import { eventually } from "../support/etcd-server.ts";
 
 const BENCHMARK = fileURLToPath(new URL("./store.js", import.meta.url));

@@ -7,10 +7,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { Interrupt } from "../../src/commands/interrupt.ts";
-import { loadPlan } from "../../src/commands/plan-file.ts";
-import { Progress } from "../../src/commands/progress.ts";
-import { TrialRuns } from "../../src/commands/trial-runs.ts";
+import { Interrupt } from "../../src/commands/shared/interrupt.ts";
+import { loadPlan } from "../../src/commands/shared/plan-file.ts";
+import { Progress } from "../../src/commands/shared/progress.ts";
+import { TrialRuns } from "../../src/commands/shared/trial-runs.ts";
 import { parseTarget } from "../../src/harness/plan/target.ts";
 
 const { values } = parseArgs({

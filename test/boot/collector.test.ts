@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
-const COLLECTOR: string = new URL("../../src/etcd/boot/collector.js", import.meta.url).href;
+const COLLECTOR: string = new URL("../../src/etcd/boot/gc-tuning.js", import.meta.url).href;
 const MEBIBYTE = 1024 * 1024;
 /** Both semi-spaces, and a page for what was allocated while there was a collection. V8 would go to 32. */
 const YOUNG_MAX_BYTES = 8 * MEBIBYTE;

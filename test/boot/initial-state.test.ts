@@ -5,7 +5,7 @@ import type { ClusterId, MemberId } from "../../src/base/ids.ts";
 import { Users } from "../../src/etcd/auth/users.ts";
 import type { WriteBuffer } from "../../src/etcd/backend/write-buffer.ts";
 import { readInitialState, recordJoining, settleInitialState } from "../../src/etcd/boot/initial-state.ts";
-import { foundingOf } from "../../src/etcd/cluster/founding.ts";
+import { foundingOf } from "../../src/etcd/cluster/bootstrap.ts";
 import { clusterToJoin } from "../../src/etcd/cluster/joining.ts";
 import { revisionKey } from "../../src/etcd/mvcc/revision-key.ts";
 import { initialStateMismatch, makeHello } from "../../src/etcd/peer/hello.ts";

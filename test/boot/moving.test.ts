@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { boltFileOf } from "../../src/etcd/bolt/write.ts";
 import { lockDataDirectory } from "../../src/etcd/boot/data-directory.ts";
 import { EnvironmentError } from "../../src/etcd/boot/environment.ts";
-import { whyLeftAlone } from "../../src/etcd/boot/moving.ts";
+import { whyLeftAlone } from "../../src/etcd/boot/foreign-data.ts";
 import { type Config, parseConfig } from "../../src/etcd/config/config.ts";
 import { removedWithUs } from "../support/belongings.ts";
 

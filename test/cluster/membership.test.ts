@@ -6,8 +6,8 @@ import type { Clock } from "../../src/env/clock.ts";
 import { decodeMember } from "../../src/etcd/cluster/member-codec.ts";
 import { ClusterMembers } from "../../src/etcd/cluster/members.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../src/etcd/errors.ts";
-import { type ChangingMember, Membership } from "../../src/etcd/membership.ts";
 import type { Change, ClusterMember } from "../../src/etcd/model.ts";
+import { type ChangingMember, Membership } from "../../src/etcd/service/cluster.ts";
 
 const A = 1n as MemberId;
 const B = 2n as MemberId;

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { judgeHistory, judgeRun } from "../../src/harness/run/judge.ts";
+import { judgeHistory, judgeRun } from "../../src/harness/run/evaluate.ts";
 import { FAULTLINE } from "../support/faultline.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-check-"));

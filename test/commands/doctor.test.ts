@@ -6,7 +6,7 @@ import { createServer, type RequestListener } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import type { Finding } from "../../src/commands/doctor-finding.ts";
+import type { Finding } from "../../src/commands/doctor/finding.ts";
 import { FAULTLINE } from "../support/faultline.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-doctor-"));

@@ -9,9 +9,9 @@ import type { ClusterId, LogIndex, MemberId, Term } from "../../src/base/ids.ts"
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { nodeDisk } from "../../src/env/node/disk.ts";
 import { openLmdbBackend } from "../../src/etcd/backend/lmdb.ts";
+import { openStorage, type Storage } from "../../src/etcd/member/storage.ts";
 import type { Configuration, Entry, LogBase } from "../../src/etcd/model.ts";
 import { encodeConfigData } from "../../src/etcd/raft/configuration.ts";
-import { openStorage, type Storage } from "../../src/etcd/storage.ts";
 import type { WalBatch } from "../../src/etcd/wal/record.ts";
 import { InternalRaftRequest, PutRequest } from "../../src/proto/gen/etcdserverpb.ts";
 import { faultline } from "../support/faultline.ts";

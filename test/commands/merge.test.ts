@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { Night } from "../../src/harness/model/night.ts";
+import type { Night } from "../../src/harness/model/suite-run.ts";
 import { type Fate, nights, suiteOf } from "../harness/series/suite/puppet.ts";
 import { faultline } from "../support/faultline.ts";
 

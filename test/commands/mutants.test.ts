@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { after, test } from "node:test";
-import { loadPlan } from "../../src/commands/plan-file.ts";
+import { loadPlan } from "../../src/commands/shared/plan-file.ts";
 import { readVerdict } from "../../src/harness/history/run-files.ts";
 import { MUTANTS } from "../../src/mutants/catalogue.ts";
 import { DELAYED } from "../../src/mutants/delayed.ts";

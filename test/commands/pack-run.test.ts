@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { PLAN_KINDS } from "../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../src/commands/shared/plan-file.ts";
 import { openHistory } from "../../src/harness/history/reader.ts";
 import { readPlan, readSamples, readVerdict, writeVerdict } from "../../src/harness/history/run-files.ts";
 import type { OperationRecord } from "../../src/harness/model/history.ts";

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { CommandError } from "../../src/commands/exit.ts";
-import { loadPlan } from "../../src/commands/plan-file.ts";
+import { CommandError } from "../../src/commands/shared/exit.ts";
+import { loadPlan } from "../../src/commands/shared/plan-file.ts";
 import type { Plan } from "../../src/harness/model/plan.ts";
 import type { Scale } from "../../src/harness/plan/scale.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { printable } from "../../src/commands/printable.ts";
+import { printable } from "../../src/commands/shared/printable.ts";
 
 test("a terminal shows others' text and obeys none of it", () => {
   assert.equal(printable("a\u001b[2Jb\u0007\r\u009b2J\u0000"), "a\\u001b[2Jb\\u0007\\u000d\\u009b2J\\u0000");

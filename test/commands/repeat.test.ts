@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommandError } from "../../src/commands/exit.ts";
-import { type RepeatableRun, repeatRuns } from "../../src/commands/repeat.ts";
+import { type RepeatableRun, repeatRuns } from "../../src/commands/run/repeat.ts";
+import { CommandError } from "../../src/commands/shared/exit.ts";
 import { combine } from "../../src/harness/checks/verdict.ts";
 import type { Verdict } from "../../src/harness/model/verdict.ts";
 import type { RunResult } from "../../src/harness/run/run.ts";

@@ -1,7 +1,7 @@
 /** `faultline sim` as a person runs it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { shardOfEnvironment } from "../../src/commands/sim-shard.ts";
+import { shardOfEnvironment } from "../../src/commands/shared/shard.ts";
 import { faultline } from "../support/faultline.ts";
 
 test("a call that cannot be meant is one clear line and exit code 64", async () => {

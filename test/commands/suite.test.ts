@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { CommandError } from "../../src/commands/exit.ts";
-import { shippedSuites } from "../../src/commands/shipped-plans.ts";
-import { loadSuite, type SuiteAsked } from "../../src/commands/suite-file.ts";
+import { CommandError } from "../../src/commands/shared/exit.ts";
+import { shippedSuites } from "../../src/commands/shared/shipped-plans.ts";
+import { loadSuite, type SuiteAsked } from "../../src/commands/suite/file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-suites-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

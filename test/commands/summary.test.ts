@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { summaryText } from "../../src/commands/summary.ts";
+import { summaryText } from "../../src/commands/run/summary.ts";
 import { readSamples, readVerdict } from "../../src/harness/history/run-files.ts";
 
 const EXAMPLE = "reports/example";

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../src/base/shell-word.ts";
-import { hints } from "../../src/commands/up-hints.ts";
-import { isRunning } from "../../src/harness/cluster/identity.ts";
-import { type RegisteredProcess, readRegistry } from "../../src/harness/cluster/registry.ts";
+import { hints } from "../../src/commands/up/hints.ts";
+import { isRunning } from "../../src/harness/host/pid.ts";
+import { type RegisteredProcess, readRegistry } from "../../src/harness/host/pid-registry.ts";
 import { eventually, isInstalled, whyNot } from "../support/etcd-server.ts";
 import { type Ended, Faultline, faultline } from "../support/faultline.ts";
 

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { Prng } from "../../src/base/prng.ts";
 import { EtcdClient } from "../../src/client/node.ts";
-import { targetOf } from "../../src/commands/run-endpoints.ts";
+import { targetOf } from "../../src/commands/run/endpoints.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { parseConfig } from "../../src/etcd/config/config.ts";
 import { withFounders } from "../../src/etcd/server/discovery.ts";

@@ -8,7 +8,7 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { nodeClock } from "../../src/env/node/clock.ts";
-import { findProgram } from "../../src/harness/cluster/programs.ts";
+import { findProgram } from "../../src/harness/cluster/targets/resolve.ts";
 import { compareServers } from "./compare.ts";
 import { type Kind, WEIGHTS } from "./generate.ts";
 import type { ServerVersion } from "./target.ts";

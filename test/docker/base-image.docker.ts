@@ -1,8 +1,8 @@
 /** What is made in an engine where the base image cannot be had. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inspectImage } from "../../src/harness/cluster/docker/image-engine.ts";
-import { ensureBase } from "../../src/harness/cluster/docker/images.ts";
+import { inspectImage } from "../../src/harness/cluster/docker/images/build.ts";
+import { ensureBase } from "../../src/harness/cluster/docker/images/images.ts";
 import { engineFor, timeout } from "./support.ts";
 
 test("a base image that cannot be pulled is made under a name of our own", { timeout }, async (t) => {

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
+import { removeCluster } from "../../src/harness/cluster/docker/cleanup.ts";
 import { LABEL } from "../../src/harness/cluster/docker/labels.ts";
-import { removeCluster } from "../../src/harness/cluster/docker/leftovers.ts";
-import type { MemberExit } from "../../src/harness/cluster/supervisor.ts";
+import type { MemberExit } from "../../src/harness/cluster/process/supervisor.ts";
 import { engineFor, eventually, launch, timeout } from "./support.ts";
 
 const SOCKET = "/var/run/docker.sock";

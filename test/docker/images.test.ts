@@ -5,8 +5,8 @@ import { builtinModules } from "node:module";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
-import { contextFiles } from "../../src/harness/cluster/docker/images.ts";
-import { packTar } from "../../src/harness/cluster/docker/tar.ts";
+import { contextFiles } from "../../src/harness/cluster/docker/images/images.ts";
+import { packTar } from "../../src/harness/cluster/docker/images/tar.ts";
 import fc from "../support/fast-check.ts";
 import { wantedLock } from "./server-lock.ts";
 

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { EtcdClient } from "../../src/client/client.ts";
-import { askEngine } from "../../src/harness/cluster/docker/ask-engine.ts";
-import type { DockerCluster } from "../../src/harness/cluster/docker/docker-cluster.ts";
-import { type DockerLaunchOptions, launchInContainers } from "../../src/harness/cluster/docker/docker-launch.ts";
-import { connectEngine, type Engine } from "../../src/harness/cluster/docker/engine.ts";
-import { embeddedProxyImage, memberImage } from "../../src/harness/cluster/docker/images.ts";
+import type { DockerCluster } from "../../src/harness/cluster/docker/driver.ts";
+import { connectEngine, type Engine } from "../../src/harness/cluster/docker/engine/engine.ts";
+import { askEngine } from "../../src/harness/cluster/docker/engine/ping.ts";
+import { embeddedProxyImage, memberImage } from "../../src/harness/cluster/docker/images/images.ts";
 import { LABEL } from "../../src/harness/cluster/docker/labels.ts";
+import { type DockerLaunchOptions, launchInContainers } from "../../src/harness/cluster/docker/launch.ts";
 import { ToxiproxyClient } from "../../src/toxiproxy/client.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 

@@ -3,7 +3,7 @@
  * markers in docs/; `npm run generate:docs` writes them anew.
  */
 import { readFileSync, writeFileSync } from "node:fs";
-import { PLAN_KINDS } from "../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../src/commands/shared/plan-file.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 
 interface Schema {

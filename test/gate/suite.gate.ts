@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { NIGHTS_FILE, readNights } from "../../src/harness/history/nights.ts";
-import type { Night } from "../../src/harness/model/night.ts";
+import { NIGHTS_FILE, readNights } from "../../src/harness/history/suite-history.ts";
+import type { Night } from "../../src/harness/model/suite-run.ts";
 import { type Ended, Faultline, faultline } from "../support/faultline.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));

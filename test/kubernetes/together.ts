@@ -1,9 +1,9 @@
 /** What no schema sees: whether the manifests fit each other, etcd-ts and faultline. */
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
-import { PLAN_KINDS } from "../../src/commands/plan-file.ts";
-import { addRun } from "../../src/commands/run.ts";
-import { type AccessOptions, accessOf } from "../../src/commands/run-endpoints.ts";
+import { type AccessOptions, accessOf } from "../../src/commands/run/endpoints.ts";
+import { addRun } from "../../src/commands/run/run.ts";
+import { PLAN_KINDS } from "../../src/commands/shared/plan-file.ts";
 import { parseConfig } from "../../src/etcd/config/config.ts";
 import type { Plan } from "../../src/harness/model/plan.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../src/base/ids.ts";
 import type { EtcdError } from "../../src/etcd/errors.ts";
-import { Asks } from "../../src/etcd/lease/asks.ts";
+import { Asks } from "../../src/etcd/lease/forwarder.ts";
 import type { Lessor } from "../../src/etcd/lease/lessor.ts";
 import { type Answer, AnswerKind, Answers, Question, Questions } from "../../src/proto/gen/leasepb.ts";
 

@@ -1,7 +1,7 @@
 /** The heap against a list that is sorted for every look. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DueQueue } from "../../src/etcd/lease/due-queue.ts";
+import { DueQueue } from "../../src/etcd/lease/expiry-queue.ts";
 import fc from "../support/fast-check.ts";
 
 type Step =

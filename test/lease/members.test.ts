@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isEtcdError } from "../../src/etcd/errors.ts";
-import { LeaseRequests } from "../../src/etcd/lease-requests.ts";
+import { LeaseRequests } from "../../src/etcd/service/lease.ts";
 import {
   LeaseGrantRequest,
   type LeaseTimeToLiveResponse,

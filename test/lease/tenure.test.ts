@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Term } from "../../src/base/ids.ts";
 import { MemoryBuckets } from "../../src/etcd/backend/buckets.ts";
+import { Tenure } from "../../src/etcd/lease/expiry.ts";
 import { type Lease, Leases } from "../../src/etcd/lease/leases.ts";
-import { Tenure } from "../../src/etcd/lease/tenure.ts";
 import fc from "../support/fast-check.ts";
 
 const ELECTION_MS = 1_000;

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { type MemberId, NO_MEMBER, type Term } from "../../src/base/ids.ts";
 import { MemoryBuckets } from "../../src/etcd/backend/buckets.ts";
-import { Asks, type AsksHost } from "../../src/etcd/lease/asks.ts";
+import { Asks, type AsksHost } from "../../src/etcd/lease/forwarder.ts";
 import { Leases } from "../../src/etcd/lease/leases.ts";
 import { type LeaseCommand, Lessor, type LessorHost } from "../../src/etcd/lease/lessor.ts";
 

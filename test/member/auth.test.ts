@@ -5,13 +5,13 @@ import type { MemberId } from "../../src/base/ids.ts";
 import type { TraceFields } from "../../src/env/trace.ts";
 import { AuditLog } from "../../src/etcd/auth/audit.ts";
 import { SimpleTokens } from "../../src/etcd/auth/tokens.ts";
-import { type AuthChange, AuthRequests } from "../../src/etcd/auth-requests.ts";
-import { Callers, type Credentials } from "../../src/etcd/callers.ts";
 import { encodeMember } from "../../src/etcd/cluster/member-codec.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../src/etcd/errors.ts";
-import { LeaseRequests } from "../../src/etcd/lease-requests.ts";
 import { type Caller, NOBODY, THE_SERVER } from "../../src/etcd/model.ts";
-import type { Soon } from "../../src/etcd/requests.ts";
+import { type AuthChange, AuthRequests } from "../../src/etcd/service/auth.ts";
+import { Callers, type Credentials } from "../../src/etcd/service/auth-info.ts";
+import type { Soon } from "../../src/etcd/service/kv.ts";
+import { LeaseRequests } from "../../src/etcd/service/lease.ts";
 import { PermissionType } from "../../src/proto/gen/authpb.ts";
 import {
   AuthenticateRequest,

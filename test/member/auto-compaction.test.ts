@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Revision } from "../../src/base/ids.ts";
 import { SILENT } from "../../src/env/trace.ts";
-import { AutoCompaction } from "../../src/etcd/auto-compaction.ts";
-import { scheduleOf } from "../../src/etcd/compaction-schedule.ts";
 import type { Retention } from "../../src/etcd/model.ts";
+import { AutoCompaction } from "../../src/etcd/service/auto-compaction.ts";
+import { scheduleOf } from "../../src/etcd/service/compaction-schedule.ts";
 import { PutRequest } from "../../src/proto/gen/etcdserverpb.ts";
 import { MemberCluster } from "../support/members.ts";
 

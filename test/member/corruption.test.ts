@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type MemberId, NO_MEMBER } from "../../src/base/ids.ts";
 import { SILENT } from "../../src/env/trace.ts";
-import { CorruptionCheck, dissenters } from "../../src/etcd/corruption.ts";
 import { isEtcdError } from "../../src/etcd/errors.ts";
+import { CorruptionCheck, dissenters } from "../../src/etcd/service/corruption-check.ts";
 import { AlarmType, CompactionRequest, PutRequest } from "../../src/proto/gen/etcdserverpb.ts";
 import { MemberCluster } from "../support/members.ts";
 

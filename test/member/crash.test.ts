@@ -5,7 +5,7 @@ import type { ClusterId, MemberId } from "../../src/base/ids.ts";
 import { openMemoryBackend } from "../../src/etcd/backend/memory.ts";
 import { encodeMember } from "../../src/etcd/cluster/member-codec.ts";
 import { isEtcdError } from "../../src/etcd/errors.ts";
-import { openStorage, type Storage } from "../../src/etcd/storage.ts";
+import { openStorage, type Storage } from "../../src/etcd/member/storage.ts";
 import { PutRequest } from "../../src/proto/gen/etcdserverpb.ts";
 import { MemoryDisk } from "../support/disk.ts";
 import { MemberCluster, memberOf, type TestNode } from "../support/members.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { inspectMember } from "../../src/commands/inspect-read.ts";
+import { inspectMember } from "../../src/commands/inspect/read.ts";
 import { toJson } from "../../src/etcd/api/json.ts";
 import { ETCD_ERRORS } from "../../src/etcd/errors.ts";
 import { TxnRequest, type TxnResponse } from "../../src/proto/gen/etcdserverpb.ts";

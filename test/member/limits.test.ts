@@ -7,10 +7,10 @@ import { SILENT } from "../../src/env/trace.ts";
 import { NAME_MAX_BYTES } from "../../src/etcd/auth/buckets.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../src/etcd/errors.ts";
 import { TTL_MAX_SECONDS } from "../../src/etcd/lease/leases.ts";
-import type { MemberOptions } from "../../src/etcd/member-options.ts";
-import { type Command, Proposals } from "../../src/etcd/member-proposals.ts";
+import type { MemberOptions } from "../../src/etcd/member/options.ts";
+import { type Command, Proposals } from "../../src/etcd/member/proposals.ts";
 import { ENTRY_MAX_BYTES, type Message } from "../../src/etcd/model.ts";
-import { Requests } from "../../src/etcd/requests.ts";
+import { Requests } from "../../src/etcd/service/kv.ts";
 import {
   AuthUserAddRequest,
   InternalRaftRequest,

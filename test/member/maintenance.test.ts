@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NO_MEMBER } from "../../src/base/ids.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../src/etcd/errors.ts";
-import { Requests } from "../../src/etcd/requests.ts";
+import { Requests } from "../../src/etcd/service/kv.ts";
 import { AlarmRequest, CompactionRequest, PutRequest } from "../../src/proto/gen/etcdserverpb.ts";
 import { ELECTION_MS, HEARTBEAT_MS, MemberCluster, type TestNode } from "../support/members.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ETCD_ERRORS, isEtcdError } from "../../src/etcd/errors.ts";
-import type { Answer } from "../../src/etcd/member.ts";
-import type { Requests, Soon } from "../../src/etcd/requests.ts";
+import type { Answer } from "../../src/etcd/member/member.ts";
+import type { Requests, Soon } from "../../src/etcd/service/kv.ts";
 import {
   AlarmRequest,
   DeleteRangeRequest,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, MemberId, Term } from "../../src/base/ids.ts";
-import { Notices } from "../../src/etcd/member-notices.ts";
+import { Notices } from "../../src/etcd/member/commit-coalescer.ts";
 import type { Configuration, Entry, PromptMessage } from "../../src/etcd/model.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../src/base/ids.ts";
 import type { Outcome } from "../../src/etcd/apply/applier.ts";
-import { Proposals } from "../../src/etcd/member-proposals.ts";
+import { Proposals } from "../../src/etcd/member/proposals.ts";
 import { InternalRaftRequest, PutRequest } from "../../src/proto/gen/etcdserverpb.ts";
 
 const LIMITS = { requestMaxBytes: 1_000, timeoutMs: 5_000 };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex } from "../../src/base/ids.ts";
-import { CAREFUL } from "../../src/etcd/member-decisions.ts";
-import { Reads } from "../../src/etcd/member-reads.ts";
+import { Reads } from "../../src/etcd/member/linearizable-reads.ts";
+import { CAREFUL } from "../../src/etcd/member/mutation-points.ts";
 
 const TIMEOUT_MS = 100;
 

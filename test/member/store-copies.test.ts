@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, Term } from "../../src/base/ids.ts";
-import { type CopyReader, StoreCopies } from "../../src/etcd/store-copies.ts";
+import { type CopyReader, StoreCopies } from "../../src/etcd/member/snapshot-copies.ts";
 import type { StoreCopy } from "../../src/etcd/wal/snapshot-files.ts";
 
 class Bench {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Disk } from "../../src/env/disk.ts";
 import { nodeDisk } from "../../src/env/node/disk.ts";
-import { type Told, toldDisk } from "../../src/mutants/told-disk.ts";
+import { type Told, toldDisk } from "../../src/mutants/faulty-disk.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 

@@ -4,7 +4,7 @@ import { Prng } from "../../src/base/prng.ts";
 import type { Change, Configuration, Entry, LogBase, Message, Ready } from "../../src/etcd/model.ts";
 import { encodeConfigData, makeConfiguration } from "../../src/etcd/raft/configuration.ts";
 import { RaftCore } from "../../src/etcd/raft/core.ts";
-import { CORRECT, type RaftDecisions } from "../../src/etcd/raft/decisions.ts";
+import { CORRECT, type RaftDecisions } from "../../src/etcd/raft/mutation-points.ts";
 import type { ReviewChange } from "../../src/etcd/raft/state.ts";
 import { ROOMY } from "./test-member.ts";
 

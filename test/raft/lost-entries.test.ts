@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { test } from "node:test";
 import type { LogIndex } from "../../src/base/ids.ts";
-import { LostEntriesError } from "../../src/etcd/raft/following.ts";
+import { LostEntriesError } from "../../src/etcd/raft/follower.ts";
 import { clientOf } from "../client/member.ts";
 import { eventually, type ServerProcess } from "../support/etcd-server.ts";
 import { startThree } from "../support/three-members.ts";

@@ -9,8 +9,8 @@ import {
   isSingleStep,
   makeConfiguration,
 } from "../../src/etcd/raft/configuration.ts";
-import { CORRECT } from "../../src/etcd/raft/decisions.ts";
 import { RaftLog } from "../../src/etcd/raft/log.ts";
+import { CORRECT } from "../../src/etcd/raft/mutation-points.ts";
 import { Progress } from "../../src/etcd/raft/progress.ts";
 import { isMajority, majorityIndex, voteResult } from "../../src/etcd/raft/quorum.ts";
 import { Unsynced } from "../../src/etcd/raft/unsynced.ts";

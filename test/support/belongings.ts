@@ -5,7 +5,7 @@
 import type { ChildProcess } from "node:child_process";
 import { rmSync } from "node:fs";
 import { constants } from "node:os";
-import { isRunning, type ProcessIdentity, processStart } from "../../src/harness/cluster/identity.ts";
+import { isRunning, type ProcessIdentity, processStart } from "../../src/harness/host/pid.ts";
 
 const GONE_LIMIT_MS = 5000;
 const GONE_POLL_MS = 5;

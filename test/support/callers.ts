@@ -1,6 +1,6 @@
-import type { ServedCallers } from "../../src/etcd/api/served.ts";
-import type { AuthCall } from "../../src/etcd/auth-requests.ts";
+import type { ServedCallers } from "../../src/etcd/api/backend-interfaces.ts";
 import { NOBODY } from "../../src/etcd/model.ts";
+import type { AuthCall } from "../../src/etcd/service/auth.ts";
 
 /** A server that asks nobody who he is. */
 export const EVERYBODY: ServedCallers = { of: () => NOBODY, refusal: () => null, watchRefusal: () => null };

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { MEMBER_NODE_OPTIONS } from "../../src/base/node-options.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
-import { Ports } from "../../src/harness/cluster/ports.ts";
-import { memberEnvironment } from "../../src/harness/cluster/targets.ts";
+import { memberEnvironment } from "../../src/harness/cluster/targets/command-line.ts";
+import { Ports } from "../../src/harness/host/ports.ts";
 import { endsWithUs, removedWithUs } from "./belongings.ts";
 import type { Owner } from "./owner.ts";
 

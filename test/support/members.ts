@@ -7,13 +7,13 @@ import type { ClusterId, MemberId } from "../../src/base/ids.ts";
 import { Prng } from "../../src/base/prng.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import type { ClusterTransport, ClusterTransportHandler } from "../../src/env/transport.ts";
-import { foundingOf } from "../../src/etcd/cluster/founding.ts";
+import { foundingOf } from "../../src/etcd/cluster/bootstrap.ts";
 import { foundingMember } from "../../src/etcd/cluster/members.ts";
-import { Member } from "../../src/etcd/member.ts";
-import type { MemberOptions } from "../../src/etcd/member-options.ts";
+import { Member } from "../../src/etcd/member/member.ts";
+import type { MemberOptions } from "../../src/etcd/member/options.ts";
+import type { MemberStorage } from "../../src/etcd/member/storage.ts";
 import type { ClusterMember, Message } from "../../src/etcd/model.ts";
-import { Requests } from "../../src/etcd/requests.ts";
-import type { MemberStorage } from "../../src/etcd/storage.ts";
+import { Requests } from "../../src/etcd/service/kv.ts";
 import { ManualClock } from "./manual-clock.ts";
 import { ManualStorage } from "./manual-storage.ts";
 

@@ -15,7 +15,7 @@ import type {
 import { Auth } from "../../proto/gen/rpc.ts";
 import type { EtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
-import { type ServedCallers, unwrap } from "./served.ts";
+import { type ServedCallers, unwrap } from "./backend-interfaces.ts";
 
 type Answer<Response> = Promise<Response | EtcdError>;
 

@@ -4,9 +4,9 @@ import { GrpcServer, type GrpcServerOptions, type ServerStream, type UnaryHandle
 import type { RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Health, KV, Maintenance } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS } from "../errors.ts";
-import { LedStreams, wantsLeader } from "./led-streams.ts";
-import { checkedAfterBarrier, ranksOf } from "./ranks.ts";
-import { grpcErrorOf, type ServedCallers } from "./served.ts";
+import { grpcErrorOf, type ServedCallers } from "./backend-interfaces.ts";
+import { LedStreams, wantsLeader } from "./require-leader.ts";
+import { checkedAfterBarrier, ranksOf } from "./rpc-permissions.ts";
 
 export interface ClientServerOptions extends GrpcServerOptions {
   /** Looked at each time, as the next. */

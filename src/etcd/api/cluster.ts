@@ -11,7 +11,7 @@ import {
 import { Cluster } from "../../proto/gen/rpc.ts";
 import type { EtcdError } from "../errors.ts";
 import type { ClusterMember } from "../model.ts";
-import { type ServedMember, type ServedRequests, unwrap } from "./served.ts";
+import { type ServedMember, type ServedRequests, unwrap } from "./backend-interfaces.ts";
 
 /** Headers of the cluster service carry no revision. */
 const NO_REVISION = 0 as Revision;

@@ -3,7 +3,7 @@ import type { GrpcServer } from "../../grpc/server.ts";
 import { DowngradeAction, type DowngradeRequest, DowngradeResponse } from "../../proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import { grpcErrorOf, type ServedMember, type ServedRequests } from "./served.ts";
+import { grpcErrorOf, type ServedMember, type ServedRequests } from "./backend-interfaces.ts";
 import { CLUSTER_VERSION, DOWNGRADE_VERSION, minorOf } from "./version.ts";
 
 export function serveDowngrade(server: GrpcServer, member: ServedMember, requests: ServedRequests): void {

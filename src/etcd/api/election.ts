@@ -4,7 +4,7 @@ import { PutRequest } from "../../proto/gen/etcdserverpb.ts";
 import { EventType } from "../../proto/gen/mvccpb.ts";
 import { Election } from "../../proto/gen/rpc.ts";
 import type { LeaderKey, LeaderResponse } from "../../proto/gen/v3electionpb.ts";
-import { Line, type LineOptions, madeAt, operation } from "./line.ts";
+import { Line, type LineOptions, madeAt, operation } from "./wait-queue.ts";
 
 const NO_LEADER_GIVEN = new GrpcError(StatusCode.UNKNOWN, '"leader" field must be provided');
 const NO_LEADER = new GrpcError(StatusCode.UNKNOWN, "election: no leader");

@@ -1,9 +1,9 @@
 import { hex } from "../../base/ids.ts";
 import type { Http1Handler } from "../../grpc/http1.ts";
+import type { ServedMember, ServedRequests } from "./backend-interfaces.ts";
 import type { Metrics, ServedProcess } from "./metrics.ts";
 import { type Page, textPage } from "./pages.ts";
 import { probePages } from "./probes.ts";
-import type { ServedMember, ServedRequests } from "./served.ts";
 import { CLUSTER_VERSION, SERVER_VERSION, STORAGE_VERSION } from "./version.ts";
 
 type Pages = ReadonlyMap<string, Page>;

@@ -12,7 +12,7 @@ import {
   type ServedRequests,
   settle,
   unwrap,
-} from "./served.ts";
+} from "./backend-interfaces.ts";
 import { bytesOfDeleteRange, bytesOfPut, bytesOfTxn, WriteResponses } from "./write-responses.ts";
 
 /** Ranges come encoded as a rule: walking them here, or putting them together, would hold up everybody. */

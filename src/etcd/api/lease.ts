@@ -13,7 +13,7 @@ import type {
 import { Lease } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
-import { grpcErrorOf, type ServedCallers, type Soon, settle } from "./served.ts";
+import { grpcErrorOf, type ServedCallers, type Soon, settle } from "./backend-interfaces.ts";
 
 /** Since the process began. */
 export interface LeaseCounts {

@@ -2,8 +2,8 @@ import type { GrpcServer } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { DeleteRangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Lock } from "../../proto/gen/rpc.ts";
-import { Line, type LineOptions } from "./line.ts";
-import { settle } from "./served.ts";
+import { settle } from "./backend-interfaces.ts";
+import { Line, type LineOptions } from "./wait-queue.ts";
 
 const NOTHING = new Uint8Array(0);
 const EXPIRED = new GrpcError(StatusCode.UNKNOWN, "mutex: session is expired");

@@ -7,8 +7,14 @@ import { MoveLeaderResponse, StatusResponse } from "../../proto/gen/etcdserverpb
 import { Maintenance } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS } from "../errors.ts";
 import { alarmText } from "./alarm-text.ts";
+import {
+  grpcErrorOf,
+  type ServedCallers,
+  type ServedMember,
+  type ServedRequests,
+  unwrap,
+} from "./backend-interfaces.ts";
 import { serveDowngrade } from "./downgrade.ts";
-import { grpcErrorOf, type ServedCallers, type ServedMember, type ServedRequests, unwrap } from "./served.ts";
 import { SnapshotStreams } from "./snapshot.ts";
 import { SERVER_VERSION, STORAGE_VERSION } from "./version.ts";
 

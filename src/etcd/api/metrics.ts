@@ -1,9 +1,9 @@
 import { Counter, Gauge, Registry } from "prom-client";
 import { hex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
+import type { ServedMember } from "./backend-interfaces.ts";
 import { registerCalls, type ServedCalls } from "./call-metrics.ts";
 import type { Durations } from "./durations.ts";
 import type { LeaseCounts, ServedLeases } from "./lease.ts";
-import type { ServedMember } from "./served.ts";
 import { CLUSTER_VERSION, minorOf, SERVER_VERSION } from "./version.ts";
 
 export interface MetricsOptions {

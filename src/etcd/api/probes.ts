@@ -8,8 +8,8 @@ import { AlarmType, RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { isEtcdError } from "../errors.ts";
 import { THE_SERVER } from "../model.ts";
 import { alarmName } from "./alarm-text.ts";
+import type { ServedMember, ServedRequests } from "./backend-interfaces.ts";
 import { type Page, textPage } from "./pages.ts";
-import type { ServedMember, ServedRequests } from "./served.ts";
 
 /** Comes to what is wrong; null: nothing. */
 type Check = () => Promise<string | null>;

@@ -5,7 +5,7 @@ import type { ServerStream } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { type SnapshotRequest, SnapshotResponse } from "../../proto/gen/etcdserverpb.ts";
 import { isEtcdError } from "../errors.ts";
-import { grpcErrorOf, type ServedCallers, type ServedFile, type ServedRequests } from "./served.ts";
+import { grpcErrorOf, type ServedCallers, type ServedFile, type ServedRequests } from "./backend-interfaces.ts";
 
 type Stream = ServerStream<SnapshotRequest, SnapshotResponse>;
 

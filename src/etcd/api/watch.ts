@@ -3,7 +3,7 @@ import { StatusCode } from "../../grpc/status.ts";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { Watch } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import { grpcErrorOf, type ServedCallers, type ServedMember, type ServedWatchStream } from "./served.ts";
+import { grpcErrorOf, type ServedCallers, type ServedMember, type ServedWatchStream } from "./backend-interfaces.ts";
 
 type Stream = ServerStream<WatchRequest, WatchResponse>;
 

@@ -7,7 +7,7 @@ import type { DeleteRangeResponse, PutResponse, TxnResponse } from "../../proto/
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { ETCD_ERRORS } from "../errors.ts";
 import { HELD_BYTES } from "../model.ts";
-import { grpcErrorOf, type Soon, unwrap, unwrapLater } from "./served.ts";
+import { grpcErrorOf, type Soon, unwrap, unwrapLater } from "./backend-interfaces.ts";
 
 const WAITING_MAX_BYTES = 256 * 1024 ** 2;
 /** Responses up to this size are not counted: the limit on writes in flight bounds them. */

@@ -25,13 +25,13 @@ import {
   VIEW_IS_OVER,
 } from "./backend.ts";
 import { encodeBase } from "./base-codec.ts";
-import { type BackendDecisions, SOUND } from "./decisions.ts";
 import { type Checksums, checksumsAfter, noChecksums } from "./lmdb/checksums.ts";
 import { CommitReader } from "./lmdb/commit-reader.ts";
 import { type Database, openDatabase, type Stats, statsOf, throwCommitFailure } from "./lmdb/database.ts";
 import { BASE_NAME, LAST_NUMBER, MANIFEST_NAME, type Name, NO_BYTES, nameOf } from "./lmdb/layout.ts";
 import { type VerifiedFile, verifyFile, verifyTotals } from "./lmdb/verify.ts";
 import { differenceOf, encodeManifest, type Totals } from "./manifest.ts";
+import { type BackendDecisions, SOUND } from "./mutation-points.ts";
 
 export interface LmdbOptions {
   readonly decisions?: BackendDecisions | undefined;

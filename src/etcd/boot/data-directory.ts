@@ -9,18 +9,18 @@ import type { Trace } from "../../env/trace.ts";
 import { BackendError } from "../backend/backend.ts";
 import { openLmdbBackend, verifyLmdbFile } from "../backend/lmdb.ts";
 import type { Config } from "../config/config.ts";
+import { standAlone } from "../member/force-new-cluster.ts";
+import { openStorage, SNAPSHOT_DIRECTORY, type Storage, type StorageOptions } from "../member/storage.ts";
 import type { ClusterMember, Identity } from "../model.ts";
-import { standAlone } from "../standing-alone.ts";
-import { openStorage, SNAPSHOT_DIRECTORY, type Storage, type StorageOptions } from "../storage.ts";
+import type { Wraps } from "../service/mutation-hooks.ts";
 import { readIdentity, WalError } from "../wal/segment.ts";
 import { isDispensable } from "../wal/snapshot-files.ts";
 import { takeStartNumber } from "../wal/start-number.ts";
-import type { Wraps } from "../wraps.ts";
 import { EnvironmentError, isDiskFull, isNoSpace, isSystemError, storageFailure } from "./environment.ts";
 import { MEMBER_FOLDER } from "./folders.ts";
+import { whyLeftAlone } from "./foreign-data.ts";
 import { readInitialState, recordJoining, settleInitialState } from "./initial-state.ts";
 import { LOG_FOLDER, memberDisk, otherLogDirectory, whyLogIsElsewhere } from "./log-directory.ts";
-import { whyLeftAlone } from "./moving.ts";
 import { membersOf, originOf } from "./origin.ts";
 
 export interface DataEvents {

@@ -9,7 +9,7 @@ import type { Disk } from "../../env/disk.ts";
 import { Users } from "../auth/users.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { SCHEDULED_COMPACTION } from "../backup/schema.ts";
-import { EMPTY_STATE, FOUNDED, UNKNOWN_STATE } from "../cluster/founding.ts";
+import { EMPTY_STATE, FOUNDED, UNKNOWN_STATE } from "../cluster/bootstrap.ts";
 import { mainOf, revisionKey } from "../mvcc/revision-key.ts";
 import { replaceFile } from "../wal/replace-file.ts";
 import { WalError } from "../wal/segment.ts";

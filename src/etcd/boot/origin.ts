@@ -5,7 +5,7 @@
 import { hex } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { SILENT } from "../../env/trace.ts";
-import { foundingOf } from "../cluster/founding.ts";
+import { foundingOf } from "../cluster/bootstrap.ts";
 import { clusterIdOf, memberIdOf } from "../cluster/ids.ts";
 import { clusterToJoin, joinCluster, whyNotFound } from "../cluster/joining.ts";
 import { foundingMember } from "../cluster/members.ts";
@@ -13,9 +13,9 @@ import { type ClusterConfig, checkInitialCluster } from "../config/cluster.ts";
 import type { Config } from "../config/config.ts";
 import { addressesOf } from "../config/dialling.ts";
 import type { Url } from "../config/url.ts";
+import type { Founding } from "../member/storage.ts";
 import type { ClusterMember, Identity } from "../model.ts";
 import { askForDescription, type Description } from "../peer/describe.ts";
-import type { Founding } from "../storage.ts";
 import { EnvironmentError } from "./environment.ts";
 import { networkOf } from "./network.ts";
 

@@ -3,7 +3,7 @@
 import type { ClusterId } from "../../base/ids.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { ClusterMember, Identity } from "../model.ts";
-import { EMPTY_STATE, UNKNOWN_STATE } from "./founding.ts";
+import { EMPTY_STATE, UNKNOWN_STATE } from "./bootstrap.ts";
 
 /** A cluster as one of its members describes it. */
 export interface ClusterDescription {

@@ -16,9 +16,9 @@
 import type { Term } from "../../base/ids.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import { type Answer, AnswerKind, type Question } from "../../proto/gen/leasepb.ts";
+import { CHECKPOINT_SECONDS, Tenure } from "./expiry.ts";
+import { type Proof, Rounds } from "./leader-confirm.ts";
 import type { Leases } from "./leases.ts";
-import { type Proof, Rounds } from "./rounds.ts";
-import { CHECKPOINT_SECONDS, Tenure } from "./tenure.ts";
 
 export type LeaseCommand = Partial<Pick<InternalRaftRequest, "leaseRevoke" | "leaseCheckpoint">>;
 

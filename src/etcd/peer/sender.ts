@@ -19,8 +19,8 @@ import { Peer } from "../../proto/gen/rpc.ts";
 import type { Message } from "../model.ts";
 import type { PeerCounts } from "./counts.ts";
 import { Detour } from "./detour.ts";
+import { isOfGoEtcd, tellOtherKind } from "./go-etcd-peer.ts";
 import { type Introduced, makeHello, saysRemoved } from "./hello.ts";
-import { isOfGoEtcd, tellOtherKind } from "./other-kind.ts";
 import { sizeOf, toWire } from "./wire.ts";
 
 export interface PeerTimes {

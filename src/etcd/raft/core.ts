@@ -2,7 +2,7 @@ import { assert, unreachable } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Configuration, Leadership, LogBase, Message, RaftInput, Ready } from "../model.ts";
 import { Election, type VoteRequest, type VoteResponse } from "./election.ts";
-import { acknowledgeCommitted, refuseLeader, takeAppend, takeHeartbeat, takeSnapshot } from "./following.ts";
+import { acknowledgeCommitted, refuseLeader, takeAppend, takeHeartbeat, takeSnapshot } from "./follower.ts";
 import { Intake } from "./intake.ts";
 import { ForwardedProposals } from "./proposals.ts";
 import type { VoteResult } from "./quorum.ts";

@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type { LogIndex, Term } from "../../base/ids.ts";
 import type { Configuration, Entry, LogBase } from "../model.ts";
 import { ConfigurationHistory } from "./configuration.ts";
-import type { LogPosition, RaftDecisions } from "./decisions.ts";
+import type { LogPosition, RaftDecisions } from "./mutation-points.ts";
 
 export function plus(index: LogIndex, count: number): LogIndex {
   const sum = index + count;

@@ -14,8 +14,8 @@ import type {
   Role,
 } from "../model.ts";
 import { membersOf } from "./configuration.ts";
-import type { RaftDecisions } from "./decisions.ts";
 import { RaftLog } from "./log.ts";
+import type { RaftDecisions } from "./mutation-points.ts";
 
 export interface RaftLimits {
   /** Data in one append or forwarded proposal; a single larger entry still travels alone. */

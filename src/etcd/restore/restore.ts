@@ -17,13 +17,13 @@ import { SCHEDULED_COMPACTION } from "../backup/schema.ts";
 import { EnvironmentError, isNoSpace, isSystemError, messageOf } from "../boot/environment.ts";
 import { MEMBER_FOLDER, STORE_FILE, UNFINISHED_FOLDER } from "../boot/folders.ts";
 import { foundersIdentity, foundersOf } from "../boot/origin.ts";
-import { foundingOf } from "../cluster/founding.ts";
+import { foundingOf } from "../cluster/bootstrap.ts";
 import { type ClusterConfig, checkInitialCluster, clusterConfig } from "../config/cluster.ts";
 import { ConfigError, type GivenFlags, settleFlags } from "../config/flags.ts";
 import { Values } from "../config/values.ts";
+import { openStorage } from "../member/storage.ts";
 import type { LogBase } from "../model.ts";
 import { mainOf, revisionKey } from "../mvcc/revision-key.ts";
-import { openStorage } from "../storage.ts";
 
 export interface RestoreOptions {
   /** The server's: who founds the new cluster, and where its data lie. */

@@ -7,12 +7,12 @@ import { AuditLog } from "../auth/audit.ts";
 import { JwtTokens, KeyError } from "../auth/jwt.ts";
 import { Passwords } from "../auth/passwords.ts";
 import { SimpleTokens } from "../auth/tokens.ts";
-import { AuthRequests } from "../auth-requests.ts";
 import { EnvironmentError, messageOf } from "../boot/environment.ts";
-import { Callers } from "../callers.ts";
 import type { AuthConfig, JwtConfig } from "../config/auth.ts";
-import type { Member } from "../member.ts";
+import type { Member } from "../member/member.ts";
 import type { Caller } from "../model.ts";
+import { AuthRequests } from "../service/auth.ts";
+import { Callers } from "../service/auth-info.ts";
 
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const LETTERS_PER_TOKEN = 16;

@@ -3,15 +3,15 @@ import { TextError } from "../../base/text.ts";
 import { nodeTrace } from "../../env/node/trace.ts";
 import type { Trace } from "../../env/trace.ts";
 import { CLUSTER_VERSION, SERVER_VERSION } from "../api/version.ts";
-import { keepCollectionsShort } from "../boot/collector.ts";
 import { clearCopies, disksOf } from "../boot/data-directory.ts";
 import { damageLine, EnvironmentError, messageOf, storageFailure } from "../boot/environment.ts";
+import { keepCollectionsShort } from "../boot/gc-tuning.ts";
 import { tellSystemd } from "../boot/systemd.ts";
 import { type Config, type ConfigResult, parseConfig } from "../config/config.ts";
 import { ConfigError } from "../config/flags.ts";
 import { CONFIG_FILE_MAX_BYTES } from "../config/table.ts";
-import { LostEntriesError } from "../raft/following.ts";
-import type { Wraps } from "../wraps.ts";
+import { LostEntriesError } from "../raft/follower.ts";
+import type { Wraps } from "../service/mutation-hooks.ts";
 import { type RunningServer, startServer } from "./server.ts";
 import { startFields } from "./start-line.ts";
 

@@ -20,13 +20,13 @@ import { serveMaintenance } from "../api/maintenance.ts";
 import { Metrics } from "../api/metrics.ts";
 import { SlowRequests } from "../api/slow-requests.ts";
 import { WatchService } from "../api/watch.ts";
-import { AutoCompaction } from "../auto-compaction.ts";
 import type { Config } from "../config/config.ts";
-import { LeaseRequests } from "../lease-requests.ts";
-import type { Member } from "../member.ts";
-import { Membership } from "../membership.ts";
+import type { Member } from "../member/member.ts";
 import type { PeerTransport } from "../peer/transport.ts";
-import type { Requests } from "../requests.ts";
+import { AutoCompaction } from "../service/auto-compaction.ts";
+import { Membership } from "../service/cluster.ts";
+import type { Requests } from "../service/kv.ts";
+import { LeaseRequests } from "../service/lease.ts";
 import { makeAuth } from "./auth.ts";
 import { ownProcess } from "./own-process.ts";
 

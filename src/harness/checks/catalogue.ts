@@ -3,11 +3,11 @@ import { CONVERGED } from "./converged.ts";
 import { HASHES } from "./hashes.ts";
 import type { CheckKind } from "./kind.ts";
 import { LEASE } from "./lease.ts";
-import { LINEARIZABLE } from "./linearizable.ts";
+import { LINEARIZABLE } from "./linearizable/linearizable.ts";
 import { LISTS } from "./lists.ts";
 import { LOCK } from "./lock.ts";
 import { SERIALIZABLE } from "./serializable.ts";
-import { WATCH } from "./watch.ts";
+import { WATCH } from "./watch/watch.ts";
 
 /** Every promise that a plan can ask about. */
 export const CHECK_KINDS: readonly CheckKind[] = [

@@ -4,10 +4,10 @@ import { exemptMembers } from "../model/exempt.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
-import { StoreFacts } from "./facts.ts";
 import { answered as answeredWith, content, count, describe, Findings, NO_QUORUM } from "./findings.ts";
+import { StoreFacts } from "./index/key-writes.ts";
+import { groupedBy, type Rows, rowsWhere } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
-import { groupedBy, type Rows, rowsWhere } from "./rows.ts";
 
 export interface ConvergedOptions {
   readonly initialRevision: number;

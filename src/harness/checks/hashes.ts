@@ -3,8 +3,8 @@ import { exemptMembers } from "../model/exempt.ts";
 import { compactionOf, holdDifferentData } from "../model/hashes.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { count, Findings, NO_QUORUM } from "./findings.ts";
+import { rowsWhere } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
-import { rowsWhere } from "./rows.ts";
 
 /**
  * Members that have applied the same log hold the same data. Reads see a difference only in the keys that they read, and this sees it in

@@ -13,7 +13,7 @@ import type {
 } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import type { CheckWords } from "../plan/checks.ts";
-import type { Budget } from "./partitions.ts";
+import type { Budget } from "./linearizable/partitions.ts";
 
 /** A promise that a run is held to: one file, and one line in the catalogue. */
 export interface CheckKind extends CheckWords {

@@ -2,11 +2,11 @@ import { Operations } from "../history/operations.ts";
 import type { CompactionRecord, ListRecord, OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { asksFor, lacksLoad } from "../plan/checks.ts";
-import { Acknowledged } from "./acknowledged.ts";
-import { StoreFacts } from "./facts.ts";
 import { content, count, describe, Findings, moment } from "./findings.ts";
+import { StoreFacts } from "./index/key-writes.ts";
+import { rowsWhere } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
-import { rowsWhere } from "./rows.ts";
+import { Acknowledged } from "./linearizable/acknowledged.ts";
 
 export interface ListsOptions {
   readonly initialRevision: number;

@@ -1,13 +1,13 @@
-import { countWhile } from "../../base/count-while.ts";
+import { countWhile } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { asksForAny } from "../plan/checks.ts";
-import { ContentCheck } from "./contents.ts";
-import { StoreFacts } from "./facts.ts";
 import { answered as answeredWith, count, describe, Findings, moment } from "./findings.ts";
+import { StoreFacts } from "./index/key-writes.ts";
+import { numbersOf, type Rows, rowsWhere, sortedBy } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
-import { numbersOf, type Rows, rowsWhere, sortedBy } from "./rows.ts";
+import { ContentCheck } from "./linearizable/read-contents.ts";
 
 export interface SerializableOptions {
   readonly initialRevision: number;

@@ -1,8 +1,8 @@
-import { countWhile } from "../../base/count-while.ts";
+import { countWhile } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { StalenessSummary } from "../model/verdict.ts";
-import { numbersOf, type Rows, rowsWhere, sortedBy } from "./rows.ts";
+import { numbersOf, type Rows, rowsWhere, sortedBy } from "./index/rows.ts";
 
 /** A time of the run, [startNs, endNs). */
 export interface StalenessWindow<Name extends string = string> {

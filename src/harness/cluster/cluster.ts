@@ -1,6 +1,6 @@
-import type { DiskTrouble, MemberDisks } from "./disks.ts";
-import type { Logins } from "./logins.ts";
-import type { MemberExit } from "./supervisor.ts";
+import type { Logins } from "./credentials.ts";
+import type { DiskTrouble, MemberDisks } from "./disk-faults.ts";
+import type { MemberExit } from "./process/supervisor.ts";
 
 /** A cluster that could not be brought up; the message has the log of whoever did not come up. */
 export class LaunchError extends Error {

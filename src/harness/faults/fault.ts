@@ -1,14 +1,14 @@
 import type { Prng } from "../../base/prng.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { Builds, OwnCluster } from "../cluster/cluster.ts";
-import type { DiskNeeds } from "../cluster/disks.ts";
-import type { Ability } from "../model/abilities.ts";
+import type { DiskNeeds } from "../cluster/disk-faults.ts";
+import type { Ability } from "../model/capabilities.ts";
 import type { FaultFigure } from "../model/events.ts";
 import type { SaidHashes } from "../model/hashes.ts";
 import type { PlannedFault } from "../model/plan.ts";
 import type { FaultWords } from "../plan/faults.ts";
-import type { FlagNumbers } from "./member-needs.ts";
-import type { RoundTrips } from "./round-trips.ts";
+import type { FlagNumbers } from "./members/requirements.ts";
+import type { RoundTrips } from "./network/round-trips.ts";
 
 /** A trouble that a plan can ask for: one file in kinds/, and one line in the catalogue. */
 export interface FaultKind<Settings = unknown> extends FaultWords<Settings> {

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
-import { chanceOf } from "../../base/chance.ts";
+import { chanceOf } from "../../base/named-prng.ts";
 import type { FaultFigure, RunEvent } from "../model/events.ts";
 import type { PlannedFault } from "../model/plan.ts";
 import { FAULT_KINDS } from "./catalogue.ts";

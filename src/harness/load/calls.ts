@@ -4,8 +4,8 @@ import { DEADLINE_REASON } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Answer, CallHandle, KvWorkload } from "./kv.ts";
 import type { Connection, Link } from "./link.ts";
+import { SpaceRefusals } from "./no-space.ts";
 import { lacksSpace, outcomeOf, reasonOf } from "./outcomes.ts";
-import { SpaceRefusals } from "./space-refusals.ts";
 
 /** More in flight than this and the driver measures its own queue. */
 export const IN_FLIGHT_MAX = 10_000;

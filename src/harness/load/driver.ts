@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.ts";
-import { Patience } from "../../base/patience.ts";
 import type { Prng } from "../../base/prng.ts";
+import { Patience } from "../../base/progress-deadline.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { StreamNetwork } from "../../env/streams.ts";

@@ -3,7 +3,7 @@ import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
 import type { Recorder } from "../history/recorder.ts";
-import type { Ability } from "../model/abilities.ts";
+import type { Ability } from "../model/capabilities.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { LoadWords } from "../plan/load.ts";
 import type { Keys } from "./keys.ts";

@@ -1,4 +1,4 @@
-import type { Ability } from "./abilities.ts";
+import type { Ability } from "./capabilities.ts";
 
 /** A class of operations, as everything that sends, records, counts or draws it needs to know it. */
 export interface Operation {

@@ -1,4 +1,4 @@
-import type { FigureUnit } from "./figure.ts";
+import type { FigureUnit } from "./metric.ts";
 import type { Status } from "./outcome.ts";
 
 /** What a release must reach, `put.steady.p99 < 50ms`. */

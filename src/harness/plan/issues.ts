@@ -1,8 +1,8 @@
 /** Turns a schema's issues into validation errors for people, with a suggestion for each misspelt key or value. */
 import type { z } from "zod";
 import { nearest as nearestWord } from "../../base/nearest.ts";
+import { nearest } from "./coerce.ts";
 import type { Mistake } from "./text.ts";
-import { nearest } from "./wanted.ts";
 
 /** The part of JSON Schema that says which keys a map may have. */
 interface JsonSchema {

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { readThresholds } from "../figures/thresholds.ts";
+import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import { ASKED, KEYS_BY_DEFAULT, MEMBERS_MAX, type Phase, type Plan, RATE_MAX, WATCH_STARTS } from "../model/plan.ts";
 import { type CheckWords, checkMistakes, checksByDefault } from "./checks.ts";
+import { parseAsWanted } from "./coerce.ts";
 import { duration } from "./duration.ts";
 import { type FaultWords, faultMistakes, faultsSchema, plannedFaults } from "./faults.ts";
 import { mistakesOf } from "./issues.ts";
@@ -12,7 +13,6 @@ import { type LoadWords, loadFields, loadMistakes } from "./load.ts";
 import { type PlanFrame, planYaml, wordsOfRecord } from "./record.ts";
 import { parseTarget, targetMistake } from "./target.ts";
 import { type Mistake, readPlanText } from "./text.ts";
-import { parseAsWanted } from "./wanted.ts";
 
 const CONCURRENCY_MAX = 10_000;
 const STEPS_MAX = 100;

@@ -1,5 +1,5 @@
 import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
-import { ALIASES_MAX, formMistakes, oddSpaces, type Remark, syntaxMistakes } from "./yaml-mistakes.ts";
+import { ALIASES_MAX, formMistakes, oddSpaces, type Remark, syntaxMistakes } from "./yaml-errors.ts";
 
 /** Something a person wrote is wrong: what, where (file:line:column) and what to do, one line each. Exit code 64. */
 export class PlanError extends Error {

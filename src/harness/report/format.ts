@@ -1,5 +1,5 @@
 import type { FaultFigure } from "../model/events.ts";
-import type { Figure } from "../model/figure.ts";
+import type { Figure } from "../model/metric.ts";
 
 /** Figures as people read them, on the page and in the terminal. Nothing is imported but types: a page's script carries this file. */
 

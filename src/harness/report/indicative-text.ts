@@ -1,4 +1,4 @@
-import { isIndicativeOnly } from "../figures/indicative.ts";
+import { isIndicativeOnly } from "../metrics/indicative.ts";
 import type { Samples } from "../model/samples.ts";
 import { formatDuration } from "./format.ts";
 

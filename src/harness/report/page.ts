@@ -3,17 +3,17 @@ import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { CHARTS_HINT, chartFigure, chartScripts } from "./chart-figures.ts";
+import { wholePage } from "./document.ts";
 import { faultEffects } from "./fault-effects.ts";
 import { html } from "./html.ts";
+import { everyStretch, readModes } from "./intervals.ts";
 import type { LeaseEvidence } from "./lease-evidence.ts";
 import { leaseSection } from "./lease-section.ts";
 import type { RenderedChart } from "./render.ts";
 import { roundTrips } from "./round-trips.ts";
 import type { PageScripts } from "./scripts.ts";
 import { checks, environment, events, headline, staleness, thresholds, tiles } from "./sections.ts";
-import { everyStretch, readModes } from "./stretches.ts";
 import { STYLE } from "./style.ts";
-import { wholePage } from "./whole-page.ts";
 
 /** What a run left behind, as far as the page shows it. */
 export interface RunFiles {

@@ -5,8 +5,8 @@ import { type Evidence, mapEvidence, type Outcome } from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
 import { checkSubject, RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
 import { formatDuration, formatRate, formatShare } from "./format.ts";
+import { stretchRows } from "./intervals.ts";
 import { plain, table } from "./markdown.ts";
-import { stretchRows } from "./stretches.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
 export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Samples): Outcome {

@@ -1,5 +1,5 @@
 import { CHECK_KINDS } from "../checks/catalogue.ts";
-import { isIndicativeOnly } from "../figures/indicative.ts";
+import { isIndicativeOnly } from "../metrics/indicative.ts";
 import { labelledBuildText } from "../model/build.ts";
 import type { RunEvent } from "../model/events.ts";
 import { type Status, statusOf } from "../model/outcome.ts";
@@ -17,8 +17,8 @@ import { formatCount, formatDuration, formatMoment, formatShare } from "./format
 import { type Html, html } from "./html.ts";
 import { indicativeText } from "./indicative-text.ts";
 import type { RunFiles } from "./page.ts";
-import { silenceText } from "./silence-text.ts";
 import { measuredText } from "./threshold-text.ts";
+import { silenceText } from "./unresponsive-text.ts";
 
 export function headline({ samples, verdict }: RunFiles): Html {
   const indicative = indicativeText(samples);

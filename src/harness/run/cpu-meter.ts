@@ -1,6 +1,6 @@
 /** Reads the CPU time and memory of the members while a run's load goes on. */
 import type { Cluster } from "../cluster/cluster.ts";
-import type { CpuReading } from "../figures/cpu.ts";
+import type { CpuReading } from "../metrics/cpu.ts";
 import type { RunEvent } from "../model/events.ts";
 
 const CUTS: readonly RunEvent["kind"][] = ["phase-started", "phase-ended", "fault-injected", "fault-healed"];

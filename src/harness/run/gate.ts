@@ -1,7 +1,7 @@
 /** Adds a run's thresholds to the verdict of its checks. */
 import { amendVerdict } from "../checks/verdict.ts";
-import type { Stretch } from "../figures/stretches.ts";
-import { splitMetricName, standardName, WHOLE_RUN } from "../model/figure.ts";
+import type { Stretch } from "../metrics/intervals.ts";
+import { splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
 import type { Evidence } from "../model/outcome.ts";
 import type { Phase } from "../model/plan.ts";
 import type { ThresholdResult } from "../model/threshold.ts";

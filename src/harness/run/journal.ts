@@ -1,7 +1,7 @@
 import { nodeClock } from "../../env/node/clock.ts";
 import type { RunEvent } from "../model/events.ts";
 import { eventText } from "../report/event-text.ts";
-import type { Progress } from "./handed-in.ts";
+import type { Progress } from "./hooks.ts";
 
 /** A run's clock, and what happened by it. Each event is also said to whoever watches. */
 export class Journal {

@@ -6,16 +6,16 @@ import { nodeStreams } from "../../env/node/streams.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { type Cluster, everyName } from "../cluster/cluster.ts";
-import { CrashReasons } from "../cluster/crash-reason.ts";
-import { connectEndpoints } from "../cluster/endpoints.ts";
-import { inspectEnvironment } from "../cluster/environment.ts";
-import { logTail } from "../cluster/process.ts";
-import { memberLogFile } from "../cluster/process-cluster.ts";
+import { connectEndpoints } from "../cluster/external-cluster.ts";
+import { CrashReasons } from "../cluster/process/crash-reason.ts";
+import { memberLogFile } from "../cluster/process/driver.ts";
+import { inspectEnvironment } from "../host/environment.ts";
+import { logTail } from "../host/managed-process.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Journal } from "./journal.ts";
-import { needing } from "./needs.ts";
+import { needing } from "./requirements.ts";
 import type { Runtime } from "./runtime.ts";
 
 /** To members that run already. */

@@ -1,8 +1,8 @@
 /** How long a plan's cluster may take to recover from a fault. */
-import { RECOVERY_ELECTIONS } from "../checks/liveness.ts";
-import { ELECTION_MS } from "../cluster/targets.ts";
+import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
+import { ELECTION_MS } from "../cluster/targets/command-line.ts";
 import type { Plan } from "../model/plan.ts";
-import { memberFlags } from "./others.ts";
+import { memberFlags } from "./extra-targets.ts";
 
 /** What the members are started with; for members that run already, etcd's default. */
 export function electionTimeoutMsOf(plan: Plan): number {

@@ -1,7 +1,7 @@
 /** Fills in what samples.json lacks up to release 2d1094b, so that `faultline check` treats old and new runs alike. */
 import type { RunTables } from "../checks/kind.ts";
-import { samplesOf } from "../figures/samples.ts";
-import { percentilesIn, readThresholds } from "../figures/thresholds.ts";
+import { samplesOf } from "../metrics/samples.ts";
+import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples, Starvation } from "../model/samples.ts";

@@ -1,11 +1,11 @@
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
-import { whyNoTrouble } from "../cluster/docker/docker-disks.ts";
-import { launchInContainers } from "../cluster/docker/docker-launch.ts";
-import { connectEngine } from "../cluster/docker/engine.ts";
-import { findImages } from "../cluster/docker/images.ts";
-import { sweepEngine } from "../cluster/docker/leftovers.ts";
-import { inspectMachine } from "../cluster/environment.ts";
-import { TargetError } from "../cluster/targets.ts";
+import { sweepEngine } from "../cluster/docker/cleanup.ts";
+import { whyNoTrouble } from "../cluster/docker/disks.ts";
+import { connectEngine } from "../cluster/docker/engine/engine.ts";
+import { findImages } from "../cluster/docker/images/images.ts";
+import { launchInContainers } from "../cluster/docker/launch.ts";
+import { TargetError } from "../cluster/targets/command-line.ts";
+import { inspectMachine } from "../host/environment.ts";
 import type { LaunchedTarget } from "../model/plan.ts";
 import type { Runtime, RuntimeOptions } from "./runtime.ts";
 

@@ -1,6 +1,7 @@
 /** After the load: waits until members and watchers have caught up, and collects what the checks need of the end. */
-import { Patience } from "../../base/patience.ts";
+
 import type { Prng } from "../../base/prng.ts";
+import { Patience } from "../../base/progress-deadline.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { CHECK_KINDS } from "../checks/catalogue.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -8,7 +9,7 @@ import { MemberProbe } from "../cluster/probe.ts";
 import type { LoadDriver, PhaseRun } from "../load/driver.ts";
 import { exemptMembers, hasQuorumWithout } from "../model/exempt.ts";
 import type { Plan } from "../model/plan.ts";
-import type { Progress } from "./handed-in.ts";
+import type { Progress } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
 import { Standstill } from "./standstill.ts";
 

@@ -1,7 +1,7 @@
-import { samplesOf } from "../figures/samples.ts";
-import { percentilesIn, readThresholds } from "../figures/thresholds.ts";
 import { LOAD_KINDS } from "../load/catalogue.ts";
 import type { LoadDriver } from "../load/driver.ts";
+import { samplesOf } from "../metrics/samples.ts";
+import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
 import type { HistoryHeader } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";

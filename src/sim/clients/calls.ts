@@ -1,7 +1,7 @@
 /** How a client reaches the process of a machine: its request and the answer take time, and either may be lost with the process. */
 import type { Prng } from "../../base/prng.ts";
-import type { Answer, Reading } from "../../etcd/member.ts";
-import type { Soon } from "../../etcd/requests.ts";
+import type { Answer, Reading } from "../../etcd/member/member.ts";
+import type { Soon } from "../../etcd/service/kv.ts";
 import type { Door } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";

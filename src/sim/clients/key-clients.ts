@@ -1,7 +1,7 @@
 /** The clients: each stays with one member, asks, waits for the answer or its deadline, thinks, and asks again. */
 import type { Prng } from "../../base/prng.ts";
-import type { Soon } from "../../etcd/requests.ts";
-import type { ClientRequests } from "../../etcd/wraps.ts";
+import type { Soon } from "../../etcd/service/kv.ts";
+import type { ClientRequests } from "../../etcd/service/mutation-hooks.ts";
 import {
   FINAL_PHASE,
   type OperationRecord,
@@ -19,13 +19,13 @@ import {
   type RequestOp,
   TxnRequest,
 } from "../../proto/gen/etcdserverpb.ts";
-import { type Answers, type ClientResponse, headOf, type Question } from "../judges/answers.ts";
-import { bytesOf } from "../judges/twin.ts";
+import { bytesOf } from "../checkers/reference-model.ts";
+import { type Answers, type ClientResponse, headOf, type Question } from "../checkers/responses.ts";
 import type { OperationKind } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
-import type { Asking } from "./asking.ts";
 import type { Operator } from "./operator.ts";
+import type { Asking } from "./requests.ts";
 
 /** Keys that the history knows, and that watchers watch. */
 export const KEY_PREFIX = "k";

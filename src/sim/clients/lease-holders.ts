@@ -9,11 +9,11 @@ import {
   type RequestOp,
   TxnRequest,
 } from "../../proto/gen/etcdserverpb.ts";
-import type { Answers } from "../judges/answers.ts";
-import type { LeasePromises } from "../judges/lease-promises.ts";
-import type { RaftSafety } from "../judges/raft-safety.ts";
-import { bytesOf, type Twin, textOf } from "../judges/twin.ts";
-import { ALIVE } from "../judges/twin-leases.ts";
+import type { LeasePromises } from "../checkers/lease-guarantees.ts";
+import type { RaftSafety } from "../checkers/raft-safety.ts";
+import { ALIVE } from "../checkers/reference-leases.ts";
+import { bytesOf, type Twin, textOf } from "../checkers/reference-model.ts";
+import type { Answers } from "../checkers/responses.ts";
 import type { LeaseMix, LeasePlan } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";

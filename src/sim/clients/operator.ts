@@ -7,7 +7,7 @@ import type { Prng } from "../../base/prng.ts";
 import { encodeMember } from "../../etcd/cluster/member-codec.ts";
 import type { EtcdError } from "../../etcd/errors.ts";
 import type { Change, ClusterMember, Configuration } from "../../etcd/model.ts";
-import type { RaftSafety } from "../judges/raft-safety.ts";
+import type { RaftSafety } from "../checkers/raft-safety.ts";
 import type { Machine } from "../world/machine.ts";
 import { machineOf, memberId, nameOf, type World } from "../world/world.ts";
 

@@ -1,13 +1,13 @@
 /** Questions that a run's history has no words for: what is answered is judged by the twin alone. */
 import { type EtcdError, isEtcdError } from "../../etcd/errors.ts";
-import type { Soon } from "../../etcd/requests.ts";
+import type { Soon } from "../../etcd/service/kv.ts";
 import type { ResponseHeader } from "../../proto/gen/etcdserverpb.ts";
-import { type Answers, answerIn } from "../judges/answers.ts";
-import type { RaftSafety } from "../judges/raft-safety.ts";
+import type { RaftSafety } from "../checkers/raft-safety.ts";
+import { type Answers, answerIn } from "../checkers/responses.ts";
 import type { Door } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
-import type { Asking } from "./asking.ts";
+import type { Asking } from "./requests.ts";
 
 /** The committed log from when a question was asked to when it was answered: what is said must be true somewhere in between. */
 export interface Span {

@@ -1,7 +1,7 @@
 /** What all parts of one simulation share: time, chance, the story, the first failure, and what was met on the way. */
 
-import { chanceOf } from "../../base/chance.ts";
 import type { MemberId } from "../../base/ids.ts";
+import { chanceOf } from "../../base/named-prng.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Failure, FailureKind, Scenario } from "../model.ts";
 import { Scheduler } from "./scheduler.ts";

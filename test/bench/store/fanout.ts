@@ -1,7 +1,7 @@
 /** One change told to a thousand watchers: events delivered for each second of server CPU. */
 import { assert } from "../../../src/base/assert.ts";
 import type { GrpcConnection } from "../../../src/grpc/connection.ts";
-import type { Program } from "../../../src/harness/cluster/targets.ts";
+import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
 import { WatchCreateRequest, WatchRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../src/proto/gen/rpc.ts";
 import { type Figure, median } from "./figures.ts";

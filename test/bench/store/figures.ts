@@ -1,5 +1,5 @@
 /** What is measured, beside what it should be. */
-import { formatTable } from "../../../src/commands/table.ts";
+import { formatTable } from "../../../src/commands/shared/table.ts";
 
 export interface Figure {
   readonly section: string;

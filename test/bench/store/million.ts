@@ -1,6 +1,6 @@
 /** A store with many keys: what filling it costs, what it holds in memory, and how soon it serves again after a stop and after a kill. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Program } from "../../../src/harness/cluster/targets.ts";
+import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
 import { RangeRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
 import type { Figure, Target } from "./figures.ts";

@@ -9,7 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { messagePrefix } from "../../../src/grpc/output.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
-import type { Program } from "../../../src/harness/cluster/targets.ts";
+import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
 import {
   CompactionRequest,
   DefragmentRequest,

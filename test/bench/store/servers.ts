@@ -7,7 +7,7 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { MemberProbes } from "../../../src/harness/cluster/member-probes.ts";
-import type { Program } from "../../../src/harness/cluster/targets.ts";
+import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
 import { freePorts, type ServerOptions, ServerProcess } from "../../support/etcd-server.ts";
 import { Endings, type Owner } from "../../support/owner.ts";
 import type { Pauses } from "./pause-meter.ts";

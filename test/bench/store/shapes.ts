@@ -1,5 +1,5 @@
 /** CPU and throughput of single requests beside Go etcd's, in the shapes of the design's table. */
-import type { Program } from "../../../src/harness/cluster/targets.ts";
+import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
 import { type Figure, median, type Target } from "./figures.ts";
 import { type Calls, connectAll, load } from "./load.ts";
 import { compareAndPut, fillFrom, PUTS_A_TXN, putIn, readMany, readOne } from "./requests.ts";

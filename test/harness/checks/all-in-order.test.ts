@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { checkLinearizable } from "../../../src/harness/checks/linearizable.ts";
+import { checkLinearizable } from "../../../src/harness/checks/linearizable/linearizable.ts";
 import { checkSerializable } from "../../../src/harness/checks/serializable.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import fc, { runs } from "../../support/fast-check.ts";

@@ -1,4 +1,4 @@
-import type { KnownOperation, Model } from "../../../src/harness/checks/wgl.ts";
+import type { KnownOperation, Model } from "../../../src/harness/checks/linearizable/wgl.ts";
 
 /**
  * The slow twin: tries every order of all known operations and of every subset of the unknown ones, with no memory and no

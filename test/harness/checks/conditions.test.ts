@@ -1,7 +1,7 @@
 /** A transaction that wrote found its key as it had to be; one that did not, did not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkLinearizable } from "../../../src/harness/checks/linearizable.ts";
+import { checkLinearizable } from "../../../src/harness/checks/linearizable/linearizable.ts";
 import type { Condition, OperationRecord } from "../../../src/harness/model/history.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 

@@ -6,8 +6,8 @@ import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { type JudgeOptions, judge } from "../../../src/harness/checks/judge.ts";
 import type { RunRecords } from "../../../src/harness/checks/kind.ts";
+import { type JudgeOptions, judge } from "../../../src/harness/checks/run-checks.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 
 interface Judged {

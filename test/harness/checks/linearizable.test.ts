@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { checkLinearizable } from "../../../src/harness/checks/linearizable.ts";
+import { checkLinearizable } from "../../../src/harness/checks/linearizable/linearizable.ts";
 import type { OperationRecord, OperationResponse } from "../../../src/harness/model/history.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import fc from "../../support/fast-check.ts";

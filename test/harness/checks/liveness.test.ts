@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkConverged } from "../../../src/harness/checks/converged.ts";
-import { judge } from "../../../src/harness/checks/judge.ts";
-import { checkLiveness, type LivenessOptions } from "../../../src/harness/checks/liveness.ts";
-import { measuredStretches } from "../../../src/harness/figures/stretches.ts";
-import { readThresholds } from "../../../src/harness/figures/thresholds.ts";
+import { checkLiveness, type LivenessOptions } from "../../../src/harness/checks/liveness/liveness.ts";
+import { judge } from "../../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
+import { measuredStretches } from "../../../src/harness/metrics/intervals.ts";
+import { readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../../../src/harness/model/history.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";

@@ -2,7 +2,7 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { judge } from "../../../src/harness/checks/judge.ts";
+import { judge } from "../../../src/harness/checks/run-checks.ts";
 import {
   FINAL_PHASE,
   type ListRecord,

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
-import type { AppendInput } from "../../../src/harness/checks/models/append.ts";
-import type { RegisterInput } from "../../../src/harness/checks/models/register.ts";
-import type { KnownOperation, SearchHistory, UncertainClass } from "../../../src/harness/checks/wgl.ts";
+import type { AppendInput } from "../../../src/harness/checks/linearizable/append-model.ts";
+import type { RegisterInput } from "../../../src/harness/checks/linearizable/register-model.ts";
+import type { KnownOperation, SearchHistory, UncertainClass } from "../../../src/harness/checks/linearizable/wgl.ts";
 
 /** Recorded histories with known verdicts lie beside the repository; tests that need them skip where they are absent. */
 export const RECORDED: URL = new URL("../shared/data/", `file://${process.cwd()}/`);

@@ -1,4 +1,4 @@
-import { countWhile } from "../../../src/base/count-while.ts";
+import { countWhile } from "../../../src/base/partition-point.ts";
 import type {
   CompactionRecord,
   ListRecord,

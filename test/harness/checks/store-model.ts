@@ -1,4 +1,4 @@
-import type { Model } from "../../../src/harness/checks/wgl.ts";
+import type { Model } from "../../../src/harness/checks/linearizable/wgl.ts";
 import type {
   ObservedKeyValue,
   OperationRecord,

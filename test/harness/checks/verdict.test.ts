@@ -4,7 +4,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
 import { checkConverged } from "../../../src/harness/checks/converged.ts";
 import { FINDINGS_SHOWN_MAX, Findings } from "../../../src/harness/checks/findings.ts";
-import { judge } from "../../../src/harness/checks/judge.ts";
+import { judge } from "../../../src/harness/checks/run-checks.ts";
 import { combine, guarded } from "../../../src/harness/checks/verdict.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CheckName } from "../../../src/harness/model/plan.ts";

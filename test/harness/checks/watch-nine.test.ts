@@ -1,7 +1,7 @@
 /** Each of the nine promises to watchers, kept, and broken alone: the verdict names the one that was broken. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { checkWatch, WATCH_CHECKS } from "../../../src/harness/checks/watch.ts";
+import { checkWatch, WATCH_CHECKS } from "../../../src/harness/checks/watch/watch.ts";
 import type { ObservedKeyValue, WatchSelection } from "../../../src/harness/model/history.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder, kv } from "./builder.ts";

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { checkWatch } from "../../../src/harness/checks/watch.ts";
+import { checkWatch } from "../../../src/harness/checks/watch/watch.ts";
 import type { WatchEventRecord } from "../../../src/harness/model/history.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import fc from "../../support/fast-check.ts";

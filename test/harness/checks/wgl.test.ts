@@ -1,9 +1,13 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { appendModel } from "../../../src/harness/checks/models/append.ts";
-import { type RegisterInput, registerModel } from "../../../src/harness/checks/models/register.ts";
-import { runPartitions } from "../../../src/harness/checks/partitions.ts";
-import { type KnownOperation, LinearizationSearch, type SearchHistory } from "../../../src/harness/checks/wgl.ts";
+import { appendModel } from "../../../src/harness/checks/linearizable/append-model.ts";
+import { runPartitions } from "../../../src/harness/checks/linearizable/partitions.ts";
+import { type RegisterInput, registerModel } from "../../../src/harness/checks/linearizable/register-model.ts";
+import {
+  type KnownOperation,
+  LinearizationSearch,
+  type SearchHistory,
+} from "../../../src/harness/checks/linearizable/wgl.ts";
 import fc from "../../support/fast-check.ts";
 import { linearizableByTryingAll } from "./brute.ts";
 import { parseAppendLog, parseRegisterLog, RECORDED_ABSENT, readRecorded, uncertainClasses } from "./recorded.ts";

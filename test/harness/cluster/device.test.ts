@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { deviceOf, wholeDiskOf } from "../../../src/harness/cluster/device.ts";
+import { deviceOf, wholeDiskOf } from "../../../src/harness/host/device.ts";
 
 test("a device's two numbers, also where they take more than a byte", () => {
   assert.deepEqual([0x801, 0x10302, 0x10072c].map(deviceOf), ["8:1", "259:2", "7:300"]);

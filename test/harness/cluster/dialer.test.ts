@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { isIPv4 } from "node:net";
 import { test } from "node:test";
-import { dialerRoutes, peerAuthority } from "../../../src/harness/cluster/dialer.ts";
-import { reserveAddresses } from "../../../src/harness/cluster/network.ts";
-import { Ports } from "../../../src/harness/cluster/ports.ts";
+import { reserveAddresses } from "../../../src/harness/cluster/proxies.ts";
+import { dialerRoutes, peerAuthority } from "../../../src/harness/cluster/targets/dialer.ts";
+import { Ports } from "../../../src/harness/host/ports.ts";
 
 test("Go etcd's peers are addresses that it need not look up, and that Go does not dial past a SOCKS5 server", async () => {
   const ports = new Ports();

@@ -5,8 +5,8 @@ import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
-import { connectEndpoints, type EndpointsCluster } from "../../../src/harness/cluster/endpoints.ts";
-import { TargetError } from "../../../src/harness/cluster/targets.ts";
+import { connectEndpoints, type EndpointsCluster } from "../../../src/harness/cluster/external-cluster.ts";
+import { TargetError } from "../../../src/harness/cluster/targets/command-line.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 

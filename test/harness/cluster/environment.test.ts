@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { filesystemOf, inspectEnvironment } from "../../../src/harness/cluster/environment.ts";
+import { filesystemOf, inspectEnvironment } from "../../../src/harness/host/environment.ts";
 import { temporaryDirectory } from "./support.ts";
 
 test("the machine is described, and the measurement leaves nothing behind", (t) => {

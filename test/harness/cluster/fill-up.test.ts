@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fillUp } from "../../../src/harness/cluster/fill-up.ts";
+import { fillUp } from "../../../src/harness/cluster/disks/fill.ts";
 
 /** A disk with so much room, and more when the first single byte is written. */
 function disk(room: number, later = 0): { write(zeros: Uint8Array): Promise<number>; writes: number; room: number } {

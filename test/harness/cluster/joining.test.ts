@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { joining } from "../../../src/harness/cluster/joining.ts";
+import { joining } from "../../../src/harness/cluster/targets/join-flags.ts";
 
 test("a member joins those that belong to the cluster now, and finds later ones behind their proxies, too", () => {
   const flags = (cluster: string, state: string, dials: string): readonly string[] =>

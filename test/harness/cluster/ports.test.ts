@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { test } from "node:test";
-import { Ports } from "../../../src/harness/cluster/ports.ts";
+import { Ports } from "../../../src/harness/host/ports.ts";
 
 const timeout = 30_000;
 

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { isRunning, processStart } from "../../../src/harness/cluster/identity.ts";
-import { logTail, ManagedProcess } from "../../../src/harness/cluster/process.ts";
-import { ProcessRegistry, type RegistryFile, readRegistry } from "../../../src/harness/cluster/registry.ts";
+import { logTail, ManagedProcess } from "../../../src/harness/host/managed-process.ts";
+import { isRunning, processStart } from "../../../src/harness/host/pid.ts";
+import { ProcessRegistry, type RegistryFile, readRegistry } from "../../../src/harness/host/pid-registry.ts";
 import { eventually, IDLE, temporaryDirectory } from "./support.ts";
 
 const timeout = 30_000;

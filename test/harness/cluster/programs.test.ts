@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { cacheFolder } from "../../../src/harness/cluster/etcd-build.ts";
-import { type FindOptions, findProgram } from "../../../src/harness/cluster/programs.ts";
-import { type Program, programLabel, TargetError } from "../../../src/harness/cluster/targets.ts";
+import { type Program, programLabel, TargetError } from "../../../src/harness/cluster/targets/command-line.ts";
+import { cacheFolder } from "../../../src/harness/cluster/targets/go-etcd-build.ts";
+import { type FindOptions, findProgram } from "../../../src/harness/cluster/targets/resolve.ts";
 import type { EtcdSource } from "../../../src/harness/model/plan.ts";
 import { eventually, temporaryDirectory } from "./support.ts";
 

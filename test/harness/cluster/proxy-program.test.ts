@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { LaunchError } from "../../../src/harness/cluster/cluster.ts";
-import { EMBEDDED_TOXIPROXY, proxyProgram } from "../../../src/harness/faults/proxy-program.ts";
+import { EMBEDDED_TOXIPROXY, proxyProgram } from "../../../src/harness/faults/network/proxy-program.ts";
 import { temporaryDirectory } from "./support.ts";
 
 test("the embedded one unless the real one is asked for", () => {

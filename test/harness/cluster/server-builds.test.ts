@@ -4,8 +4,8 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { findProgram, identifyProgram } from "../../../src/harness/cluster/programs.ts";
-import { type Program, programLabel, TargetError } from "../../../src/harness/cluster/targets.ts";
+import { type Program, programLabel, TargetError } from "../../../src/harness/cluster/targets/command-line.ts";
+import { findProgram, identifyProgram } from "../../../src/harness/cluster/targets/resolve.ts";
 import { temporaryDirectory } from "./support.ts";
 
 const timeout = 30_000;
@@ -38,10 +38,10 @@ test("a package that was built without a stamp has a version and no commit", { t
 
 test("a checkout, the package built from it and one built from its archive name the commit", { timeout }, async (t) => {
   const [checkout, archive] = [temporaryDirectory(t), temporaryDirectory(t)];
-  const stamper = "dist/src/harness/cluster/stamp-main.js";
+  const stamper = "dist/src/harness/cluster/targets/stamp-main.js";
   write(checkout, { "package.json": about, [MAIN]: "", ".gitattributes": `${stamper} export-subst\n` });
-  for (const name of ["stamp-main", "package-identity", "command"])
-    cpSync(`dist/src/harness/cluster/${name}.js`, join(checkout, dirname(stamper), `${name}.js`));
+  for (const file of [stamper, "dist/src/harness/cluster/targets/package-identity.js", "dist/src/harness/host/exec.js"])
+    cpSync(file, join(checkout, file));
   const git = (...words: string[]): Buffer =>
     execFileSync("git", ["-C", checkout, "-c", "user.name=t", "-c", "user.email=t@localhost", ...words]);
   git("init", "-q");

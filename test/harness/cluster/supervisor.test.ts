@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { logTail, ManagedProcess } from "../../../src/harness/cluster/process.ts";
-import { ProcessRegistry } from "../../../src/harness/cluster/registry.ts";
-import { isCrash, type MemberExit, RESTART_DELAY_MS, Supervisor } from "../../../src/harness/cluster/supervisor.ts";
+import {
+  isCrash,
+  type MemberExit,
+  RESTART_DELAY_MS,
+  Supervisor,
+} from "../../../src/harness/cluster/process/supervisor.ts";
+import { logTail, ManagedProcess } from "../../../src/harness/host/managed-process.ts";
+import { ProcessRegistry } from "../../../src/harness/host/pid-registry.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { eventually, IDLE, temporaryDirectory } from "./support.ts";
 

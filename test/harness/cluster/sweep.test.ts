@@ -6,9 +6,9 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { isRunning, type ProcessIdentity, processStart } from "../../../src/harness/cluster/identity.ts";
-import { ProcessRegistry, type RegistryFile, readRegistry } from "../../../src/harness/cluster/registry.ts";
-import { sweep } from "../../../src/harness/cluster/sweep.ts";
+import { isRunning, type ProcessIdentity, processStart } from "../../../src/harness/host/pid.ts";
+import { ProcessRegistry, type RegistryFile, readRegistry } from "../../../src/harness/host/pid-registry.ts";
+import { sweep } from "../../../src/harness/host/sweep.ts";
 import { eventually, IDLE, temporaryDirectory } from "./support.ts";
 
 const timeout = 30_000;
@@ -117,14 +117,14 @@ test("a running harness's run, another machine's, a finished one and a broken li
 
 /** A harness that starts one member and ends by `end`; what it has left on the list. */
 async function endedHarness(runDir: string, end: string): Promise<readonly ProcessIdentity[]> {
-  const from = (name: string): string => new URL(`../../../src/harness/cluster/${name}.js`, import.meta.url).href;
+  const from = (path: string): string => new URL(path, import.meta.url).href;
   const harness = spawn(
     process.execPath,
     [
       "--input-type=module",
       "-e",
-      `import { ProcessRegistry } from ${JSON.stringify(from("registry"))};
-       import { ManagedProcess } from ${JSON.stringify(from("process"))};
+      `import { ProcessRegistry } from ${JSON.stringify(from("../../../src/harness/host/pid-registry.js"))};
+       import { ManagedProcess } from ${JSON.stringify(from("../../../src/harness/host/managed-process.js"))};
        const registry = new ProcessRegistry(${JSON.stringify(runDir)}, { keepData: false });
        ManagedProcess.start({ name: "n1", command: ${JSON.stringify(IDLE)}, logFile: ${JSON.stringify(join(runDir, "n1.log"))}, registry });
        ${end}`,

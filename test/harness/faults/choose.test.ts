@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { chooseMember } from "../../../src/harness/faults/choose.ts";
+import { chooseMember } from "../../../src/harness/faults/members/choose.ts";
 import { fakeCluster } from "./support.ts";
 
 test("a follower that is down is chosen only when no other runs", async (t) => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { FaultController } from "../../../src/harness/faults/controller.ts";
 import type { FaultResult } from "../../../src/harness/faults/injection.ts";
-import { watchLeaders } from "../../../src/harness/faults/leaders.ts";
+import { watchLeaders } from "../../../src/harness/faults/members/leaders.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { Phase, PlannedFault } from "../../../src/harness/model/plan.ts";
 import { eventually } from "../../toxiproxy/support.ts";

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { corruptFile } from "../../../src/harness/cluster/corrupt-file.ts";
-import { type Corruption, DAMAGES } from "../../../src/harness/cluster/disks.ts";
-import type { MemberExit } from "../../../src/harness/cluster/supervisor.ts";
+import { type Corruption, DAMAGES } from "../../../src/harness/cluster/disk-faults.ts";
+import { corruptFile } from "../../../src/harness/cluster/disks/corrupt-file.ts";
+import type { MemberExit } from "../../../src/harness/cluster/process/supervisor.ts";
 import { begin, fakeCluster, mortal } from "./support.ts";
 
 const WAL = "member/wal/0000000000000002-0000000000000010.wal";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { test } from "node:test";
-import { clientProxy, peerProxy } from "../../../src/harness/cluster/network.ts";
+import { clientProxy, peerProxy } from "../../../src/harness/cluster/proxies.ts";
 import { begin, fakeCluster } from "./support.ts";
 
 interface Talk {

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { OwnCluster } from "../../../src/harness/cluster/cluster.ts";
-import { launchCluster } from "../../../src/harness/cluster/launch.ts";
-import { whyNoOwnDisks } from "../../../src/harness/cluster/own-disks.ts";
-import { whyNoTrouble } from "../../../src/harness/cluster/process-disks.ts";
+import { whyNoOwnDisks } from "../../../src/harness/cluster/disks/mounts.ts";
+import { whyNoTrouble } from "../../../src/harness/cluster/disks/process-disks.ts";
+import { launchCluster } from "../../../src/harness/cluster/process/launch.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
-import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/proxy-program.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/network/proxy-program.ts";
 import { clientOf, eventually } from "../cluster/support.ts";
 import { begin } from "./support.ts";
 

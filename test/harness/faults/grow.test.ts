@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
 import type { OwnCluster } from "../../../src/harness/cluster/cluster.ts";
-import { launchCluster } from "../../../src/harness/cluster/launch.ts";
-import type { MemberExit } from "../../../src/harness/cluster/supervisor.ts";
-import { keepDown } from "../../../src/harness/faults/down.ts";
-import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/proxy-program.ts";
+import { launchCluster } from "../../../src/harness/cluster/process/launch.ts";
+import type { MemberExit } from "../../../src/harness/cluster/process/supervisor.ts";
+import { keepDown } from "../../../src/harness/faults/members/down.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/network/proxy-program.ts";
 import { clientOf, eventually } from "../cluster/support.ts";
 import { begin } from "./support.ts";
 

@@ -2,9 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { clientProxy } from "../../../src/harness/cluster/network.ts";
-import { CUT_WAYS } from "../../../src/harness/faults/cut.ts";
-import { bridge, type GroupChoice, type Isolation, isolate, ring } from "../../../src/harness/faults/isolate.ts";
+import { clientProxy } from "../../../src/harness/cluster/proxies.ts";
+import { CUT_WAYS } from "../../../src/harness/faults/network/cut.ts";
+import {
+  bridge,
+  type GroupChoice,
+  type Isolation,
+  isolate,
+  ring,
+} from "../../../src/harness/faults/network/isolate.ts";
 import { dial, eventually } from "../../toxiproxy/support.ts";
 import { begin, fakeCluster } from "./support.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdClient } from "../../../src/client/client.ts";
-import { Operator } from "../../../src/harness/faults/operator.ts";
+import { Operator } from "../../../src/harness/faults/members/operator.ts";
 import { begin, fakeCluster, mortal } from "./support.ts";
 
 test("a member is replaced and promoted though the first who is asked hears of nothing", async (t) => {

@@ -5,12 +5,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { launchCluster } from "../../../src/harness/cluster/launch.ts";
-import { cutPower } from "../../../src/harness/cluster/power-cut.ts";
-import type { ProcessCluster } from "../../../src/harness/cluster/process-cluster.ts";
-import { whyNoTrouble } from "../../../src/harness/cluster/process-disks.ts";
+import { cutPower } from "../../../src/harness/cluster/disks/power-cut.ts";
+import { whyNoTrouble } from "../../../src/harness/cluster/disks/process-disks.ts";
+import type { ProcessCluster } from "../../../src/harness/cluster/process/driver.ts";
+import { launchCluster } from "../../../src/harness/cluster/process/launch.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
-import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/proxy-program.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/network/proxy-program.ts";
 import { clientOf, eventually } from "../cluster/support.ts";
 import { begin } from "./support.ts";
 

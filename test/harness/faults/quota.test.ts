@@ -1,12 +1,12 @@
 /** A store that reaches its quota and gets room again by etcd's recipe: a real member, filled by a client. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import type { MemberFlags } from "../../../src/harness/cluster/cluster.ts";
-import { launchCluster } from "../../../src/harness/cluster/launch.ts";
-import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/proxy-program.ts";
+import { launchCluster } from "../../../src/harness/cluster/process/launch.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
-import { memberFlags } from "../../../src/harness/run/others.ts";
+import { memberFlags } from "../../../src/harness/run/extra-targets.ts";
 import { clientOf, temporaryDirectory } from "../cluster/support.ts";
 import { begin } from "./support.ts";
 

@@ -3,9 +3,9 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ClusterMember } from "../../../src/harness/cluster/cluster.ts";
-import { flagWords, KEPT_ENTRIES_IF_KNOWN } from "../../../src/harness/cluster/targets.ts";
+import { flagWords, KEPT_ENTRIES_IF_KNOWN } from "../../../src/harness/cluster/targets/command-line.ts";
+import { watchSnapshots } from "../../../src/harness/faults/members/snapshots.ts";
 import { Moments } from "../../../src/harness/faults/moments.ts";
-import { watchSnapshots } from "../../../src/harness/faults/snapshots.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { eventually, temporaryDirectory } from "../cluster/support.ts";
 

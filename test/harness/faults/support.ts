@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { chanceOf } from "../../../src/base/chance.ts";
+import { chanceOf } from "../../../src/base/named-prng.ts";
 import type { ClusterMember, OwnCluster } from "../../../src/harness/cluster/cluster.ts";
-import { clientProxy, peerProxy } from "../../../src/harness/cluster/network.ts";
+import { clientProxy, peerProxy } from "../../../src/harness/cluster/proxies.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import type { Effect, FaultContext } from "../../../src/harness/faults/fault.ts";
-import type { RoundTrips } from "../../../src/harness/faults/round-trips.ts";
+import type { RoundTrips } from "../../../src/harness/faults/network/round-trips.ts";
 import { UndoList } from "../../../src/harness/faults/undo.ts";
 import type { Fault } from "../../../src/harness/model/plan.ts";
 import { ToxiproxyClient } from "../../../src/toxiproxy/client.ts";

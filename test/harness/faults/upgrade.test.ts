@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import type { Build, OwnCluster } from "../../../src/harness/cluster/cluster.ts";
-import { launchCluster } from "../../../src/harness/cluster/launch.ts";
-import type { Program } from "../../../src/harness/cluster/targets.ts";
-import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/proxy-program.ts";
-import { announcedDowngrade, upgradeRefusal } from "../../../src/harness/faults/upgrades.ts";
+import { launchCluster } from "../../../src/harness/cluster/process/launch.ts";
+import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
+import { announcedDowngrade, upgradeRefusal } from "../../../src/harness/faults/members/upgrades.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
-import { buildOf, otherTargets, refuseBuilds } from "../../../src/harness/run/others.ts";
+import { buildOf, otherTargets, refuseBuilds } from "../../../src/harness/run/extra-targets.ts";
 import { clientOf, temporaryDirectory } from "../cluster/support.ts";
 import { begin } from "./support.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type CpuReading, cpuIn } from "../../../src/harness/figures/cpu.ts";
+import { type CpuReading, cpuIn } from "../../../src/harness/metrics/cpu.ts";
 
 test("the members' CPU is unknown for a time in which one was started, came or left", () => {
   const used = (before: CpuReading["members"], after: CpuReading["members"], starts: number) => {

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { figuresOf } from "../../../src/harness/figures/figures.ts";
-import { knownFigures } from "../../../src/harness/figures/known.ts";
-import { type SamplesInput, samplesOf as samplesOfTables } from "../../../src/harness/figures/samples.ts";
+import { Operations } from "../../../src/harness/history/operations.ts";
+import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
+import { knownFigures } from "../../../src/harness/metrics/known.ts";
+import { figuresOf } from "../../../src/harness/metrics/metrics.ts";
+import { type SamplesInput, samplesOf as samplesOfTables } from "../../../src/harness/metrics/samples.ts";
 import {
   judgeRunThresholds,
   percentilesIn,
   readThresholds,
   valueWithTimeouts,
-} from "../../../src/harness/figures/thresholds.ts";
-import { Operations } from "../../../src/harness/history/operations.ts";
-import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
+} from "../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import {
   DEADLINE_REASON,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cutIntoStretches, slugOf, timedPhases } from "../../../src/harness/figures/stretches.ts";
+import { cutIntoStretches, slugOf, timedPhases } from "../../../src/harness/metrics/intervals.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { knownFigures } from "../../../src/harness/figures/known.ts";
-import { judgeThresholds, parseThreshold } from "../../../src/harness/figures/thresholds.ts";
-import type { Figure } from "../../../src/harness/model/figure.ts";
+import { knownFigures } from "../../../src/harness/metrics/known.ts";
+import { judgeThresholds, parseThreshold } from "../../../src/harness/metrics/thresholds.ts";
+import type { Figure } from "../../../src/harness/model/metric.ts";
 import type { Phase, PlannedFault } from "../../../src/harness/model/plan.ts";
 import type { Threshold } from "../../../src/harness/model/threshold.ts";
 

@@ -3,8 +3,8 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { appendNight, NIGHTS_FILE, readNights } from "../../../src/harness/history/nights.ts";
-import type { Night } from "../../../src/harness/model/night.ts";
+import { appendNight, NIGHTS_FILE, readNights } from "../../../src/harness/history/suite-history.ts";
+import type { Night } from "../../../src/harness/model/suite-run.ts";
 
 function nightOf(night: string): Night {
   return {

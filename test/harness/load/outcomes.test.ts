@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
+import { SpaceRefusals } from "../../../src/harness/load/no-space.ts";
 import { outcomeOf, reasonOf } from "../../../src/harness/load/outcomes.ts";
-import { SpaceRefusals } from "../../../src/harness/load/space-refusals.ts";
 
 test("what never reached the server has failed, whatever its code", () => {
   for (const code of Object.values(StatusCode)) assert.equal(outcomeOf(new GrpcError(code, "gone", false)), "failed");

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import { LOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planJsonSchema, planText } from "../../../src/harness/plan/plan.ts";
 import { PlanError } from "../../../src/harness/plan/text.ts";
-import { memberFlags } from "../../../src/harness/run/others.ts";
+import { memberFlags } from "../../../src/harness/run/extra-targets.ts";
 
 const quickstart = readFileSync("workloads/quickstart.yaml", "utf8");
 

@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { Prng } from "../../../src/base/prng.ts";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
-import { shippedPlans } from "../../../src/commands/shipped-plans.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
+import { shippedPlans } from "../../../src/commands/shared/shipped-plans.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import { readPlan } from "../../../src/harness/history/run-files.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
-import { drawPlan } from "../../../src/harness/series/hunt/draw.ts";
+import { drawPlan } from "../../../src/harness/series/hunt/random-plan.ts";
 import fc from "../../support/fast-check.ts";
 
 const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail("the seed is kept"), PLAN_KINDS);

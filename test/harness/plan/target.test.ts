@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { parseTarget } from "../../../src/harness/plan/target.ts";
 import { PlanError } from "../../../src/harness/plan/text.ts";

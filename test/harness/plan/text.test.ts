@@ -1,7 +1,7 @@
 /** Plans as people write them: what YAML, other tools and copied pages bring along is read, or named. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { PLAN_MAX_BYTES, PlanError } from "../../../src/harness/plan/text.ts";

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { leaseLines } from "../../../src/commands/lease-text.ts";
+import { leaseLines } from "../../../src/commands/run/lease-text.ts";
 import { checkLease } from "../../../src/harness/checks/lease.ts";
 import { writeEvents, writePlan, writeSamples, writeVerdict } from "../../../src/harness/history/run-files.ts";
 import { writeHistory } from "../../../src/harness/history/writer.ts";

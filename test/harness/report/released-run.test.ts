@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { readVerdict } from "../../../src/harness/history/run-files.ts";
 import { writeReport } from "../../../src/harness/report/write.ts";
-import { judgeRun } from "../../../src/harness/run/judge.ts";
+import { judgeRun } from "../../../src/harness/run/evaluate.ts";
 
 const RELEASED = "test/harness/report/released-run";
 const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));

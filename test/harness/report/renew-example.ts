@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readVerdict, writeVerdict } from "../../../src/harness/history/run-files.ts";
 import { writeReport } from "../../../src/harness/report/write.ts";
-import { judgeRun } from "../../../src/harness/run/judge.ts";
+import { judgeRun } from "../../../src/harness/run/evaluate.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
 
 export const EXAMPLE = "reports/example";

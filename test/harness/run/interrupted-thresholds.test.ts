@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { readEvents, readPlan, writeEvents, writePlan } from "../../../src/harness/history/run-files.ts";
-import { judgeRun } from "../../../src/harness/run/judge.ts";
+import { judgeRun } from "../../../src/harness/run/evaluate.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
 after(() => rmSync(folder, { recursive: true }));

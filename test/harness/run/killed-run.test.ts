@@ -9,7 +9,7 @@ import { HistoryCursor } from "../../../src/harness/history/cursor.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
-import { judgeRun } from "../../../src/harness/run/judge.ts";
+import { judgeRun } from "../../../src/harness/run/evaluate.ts";
 import { type Simulated, simulate } from "../checks/simulated.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-killed-"));

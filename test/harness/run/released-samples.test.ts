@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { readPlan, writePlan } from "../../../src/harness/history/run-files.ts";
-import { judgeRun } from "../../../src/harness/run/judge.ts";
+import { judgeRun } from "../../../src/harness/run/evaluate.ts";
 
 const RELEASED = fileURLToPath(new URL("../../../../test/harness/run/released-run", import.meta.url));
 

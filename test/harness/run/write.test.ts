@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import type { LoadDriver } from "../../../src/harness/load/driver.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import type { Subject } from "../../../src/harness/run/launch.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stringify } from "yaml";
 import { Prng } from "../../../src/base/prng.ts";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
 import { LOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import { LEASES } from "../../../src/harness/load/kinds/leases.ts";
@@ -12,7 +12,7 @@ import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { askedOf } from "../../../src/harness/plan/load.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
-import { type Avoided, DRAWN_FAULTS, drawPlan } from "../../../src/harness/series/hunt/draw.ts";
+import { type Avoided, DRAWN_FAULTS, drawPlan } from "../../../src/harness/series/hunt/random-plan.ts";
 
 function draw(seed: number, avoided: Avoided = { progress: false, starts: false, locks: false, operations: [] }): Plan {
   const written = stringify(drawPlan(new Prng(seed), `drawn-${seed}`, avoided));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WATCH_CHECKS } from "../../../src/harness/checks/watch.ts";
-import { comeBack } from "../../../src/harness/faults/rolling.ts";
+import { WATCH_CHECKS } from "../../../src/harness/checks/watch/watch.ts";
+import { comeBack } from "../../../src/harness/faults/members/rolling.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import {
   checkOf,

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { askWhetherFixed, type FixedAnswer } from "../../../src/harness/series/trials/fixed.ts";
-import type { Rate } from "../../../src/harness/series/trials/statistics.ts";
 import type { Trial } from "../../../src/harness/series/trials/trial.ts";
+import type { Rate } from "../../../src/harness/stats/binomial.ts";
 
 /** Runs that break what each word says, over and over; "" breaks nothing, "?" shows nothing. */
 function runs(...words: readonly string[]): () => Promise<Trial> {

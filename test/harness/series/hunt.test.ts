@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { type Catch, type Hunted, hunt } from "../../../src/harness/series/hunt/hunt.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { mistakesIn, parsePlan } from "../../../src/harness/plan/plan.ts";
 import { repeated, withFaults } from "../../../src/harness/series/shrink/schedule.ts";

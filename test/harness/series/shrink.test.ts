@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { PLAN_KINDS } from "../../../src/commands/plan-file.ts";
+import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import { shrunkText } from "../../../src/commands/shrink.ts";
 import { KEYS_BY_DEFAULT, type Plan } from "../../../src/harness/model/plan.ts";
 import { checksByDefault } from "../../../src/harness/plan/checks.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { estimateMiddle } from "../../../src/harness/series/signed-rank.ts";
+import { estimateMiddle } from "../../../src/harness/stats/signed-rank.ts";
 
 test("nine patients before and after a tranquilizer, as published (Hollander and Wolfe, table 3.1)", () => {
   const before = [1.83, 0.5, 1.62, 2.48, 1.68, 1.88, 1.55, 3.06, 1.3];

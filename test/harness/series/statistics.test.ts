@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cleanRunsNeeded, decide, mayStillHide, runsToSee } from "../../../src/harness/series/trials/statistics.ts";
+import { cleanRunsNeeded, decide, mayStillHide, runsToSee } from "../../../src/harness/stats/binomial.ts";
 
 test("clean runs that Fisher's exact test asks for, one time in a hundred wrong", () => {
   assert.equal(cleanRunsNeeded({ failed: 8, runs: 15 }, 0.01), 9);

@@ -1,5 +1,5 @@
 /** When a cluster is excused from serving: during faults, and until it has had time to recover from them. */
-import type { Span } from "../../figures/stretches.ts";
+import type { Span } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { hasQuorumWithout } from "../../model/exempt.ts";
 import type { PlannedFault } from "../../model/plan.ts";

@@ -1,8 +1,8 @@
 /** Counts the errors of each operation class in the fault-free intervals of a run, and sorts them by possible cause. */
-import { countWhile } from "../../../base/count-while.ts";
-import type { Span, Stretch } from "../../figures/stretches.ts";
-import { classesOf } from "../../figures/tally.ts";
+import { countWhile } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
+import type { Span, Stretch } from "../../metrics/intervals.ts";
+import { classesOf } from "../../metrics/tally.ts";
 import { isTimeout } from "../../model/history.ts";
 import type { OperationClass } from "../../model/operations.ts";
 import type { Phase } from "../../model/plan.ts";

@@ -1,6 +1,6 @@
 /** A set of instants, kept as disjoint spans. */
-import { countWhile } from "../../../base/count-while.ts";
-import type { Span } from "../../figures/stretches.ts";
+import { countWhile } from "../../../base/partition-point.ts";
+import type { Span } from "../../metrics/intervals.ts";
 
 export class SpanSet {
   /** Disjoint, in order. */

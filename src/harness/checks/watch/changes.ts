@@ -1,8 +1,8 @@
 import { Numbers } from "../../history/numbers.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
-import { ByRevision } from "../by-revision.ts";
-import type { StoreFacts } from "../facts.ts";
+import { ByRevision } from "../index/by-revision.ts";
+import type { StoreFacts } from "../index/key-writes.ts";
 
 const NONE = -1;
 

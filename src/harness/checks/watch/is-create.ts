@@ -1,5 +1,5 @@
+import type { Truth } from "./known-changes.ts";
 import { eventName, type Session, type WatchCheck } from "./model.ts";
-import type { Truth } from "./truth.ts";
 
 /**
  * IsCreate: a put says that it creates its key (its create revision is its own, its version is 1) if and only if the key was absent

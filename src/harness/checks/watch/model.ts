@@ -1,7 +1,7 @@
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { OperationRecord, WatchEventRecord, WatcherRecord, WatchSelection } from "../../model/history.ts";
-import type { Rows } from "../rows.ts";
-import type { Truth } from "./truth.ts";
+import type { Rows } from "../index/rows.ts";
+import type { Truth } from "./known-changes.ts";
 
 /** One stretch of a watcher's life, from a start revision on: a watcher opened again begins another. */
 export interface Session {

@@ -1,7 +1,7 @@
 import type { DeliveredEvent } from "../../history/watch-events.ts";
 import { content } from "../findings.ts";
+import type { Truth } from "./known-changes.ts";
 import { eventName, type WatchCheck } from "./model.ts";
-import type { Truth } from "./truth.ts";
 
 /**
  * PrevKV: what an event says its key held before is what the key held at the revision before. Saying nothing is always allowed:

@@ -1,6 +1,6 @@
+import { type Evidence, evidenceOf, evidenceOfGap, gapsOwedBetween, owedBetween } from "./expected.ts";
+import type { Truth } from "./known-changes.ts";
 import { eventName, type Session, type WatchCheck, type Wrong } from "./model.ts";
-import { type Evidence, evidenceOf, evidenceOfGap, gapsOwedBetween, owedBetween } from "./owed.ts";
-import type { Truth } from "./truth.ts";
 
 /**
  * Reliable: between its first event (the start, while there was none) and the last event or progress notice a watcher was sent

@@ -1,6 +1,6 @@
 import { moment } from "../findings.ts";
+import { type Evidence, evidenceOf, evidenceOfGap, gapsOwedBetween, owedBetween } from "./expected.ts";
 import { eventName, type WatchCheck } from "./model.ts";
-import { type Evidence, evidenceOf, evidenceOfGap, gapsOwedBetween, owedBetween } from "./owed.ts";
 
 /**
  * Resumable: a watch that names its start gets everything from there on. The first event is the first known change from the start

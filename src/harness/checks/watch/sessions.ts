@@ -1,6 +1,6 @@
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { WatcherRecord } from "../../model/history.ts";
-import { groupedBy, type Rows, rowsWhere, sortedBy } from "../rows.ts";
+import { groupedBy, type Rows, rowsWhere, sortedBy } from "../index/rows.ts";
 import type { Notice, Session } from "./model.ts";
 
 /** What every watcher was sent and told, cut at each start. */

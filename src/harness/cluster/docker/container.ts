@@ -1,5 +1,5 @@
 import type { Resources } from "../../model/plan.ts";
-import type { Engine, EngineContainer } from "./engine.ts";
+import type { Engine, EngineContainer } from "./engine/engine.ts";
 
 const MEGABYTE: number = 1024 * 1024;
 /** Of what a container says: the engine keeps two files of this size. */

@@ -1,4 +1,4 @@
-import type { ProcessIdentity } from "../identity.ts";
+import type { ProcessIdentity } from "../../host/pid.ts";
 
 /**
  * Everything that a run makes in an engine (containers, networks, volumes) says whose it is, so that it can be removed when the

@@ -4,7 +4,7 @@ import { type Readable, Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import type Dockerode from "dockerode";
 import { makeDirectories } from "../../../env/node/directories.ts";
-import type { EngineContainer } from "./engine.ts";
+import type { EngineContainer } from "./engine/engine.ts";
 
 /** RFC 3339 with nine decimals, as the engine puts it before each line: text in the order of time. */
 const STAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}Z) /;

@@ -1,8 +1,8 @@
 import type { Clock, Timer } from "../../../env/clock.ts";
-import { CrashReasons, foundNoCluster } from "../crash-reason.ts";
-import type { ProcessExit } from "../process.ts";
-import { isCrash, type MemberExit, RESTART_DELAY_MS } from "../supervisor.ts";
-import { type EngineContainer, isSettled, limited } from "./engine.ts";
+import type { ProcessExit } from "../../host/managed-process.ts";
+import { CrashReasons, foundNoCluster } from "../process/crash-reason.ts";
+import { isCrash, type MemberExit, RESTART_DELAY_MS } from "../process/supervisor.ts";
+import { type EngineContainer, isSettled, limited } from "./engine/engine.ts";
 import type { LogFile } from "./log-file.ts";
 
 const END_LIMIT_MS = 10_000;

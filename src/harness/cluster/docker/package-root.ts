@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { ImageError } from "./image.ts";
+import { ImageError } from "./images/model.ts";
 
 /** The folder that holds src/, as it was compiled: dist/ in a package. */
 export const BUILT: string = join(import.meta.dirname, "..", "..", "..", "..");

@@ -1,6 +1,7 @@
 /** Removes the cluster whose id is its one argument, as a process that outlives a harness in a hurry (DockerCluster.killAll). */
-import { connectEngine } from "./engine.ts";
-import { removeCluster } from "./leftovers.ts";
+
+import { removeCluster } from "./cleanup.ts";
+import { connectEngine } from "./engine/engine.ts";
 
 const LIMIT_MS = 60_000;
 

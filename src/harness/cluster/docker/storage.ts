@@ -5,8 +5,8 @@ import {
   storageEnvironment,
   syncProgram,
   syncQuantiles,
-} from "../environment.ts";
-import { type Engine, engineTrouble } from "./engine.ts";
+} from "../../host/environment.ts";
+import { type Engine, engineTrouble } from "./engine/engine.ts";
 
 const MEASURE_LIMIT_MS = 10_000;
 

@@ -1,4 +1,4 @@
-import { clientProxy, type ProxySpec, peerProxy } from "../network.ts";
+import { clientProxy, type ProxySpec, peerProxy } from "../proxies.ts";
 
 /**
  * The star: each member lives in a network of its own, and the proxy's container is the only other one in it. There it is known

@@ -1,11 +1,11 @@
 import { z } from "zod";
 import { belongs, everyName } from "../../cluster/cluster.ts";
-import { keepApart, type Separation } from "../apart.ts";
-import { every, withEvery } from "../come-and-go.ts";
-import { cutWay } from "../cut.ts";
 import type { FaultKind } from "../fault.ts";
-import { bridge } from "../isolate.ts";
-import { soonLeader } from "../leaders.ts";
+import { soonLeader } from "../members/leaders.ts";
+import { cutWay } from "../network/cut.ts";
+import { every, withEvery } from "../network/flap.ts";
+import { bridge } from "../network/isolate.ts";
+import { keepApart, type Separation } from "../network/separation.ts";
 
 const settings: z.ZodType<Separation> = z.strictObject({ as: cutWay, every }).transform(withEvery);
 

@@ -1,5 +1,5 @@
 import type { FaultKind } from "../fault.ts";
-import { Operator, type Repeated, repeated } from "../operator.ts";
+import { Operator, type Repeated, repeated } from "../members/operator.ts";
 
 /** What its user has no right to use. */
 const PASSWORD = "faultline";

@@ -1,8 +1,8 @@
 import { z } from "zod";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
-import { compareHashes } from "../hashes.ts";
-import { Operator } from "../operator.ts";
+import { compareHashes } from "../members/hashes.ts";
+import { Operator } from "../members/operator.ts";
 
 interface Compact {
   readonly everyMs: number;

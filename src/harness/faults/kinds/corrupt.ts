@@ -2,14 +2,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { belongs } from "../../cluster/cluster.ts";
-import { reasonIn } from "../../cluster/crash-reason.ts";
-import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disks.ts";
-import { endOfLog } from "../../cluster/process.ts";
-import { isCrash } from "../../cluster/supervisor.ts";
+import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disk-faults.ts";
+import { reasonIn } from "../../cluster/process/crash-reason.ts";
+import { isCrash } from "../../cluster/process/supervisor.ts";
+import { endOfLog } from "../../host/managed-process.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
-import { chooseMember } from "../choose.ts";
-import { isDown, keepDown } from "../down.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
+import { chooseMember } from "../members/choose.ts";
+import { isDown, keepDown } from "../members/down.ts";
 
 /** Go etcd writes its first `.snap` file after 10,000 entries by default, which a short run never reaches. */
 const SNAPSHOT_COUNT = 100;

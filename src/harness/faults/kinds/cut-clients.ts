@@ -1,10 +1,10 @@
 import { z } from "zod";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
-import { chooseMember } from "../choose.ts";
-import { every, everyText, withEvery } from "../come-and-go.ts";
-import { CUT_WAYS, CUT_WAYS_TEXT, Cut, type CutWay } from "../cut.ts";
 import type { FaultKind } from "../fault.ts";
-import { clientLines } from "../lines.ts";
+import { chooseMember } from "../members/choose.ts";
+import { CUT_WAYS, CUT_WAYS_TEXT, Cut, type CutWay } from "../network/cut.ts";
+import { every, everyText, withEvery } from "../network/flap.ts";
+import { clientLines } from "../network/links.ts";
 
 interface CutClients {
   readonly member: MemberChoice;

@@ -1,8 +1,8 @@
 import { z } from "zod";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
-import { compareHashes } from "../hashes.ts";
-import { Operator, type Repeated } from "../operator.ts";
+import { compareHashes } from "../members/hashes.ts";
+import { Operator, type Repeated } from "../members/operator.ts";
 
 interface Defragment extends Repeated {
   readonly together?: number | undefined;

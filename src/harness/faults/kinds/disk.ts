@@ -4,10 +4,10 @@ import { readMetrics } from "../../../client/metrics.ts";
 import { belongs } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
-import { chooseMember } from "../choose.ts";
-import { isDown, keepDown } from "../down.ts";
 import type { Effect, FaultContext, FaultKind } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
+import { chooseMember } from "../members/choose.ts";
+import { isDown, keepDown } from "../members/down.ts";
 
 const TROUBLES = ["full", "slow", "forgetful"] as const;
 const CHOICES = [...MEMBER_CHOICES, "all"] as const;

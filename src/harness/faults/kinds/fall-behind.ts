@@ -3,18 +3,18 @@ import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
 import { belongs, everyName, founderNames } from "../../cluster/cluster.ts";
-import { canKeepFewEntries, KEPT_ENTRIES_IF_KNOWN } from "../../cluster/targets.ts";
+import { canKeepFewEntries, KEPT_ENTRIES_IF_KNOWN } from "../../cluster/targets/command-line.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
-import { chooseMember } from "../choose.ts";
-import { keepDown } from "../down.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { peerLines } from "../lines.ts";
-import { Operator } from "../operator.ts";
-import { comeBack } from "../rolling.ts";
-import { neverWritten } from "../round-trips.ts";
-import { addToxics, type PlacedToxic, removeToxics } from "../toxics.ts";
-import { takeTurn } from "../turns.ts";
+import { chooseMember } from "../members/choose.ts";
+import { keepDown } from "../members/down.ts";
+import { Operator } from "../members/operator.ts";
+import { comeBack } from "../members/rolling.ts";
+import { takeTurn } from "../members/turns.ts";
+import { peerLines } from "../network/links.ts";
+import { neverWritten } from "../network/round-trips.ts";
+import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts";
 
 /** After so many entries members cut their logs, and as many they keep for those that lag. */
 const SNAPSHOT_COUNT = 300;

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
-import { compareHashes } from "../hashes.ts";
-import { Membership } from "../membership.ts";
+import { compareHashes } from "../members/hashes.ts";
+import { Membership } from "../members/membership.ts";
 
 const BY = 2;
 const BY_MAX = 4;

@@ -1,5 +1,5 @@
-import { type Downed, downed, takeDown } from "../down.ts";
 import type { FaultKind } from "../fault.ts";
+import { type Downed, downed, takeDown } from "../members/down.ts";
 
 /** SIGKILL: what the member had not handed to the system is lost, its disk keeps what the system has. */
 export const KILL: FaultKind<Downed> = {

@@ -3,12 +3,12 @@ import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { everyName } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { moment } from "../../plan/duration.ts";
-import { chooseMember } from "../choose.ts";
-import { comeAndGo, every, everyText } from "../come-and-go.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { clientLines, type Line, peerLines } from "../lines.ts";
-import { measureRoundTrips, type Question, type RoundTrips } from "../round-trips.ts";
-import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../toxics.ts";
+import { chooseMember } from "../members/choose.ts";
+import { comeAndGo, every, everyText } from "../network/flap.ts";
+import { clientLines, type Line, peerLines } from "../network/links.ts";
+import { measureRoundTrips, type Question, type RoundTrips } from "../network/round-trips.ts";
+import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../network/toxics.ts";
 
 const DELAY_MAX_MS = 10_000;
 /** 10 Gbit/s */

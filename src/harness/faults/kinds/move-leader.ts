@@ -1,5 +1,5 @@
 import type { FaultKind } from "../fault.ts";
-import { Operator, type Repeated, repeated } from "../operator.ts";
+import { Operator, type Repeated, repeated } from "../members/operator.ts";
 
 export const MOVE_LEADER: FaultKind<Repeated> = {
   name: "move-leader",

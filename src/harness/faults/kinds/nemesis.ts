@@ -4,9 +4,9 @@ import { Prng } from "../../../base/prng.ts";
 import { type Builds, founderNames } from "../../cluster/cluster.ts";
 import type { Fault } from "../../model/plan.ts";
 import { duration, moment } from "../../plan/duration.ts";
-import { drawSettings } from "../draw-settings.ts";
 import type { FaultKind } from "../fault.ts";
-import { allNeeds, leastOf } from "../member-needs.ts";
+import { allNeeds, leastOf } from "../members/requirements.ts";
+import { drawSettings } from "../random-settings.ts";
 
 const TRIES = 100;
 const DEFAULT_WEIGHTS =

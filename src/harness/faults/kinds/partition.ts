@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { keepApart, type Separation } from "../apart.ts";
-import { every, withEvery } from "../come-and-go.ts";
-import { cutWay } from "../cut.ts";
 import type { FaultKind } from "../fault.ts";
-import { GROUP_CHOICES, type GroupChoice, isolate } from "../isolate.ts";
+import { cutWay } from "../network/cut.ts";
+import { every, withEvery } from "../network/flap.ts";
+import { GROUP_CHOICES, type GroupChoice, isolate } from "../network/isolate.ts";
+import { keepApart, type Separation } from "../network/separation.ts";
 
 interface Partition extends Separation {
   readonly isolate: GroupChoice;

@@ -1,9 +1,9 @@
 import { z } from "zod";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
-import { chooseMember } from "../choose.ts";
 import type { FaultKind } from "../fault.ts";
 import { hold } from "../holds.ts";
+import { chooseMember } from "../members/choose.ts";
 
 /** SIGSTOP, or the freezer of its container: the kernel goes on accepting for the member, and its clocks jump when it wakes up. */
 export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {

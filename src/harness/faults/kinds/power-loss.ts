@@ -1,5 +1,5 @@
-import { type Downed, downed, takeDown } from "../down.ts";
 import type { FaultKind } from "../fault.ts";
+import { type Downed, downed, takeDown } from "../members/down.ts";
 
 /** Unlike a kill it takes the system's cache along, so it shows syncs that are missing: of the log, of the store and of folders. */
 export const POWER_LOSS: FaultKind<Downed> = {

@@ -2,8 +2,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { compareHashes } from "../hashes.ts";
-import { Operator } from "../operator.ts";
+import { compareHashes } from "../members/hashes.ts";
+import { Operator } from "../members/operator.ts";
 
 interface Quota {
   readonly megabytes: number;

@@ -1,9 +1,9 @@
 import { z } from "zod";
 import { founderNames } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
-import { chooseMember, inAnyOrder } from "../choose.ts";
 import type { FaultKind } from "../fault.ts";
-import { Membership } from "../membership.ts";
+import { chooseMember, inAnyOrder } from "../members/choose.ts";
+import { Membership } from "../members/membership.ts";
 
 interface ReplaceMember {
   readonly member: MemberChoice | "all";

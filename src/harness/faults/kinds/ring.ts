@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { keepApart, type Separation } from "../apart.ts";
-import { every, withEvery } from "../come-and-go.ts";
-import { cutWay } from "../cut.ts";
 import type { FaultKind } from "../fault.ts";
-import { ring } from "../isolate.ts";
+import { cutWay } from "../network/cut.ts";
+import { every, withEvery } from "../network/flap.ts";
+import { ring } from "../network/isolate.ts";
+import { keepApart, type Separation } from "../network/separation.ts";
 
 const settings: z.ZodType<Separation> = z.strictObject({ as: cutWay, every }).transform(withEvery);
 

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { inAnyOrder } from "../choose.ts";
 import type { FaultKind } from "../fault.ts";
-import { restartInTurn } from "../rolling.ts";
+import { inAnyOrder } from "../members/choose.ts";
+import { restartInTurn } from "../members/rolling.ts";
 
 export const ROLLING_RESTART: FaultKind<object> = {
   name: "rolling-restart",

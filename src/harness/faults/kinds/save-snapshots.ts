@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { FaultKind } from "../fault.ts";
-import { Operator, type Repeated, repeated } from "../operator.ts";
+import { Operator, type Repeated, repeated } from "../members/operator.ts";
 
 const SUM_BYTES = 32;
 

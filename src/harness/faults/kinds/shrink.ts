@@ -1,9 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { founderNames } from "../../cluster/cluster.ts";
-import { inAnyOrder } from "../choose.ts";
 import type { FaultKind } from "../fault.ts";
-import { Membership } from "../membership.ts";
+import { inAnyOrder } from "../members/choose.ts";
+import { Membership } from "../members/membership.ts";
 
 /** From five members to three and back to five: quorums change while clients write. */
 export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {

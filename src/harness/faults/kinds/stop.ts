@@ -1,8 +1,8 @@
 import { z } from "zod";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
-import { chooseMember } from "../choose.ts";
-import { keepDown } from "../down.ts";
 import type { FaultKind } from "../fault.ts";
+import { chooseMember } from "../members/choose.ts";
+import { keepDown } from "../members/down.ts";
 
 /** SIGTERM: a leader may hand over before it ends, and everything it has is written. */
 export const STOP: FaultKind<{ readonly member: MemberChoice }> = {

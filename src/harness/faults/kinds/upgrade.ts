@@ -2,11 +2,11 @@ import { z } from "zod";
 import { type Build, founderNames } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
 import { parseTarget } from "../../plan/target.ts";
-import { inAnyOrder } from "../choose.ts";
-import { announceDowngrade } from "../downgrade.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { restartInTurn, type Turn } from "../rolling.ts";
-import { announcedDowngrade, upgradeRefusal } from "../upgrades.ts";
+import { inAnyOrder } from "../members/choose.ts";
+import { announceDowngrade } from "../members/downgrade.ts";
+import { restartInTurn, type Turn } from "../members/rolling.ts";
+import { announcedDowngrade, upgradeRefusal } from "../members/upgrades.ts";
 
 interface Upgrade {
   /** A target, as the plan writes it. */

@@ -1,10 +1,10 @@
 import { CHARTS_HINT, chartFigure, chartScripts } from "../chart-figures.ts";
+import { wholePage } from "../document.ts";
 import { type Html, html } from "../html.ts";
 import type { RenderedChart } from "../render.ts";
 import type { PageScripts } from "../scripts.ts";
 import { indicativeBadge, statusBadge } from "../sections.ts";
-import { wholePage } from "../whole-page.ts";
-import { figuresTable } from "./figures.ts";
+import { figuresTable } from "./metrics.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 import { PAIR_STYLE } from "./style.ts";
 import { checksTable, environmentTable, machineOf, thresholdsTable } from "./tables.ts";

@@ -9,10 +9,10 @@ import { isEnvironmental } from "../../run/runtime.ts";
 import { Bench, type Loaded, measuredIn } from "./bench.ts";
 import { type Calibration, calibrationOf, type Round } from "./calibration.ts";
 import { Duet } from "./duet.ts";
-import { type Found, findBuild, soloOf } from "./know.ts";
 import { cpuMetric } from "./limits.ts";
 import { capacityPlan, fixedRate, MEASURED_MS, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
+import { type Found, findBuild, soloOf } from "./qualify.ts";
 
 export interface CalibrateOptions
   extends Pick<

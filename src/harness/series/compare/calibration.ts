@@ -1,7 +1,7 @@
 import { assert } from "../../../base/assert.ts";
 import { Prng } from "../../../base/prng.ts";
+import { changeOf, judgeChange, tailsOf } from "./changes.ts";
 import type { Change } from "./comparison.ts";
-import { changeOf, judgeChange, tailsOf } from "./judge.ts";
 import { plannedLooks } from "./schedule.ts";
 
 /** By what share CPU a request changed between a build and itself, and between it and the same with a tenth more CPU a request. */

@@ -2,8 +2,8 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
-import { judgeRunThresholds, percentilesIn } from "../../figures/thresholds.ts";
-import type { FigureUnit } from "../../model/figure.ts";
+import { judgeRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
+import type { FigureUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -15,11 +15,11 @@ import { Bench, measuredIn } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { conclude, type Findings, isDecided } from "./conclude.ts";
 import { Duet } from "./duet.ts";
-import { type Found, failuresIn, findBuild, knowBuild, untried } from "./know.ts";
 import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, pairPlan, whereOf } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
 import { comparisonPage } from "./page.ts";
+import { type Found, failuresIn, findBuild, knowBuild, untried } from "./qualify.ts";
 import { PAIR_MS, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
 

@@ -1,5 +1,5 @@
 import type { BuildIdentity } from "../../model/build.ts";
-import type { Figure } from "../../model/figure.ts";
+import type { Figure } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 

@@ -1,12 +1,12 @@
 /** Turns what a comparison has found into evidence, and that into its outcome. Pure. */
-import { judgeThresholds } from "../../figures/thresholds.ts";
-import { type FigureUnit, splitMetricName, WHOLE_RUN } from "../../model/figure.ts";
+import { judgeThresholds } from "../../metrics/thresholds.ts";
+import { type FigureUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { thresholdSubject } from "../../model/verdict.ts";
 import { thresholdEvidence } from "../../run/gate.ts";
+import { changeOf, isLarge, judgeLimits, medianOf } from "./changes.ts";
 import type { Change, Comparison, JudgedChange, Limit, Pair } from "./comparison.ts";
-import { changeOf, isLarge, judgeLimits, medianOf } from "./judge.ts";
 import { safetySubject } from "./safety.ts";
 import { changeText, neededText, signed } from "./text.ts";
 import { judgeWork, WORK_SUBJECT } from "./work.ts";

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import type { Interruption } from "../../run/handed-in.ts";
+import type { Interruption } from "../../run/hooks.ts";
 import type { Runtime } from "../../run/runtime.ts";
 import { Bench, type Loaded } from "./bench.ts";
 

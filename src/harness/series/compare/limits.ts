@@ -1,7 +1,7 @@
 /** How much worse B may be than A: the default limits, and those of `--limit`. */
 import { nearest } from "../../../base/nearest.ts";
-import { knownFigures, unitOf } from "../../figures/known.ts";
-import { type FigureUnit, standardName } from "../../model/figure.ts";
+import { knownFigures, unitOf } from "../../metrics/known.ts";
+import { type FigureUnit, standardName } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";

@@ -1,7 +1,7 @@
 /** The plans that a comparison derives from the user's plan: their phases, rates and durations. */
-import { planMetrics } from "../../figures/known.ts";
-import { samplesNeeded } from "../../figures/percentiles.ts";
-import { splitMetricName, standardName, WHOLE_RUN } from "../../model/figure.ts";
+import { planMetrics } from "../../metrics/known.ts";
+import { samplesNeeded } from "../../metrics/percentiles.ts";
+import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 
 const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;

@@ -1,7 +1,7 @@
 /** What a comparison is asked to do. */
 import type { LaunchedTarget, Phase, Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
-import type { Interruption, Progress } from "../../run/handed-in.ts";
+import type { Interruption, Progress } from "../../run/hooks.ts";
 import type { Limit } from "./comparison.ts";
 
 export interface CompareOptions {

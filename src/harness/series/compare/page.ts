@@ -1,13 +1,13 @@
 /** The HTML report of a comparison. */
-import { standardName } from "../../model/figure.ts";
+import { standardName } from "../../model/metric.ts";
 import { statusOf } from "../../model/outcome.ts";
+import { wholePage } from "../../report/document.ts";
 import { formatDuration, formatRate } from "../../report/format.ts";
 import { type Html, html } from "../../report/html.ts";
 import { policyFor } from "../../report/scripts.ts";
 import { thresholdBadge } from "../../report/sections.ts";
 import { STYLE } from "../../report/style.ts";
 import { measuredText } from "../../report/threshold-text.ts";
-import { wholePage } from "../../report/whole-page.ts";
 import type { Build, Change, Comparison, JudgedChange, Pair } from "./comparison.ts";
 import { buildTexts, intervalText, namesOf, neededText, signed, syncText, valuesText } from "./text.ts";
 

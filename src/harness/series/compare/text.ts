@@ -1,9 +1,9 @@
 /** The wording that the terminal, the report and Markdown share. */
 import { buildText } from "../../model/build.ts";
-import { standardName } from "../../model/figure.ts";
+import { standardName } from "../../model/metric.ts";
 import { formatFigure } from "../../report/format.ts";
+import { LARGE } from "./changes.ts";
 import type { Build, Change, Comparison, JudgedChange } from "./comparison.ts";
-import { LARGE } from "./judge.ts";
 
 /** How the two builds are called: as they were asked for, or by their letters where that is the same. */
 export function namesOf({ a, b }: Readonly<Record<"a" | "b", Pick<Build, "target">>>): readonly [string, string] {

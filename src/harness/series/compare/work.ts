@@ -2,9 +2,9 @@
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { formatFigure } from "../../report/format.ts";
-import { estimateMiddle } from "../signed-rank.ts";
+import { estimateMiddle } from "../../stats/signed-rank.ts";
+import { medianOf } from "./changes.ts";
 import type { Pair } from "./comparison.ts";
-import { medianOf } from "./judge.ts";
 
 export const WORK_SUBJECT = "same work";
 

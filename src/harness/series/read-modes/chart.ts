@@ -1,7 +1,7 @@
 import type { TopLevelSpec } from "vega-lite";
 import type { Chart } from "../../report/chart-parts.ts";
-import type { ModeFigures } from "./figures.ts";
-import { READ_MODES } from "./question.ts";
+import type { ModeFigures } from "./metrics.ts";
+import { READ_MODES } from "./options.ts";
 import { askedText } from "./table.ts";
 
 const PANEL_WIDTH = 132;

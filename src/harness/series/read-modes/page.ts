@@ -1,14 +1,14 @@
 import { statusOf } from "../../model/outcome.ts";
 import { chartFigure, chartScripts } from "../../report/chart-figures.ts";
+import { wholePage } from "../../report/document.ts";
 import { formatDuration } from "../../report/format.ts";
 import { type Html, html } from "../../report/html.ts";
 import { renderChart } from "../../report/render.ts";
 import { pageScripts } from "../../report/scripts.ts";
 import { statusBadge } from "../../report/sections.ts";
 import { STYLE } from "../../report/style.ts";
-import { wholePage } from "../../report/whole-page.ts";
-import { answers } from "./answer.ts";
 import { chartOf } from "./chart.ts";
+import { answers } from "./conclusions.ts";
 import type { RunOutcome, SeriesResult } from "./series.ts";
 import { PAIRS, type TablePart, tableOf } from "./table.ts";
 

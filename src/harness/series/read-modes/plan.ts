@@ -1,4 +1,4 @@
-import { type Place, placesOf, READ_MODES, type ReadMode, type Setting } from "./question.ts";
+import { type Place, placesOf, READ_MODES, type ReadMode, type Setting } from "./options.ts";
 
 const WARM_UP_MS = 1500;
 /** Each read mode alone, as much as there is. */

@@ -11,9 +11,9 @@ import {
 import { formatDuration } from "../../report/format.ts";
 import { RunError } from "../../run/error.ts";
 import type { RunResult } from "../../run/run.ts";
-import { figuresOfRun, type ModeFigures } from "./figures.ts";
+import { figuresOfRun, type ModeFigures } from "./metrics.ts";
+import { clusterText, type Question, type Setting, settingsOf } from "./options.ts";
 import { type PlanWords, planOf } from "./plan.ts";
-import { clusterText, type Question, type Setting, settingsOf } from "./question.ts";
 import { totalMs } from "./time.ts";
 
 /** Of the driver's own starts: a tenth of most p99 would hide in it. */

@@ -1,6 +1,6 @@
 import { formatCount, formatDuration, formatMicros, formatShare, WITHHELD } from "../../report/format.ts";
-import type { ModeFigures } from "./figures.ts";
-import { type Place, READ_MODES } from "./question.ts";
+import type { ModeFigures } from "./metrics.ts";
+import { type Place, READ_MODES } from "./options.ts";
 
 /** A part of the table, of the cluster as it should be or with its leader cut off. */
 export interface TablePart {

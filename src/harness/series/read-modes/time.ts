@@ -1,5 +1,5 @@
+import { type Question, type Setting, settingsOf } from "./options.ts";
 import { expectedMs } from "./plan.ts";
-import { type Question, type Setting, settingsOf } from "./question.ts";
 
 /** How long all of it takes, about. */
 export function totalMs(settings: readonly Setting[]): number {

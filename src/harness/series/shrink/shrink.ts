@@ -1,7 +1,7 @@
-import { fewest } from "../../../base/fewest.ts";
+import { fewest } from "../../../base/delta-debug.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
+import { DECIDING_RUNS_MAX, type Rate } from "../../stats/binomial.ts";
 import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
-import { DECIDING_RUNS_MAX, type Rate } from "../trials/statistics.ts";
 import { countFailures, type RunTrial, stillFails, type Trial } from "../trials/trial.ts";
 import { repeated, withFaults } from "./schedule.ts";
 import { type Amount, amountsOf, bare, simplificationsOf, simplified } from "./simpler.ts";

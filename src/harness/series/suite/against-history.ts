@@ -1,5 +1,5 @@
 /** Evidence from a suite's history: confirmed regressions, and thresholds that refer to the baseline. */
-import { BASELINE_MIN } from "../../figures/trends/baseline.ts";
+import { BASELINE_MIN } from "../../metrics/trends/baseline.ts";
 import {
   comparableNights,
   figureNamed,
@@ -12,8 +12,9 @@ import {
   type SeriesPoint,
   type Standing,
   standingOf,
-} from "../../figures/trends/standing.ts";
-import { FLOORS, machineName } from "../../figures/trends/trends.ts";
+} from "../../metrics/trends/standing.ts";
+import { FLOORS, machineName } from "../../metrics/trends/trends.ts";
+import type { Evidence } from "../../model/outcome.ts";
 import {
   type BaselineThreshold,
   type HistoryGate,
@@ -21,8 +22,7 @@ import {
   type NightRun,
   runSubject,
   testedBuild,
-} from "../../model/night.ts";
-import type { Evidence } from "../../model/outcome.ts";
+} from "../../model/suite-run.ts";
 import { formatChange, formatFigure } from "../../report/format.ts";
 import type { Attempt } from "./attempt.ts";
 

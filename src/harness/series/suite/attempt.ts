@@ -1,7 +1,7 @@
 /** One run of a suite as it ended. Everything that is said of a suite run is derived from these records. */
 import type { BuildIdentity } from "../../model/build.ts";
-import type { NightFigure } from "../../model/night.ts";
 import type { Evidence } from "../../model/outcome.ts";
+import type { NightFigure } from "../../model/suite-run.ts";
 import { thresholdSubject } from "../../model/verdict.ts";
 import type { Part } from "./suite.ts";
 

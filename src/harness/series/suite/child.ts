@@ -3,11 +3,11 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { StopSignal } from "../../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
-import type { Figure } from "../../model/figure.ts";
+import type { Figure } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import type { Interruption } from "../../run/handed-in.ts";
+import type { Interruption } from "../../run/hooks.ts";
 import type { Comparison } from "../compare/comparison.ts";
 
 /** What `faultline run --json` prints. */

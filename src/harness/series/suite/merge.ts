@@ -1,9 +1,9 @@
 /** Combines the shards of a suite run, and checks that they are all of them and belong together. */
 import { type BuildIdentity, buildText, isSameBuild } from "../../model/build.ts";
-import { type Night, type NightRun, runSubject } from "../../model/night.ts";
 import type { Evidence } from "../../model/outcome.ts";
+import { type Night, type NightRun, runSubject } from "../../model/suite-run.ts";
 import { historyEvidence } from "./against-history.ts";
-import { joinAlike } from "./judge.ts";
+import { joinAlike } from "./history-lines.ts";
 import { type DecidedNight, decideNight } from "./outcome.ts";
 
 /** The last suite run in one folder of reports. */

@@ -1,15 +1,15 @@
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
-import { filesystemOf, inspectMachine } from "../../cluster/environment.ts";
-import { readNights } from "../../history/nights.ts";
-import type { Shard } from "../../model/night.ts";
+import { readNights } from "../../history/suite-history.ts";
+import { filesystemOf, inspectMachine } from "../../host/environment.ts";
+import type { Shard } from "../../model/suite-run.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
-import type { Interruption, Progress } from "../../run/handed-in.ts";
+import type { Interruption, Progress } from "../../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
-import type { ProbeTimes } from "./machine.ts";
-import { beginNight, leadNight, type NightFile, type NightHeader, nightFiles } from "./night-file.ts";
+import type { ProbeTimes } from "./host-probes.ts";
+import { beginNight, leadNight, type NightFile, type NightHeader, nightFiles } from "./journal.ts";
 import type { RunWanted } from "./run-once.ts";
 import type { Suite } from "./suite.ts";
 

@@ -1,5 +1,5 @@
 /** The outcome of a suite run, from its lines and from evidence about the whole: shards, history, a signal. */
-import { type Night, type NightRun, runSubject } from "../../model/night.ts";
+
 import {
   decideOutcome,
   type Evidence,
@@ -8,6 +8,7 @@ import {
   kindOfExitCode,
   type Outcome,
 } from "../../model/outcome.ts";
+import { type Night, type NightRun, runSubject } from "../../model/suite-run.ts";
 import { RUN_SUBJECT } from "../../model/verdict.ts";
 
 /** A suite run before it has an outcome. */

@@ -1,9 +1,9 @@
 /** What Markdown and the terminal show of a suite run besides its outcome. */
 import { buildText } from "../../model/build.ts";
-import type { Night, NightRun } from "../../model/night.ts";
+import type { Night, NightRun } from "../../model/suite-run.ts";
 import { formatFigure } from "../../report/format.ts";
 import { plain, table } from "../../report/markdown.ts";
-import { machineText } from "./machine.ts";
+import { machineText } from "./host-probes.ts";
 
 /** "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1"; empty where no run recorded a build. */
 export function buildsText({ runs, label }: Night): string {

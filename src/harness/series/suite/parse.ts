@@ -1,9 +1,9 @@
 import { type Mistake, readPlanText } from "../../plan/text.ts";
-import { withFigures } from "./figures.ts";
-import { mistakesInSuite } from "./mistakes.ts";
+import { withFigures } from "./metrics.ts";
 import { type EntrySettings, LISTS, readSettings, type SuiteSettings } from "./schema.ts";
 import type { Part, Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
+import { mistakesInSuite } from "./validate.ts";
 
 /** What a suite asks `faultline run` for. */
 export type PlanWanted = Pick<SuitePlan, "part" | "argument" | "scale" | "targets"> & Pick<Suite, "against">;

@@ -6,10 +6,10 @@ import { type Evidence, evidenceOf, kindOfExitCode, type Outcome, statusOf } fro
 import { RUN_SUBJECT } from "../../model/verdict.ts";
 import { formatDuration } from "../../report/format.ts";
 import { detailedOutcome } from "../../report/run-result.ts";
-import type { Interruption } from "../../run/handed-in.ts";
+import type { Interruption } from "../../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type RunReport, runChild } from "./child.ts";
-import { trackedFigures } from "./figures.ts";
+import { trackedFigures } from "./metrics.ts";
 import { expectedMs, type Pair } from "./schedule.ts";
 
 export interface RunWanted {

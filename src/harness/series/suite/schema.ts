@@ -1,12 +1,12 @@
 import { z } from "zod";
 import { durationMistake, parseDurationMs } from "../../../base/duration.ts";
-import type { Acceptance } from "../../model/night.ts";
+import type { Acceptance } from "../../model/suite-run.ts";
+import { parseAsWanted } from "../../plan/coerce.ts";
 import { duration } from "../../plan/duration.ts";
 import { mistakesOf } from "../../plan/issues.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import { parseTarget, targetMistake } from "../../plan/target.ts";
 import type { PlanText } from "../../plan/text.ts";
-import { parseAsWanted } from "../../plan/wanted.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../compare/schedule.ts";
 import type { KnownFailure, Part } from "./suite.ts";
 

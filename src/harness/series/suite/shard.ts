@@ -1,5 +1,5 @@
 /** Spreads a suite over several machines. */
-import type { Shard } from "../../model/night.ts";
+import type { Shard } from "../../model/suite-run.ts";
 import type { Suite } from "./suite.ts";
 
 export const ALONE: Shard = { index: 1, of: 1 };

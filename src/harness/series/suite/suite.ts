@@ -1,5 +1,5 @@
-import type { Acceptance } from "../../model/night.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { Acceptance } from "../../model/suite-run.ts";
 
 /**
  * What a run is there for, in the order of a night. `before` and `after`: the machine's own check, with one fixed build. `mustFail`: a

@@ -1,8 +1,8 @@
 /** Hands a suite's thresholds to its plans. Those that refer to the baseline stay with the suite, which has the history. */
 import { nearest } from "../../../base/nearest.ts";
-import { knownFigures } from "../../figures/known.ts";
-import { parseThreshold, refersToBaseline } from "../../figures/thresholds.ts";
-import type { BaselineThreshold } from "../../model/night.ts";
+import { knownFigures } from "../../metrics/known.ts";
+import { parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
+import type { BaselineThreshold } from "../../model/suite-run.ts";
 import type { Part, Suite, SuitePlan } from "./suite.ts";
 
 /** A threshold that does not parse, or whose metric no plan has: its place in the list, and why. */

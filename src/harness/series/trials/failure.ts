@@ -1,5 +1,5 @@
-import { saysNotChanged } from "../../faults/membership.ts";
-import { saysNotBack } from "../../faults/rolling.ts";
+import { saysNotChanged } from "../../faults/members/membership.ts";
+import { saysNotBack } from "../../faults/members/rolling.ts";
 import type { Verdict } from "../../model/verdict.ts";
 
 /** The promise by whose name a finding begins, where a check has several: "Ordered: watcher 3 on n1 ...". */

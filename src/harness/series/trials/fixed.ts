@@ -1,5 +1,5 @@
+import { CLEAN_RUNS_MAX, cleanRunsNeeded, mayStillHide, type Rate, runsToSee } from "../../stats/binomial.ts";
 import type { Failure } from "./failure.ts";
-import { CLEAN_RUNS_MAX, cleanRunsNeeded, mayStillHide, type Rate, runsToSee } from "./statistics.ts";
 import { SILENT_MAX, type Trial } from "./trial.ts";
 
 export interface FixedOptions {

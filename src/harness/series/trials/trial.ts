@@ -1,6 +1,6 @@
 import type { Plan } from "../../model/plan.ts";
+import { DECIDING_RUNS_MAX, decide, type Rate } from "../../stats/binomial.ts";
 import type { Failure } from "./failure.ts";
-import { DECIDING_RUNS_MAX, decide, type Rate } from "./statistics.ts";
 
 /** What one run of a plan showed. */
 export interface Trial {

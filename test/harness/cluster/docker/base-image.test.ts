@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
-import { ImageError, type ImageOptions } from "../../../../src/harness/cluster/docker/image.ts";
-import { ensureBase } from "../../../../src/harness/cluster/docker/images.ts";
+import { ensureBase } from "../../../../src/harness/cluster/docker/images/images.ts";
+import { ImageError, type ImageOptions } from "../../../../src/harness/cluster/docker/images/model.ts";
 
 const PUBLIC = "node:20-bookworm-slim";
 const LOCAL = "faultline-base:local";

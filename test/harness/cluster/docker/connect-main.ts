@@ -1,5 +1,5 @@
 /** Finds the engine as a run does, and prints what it has found: a process knows one engine. */
-import { connectEngine } from "../../../../src/harness/cluster/docker/engine.ts";
+import { connectEngine } from "../../../../src/harness/cluster/docker/engine/engine.ts";
 
 const before = JSON.stringify(process.env);
 const { url, address, dockerode, environment } = await connectEngine(process.env);

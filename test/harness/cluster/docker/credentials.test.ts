@@ -4,8 +4,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import Dockerode from "dockerode";
-import { registryOf } from "../../../../src/harness/cluster/docker/credentials.ts";
-import { pullImage } from "../../../../src/harness/cluster/docker/image-engine.ts";
+import { registryOf } from "../../../../src/harness/cluster/docker/engine/credentials.ts";
+import { pullImage } from "../../../../src/harness/cluster/docker/images/build.ts";
 import { temporaryDirectory } from "../support.ts";
 import { mockEngine } from "./mock-engine.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { networkInterfaces } from "node:os";
 import { test } from "node:test";
-import { publishedAddress } from "../../../../src/harness/cluster/docker/engine.ts";
+import { publishedAddress } from "../../../../src/harness/cluster/docker/engine/engine.ts";
 
 test("an engine at any address of this machine's own publishes on 127.0.0.1, as one within the same container does", async () => {
   // Those of one link alone are no address without its name.

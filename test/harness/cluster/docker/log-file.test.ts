@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { PassThrough, type Writable } from "node:stream";
 import { test } from "node:test";
 import type Dockerode from "dockerode";
-import type { EngineContainer } from "../../../../src/harness/cluster/docker/engine.ts";
+import type { EngineContainer } from "../../../../src/harness/cluster/docker/engine/engine.ts";
 import { LogFile } from "../../../../src/harness/cluster/docker/log-file.ts";
 import { temporaryDirectory } from "../support.ts";
 

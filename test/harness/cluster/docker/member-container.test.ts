@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { type TestContext, test } from "node:test";
 import type { Timer } from "../../../../src/env/clock.ts";
-import type { EngineContainer } from "../../../../src/harness/cluster/docker/engine.ts";
+import type { EngineContainer } from "../../../../src/harness/cluster/docker/engine/engine.ts";
 import { LogFile } from "../../../../src/harness/cluster/docker/log-file.ts";
 import { MemberContainer } from "../../../../src/harness/cluster/docker/member-container.ts";
 import { eventually, temporaryDirectory } from "../support.ts";

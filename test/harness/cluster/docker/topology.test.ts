@@ -1,11 +1,11 @@
 /** The star of networks, and whose something in an engine is: without an engine. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readDeath } from "../../../../src/harness/cluster/docker/deaths.ts";
+import { readDeath } from "../../../../src/harness/cluster/docker/die-events.ts";
 import { abandoned, LABEL, labelsOf, type Owner, ownerOf } from "../../../../src/harness/cluster/docker/labels.ts";
 import { exitOf } from "../../../../src/harness/cluster/docker/member-container.ts";
 import { peerUrl, proxyAliases, proxySpecs, topologyOf } from "../../../../src/harness/cluster/docker/topology.ts";
-import { clientProxy, peerProxy } from "../../../../src/harness/cluster/network.ts";
+import { clientProxy, peerProxy } from "../../../../src/harness/cluster/proxies.ts";
 
 test("what a member dials for a peer arrives at the proxy of exactly that pair", () => {
   for (const count of [1, 2, 3, 5, 7]) {

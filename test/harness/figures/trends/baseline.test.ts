@@ -1,7 +1,7 @@
 /** False alarms and detection rates of the regression test, on seeded histories with the noise of a shared host. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BaselineTracker, type OpenRegression } from "../../../../src/harness/figures/trends/baseline.ts";
+import { BaselineTracker, type OpenRegression } from "../../../../src/harness/metrics/trends/baseline.ts";
 import { noisyHistory } from "./noise.ts";
 
 /** What is reported after each value. */

@@ -1,8 +1,8 @@
 /** Change points on generated series, each from its seed, looked at anew each night as an index is. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changePoints } from "../../../../src/harness/figures/trends/change-points.ts";
-import { studentTails } from "../../../../src/harness/figures/trends/student.ts";
+import { changePoints } from "../../../../src/harness/stats/change-points.ts";
+import { studentTails } from "../../../../src/harness/stats/student-t.ts";
 import { series } from "./noise.ts";
 
 const SERIES = 200;

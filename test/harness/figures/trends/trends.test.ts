@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Step, trendsOf } from "../../../../src/harness/figures/trends/trends.ts";
-import type { MachineProbe, Night, NightFigure, NightMachine } from "../../../../src/harness/model/night.ts";
+import { type Step, trendsOf } from "../../../../src/harness/metrics/trends/trends.ts";
+import type { MachineProbe, Night, NightFigure, NightMachine } from "../../../../src/harness/model/suite-run.ts";
 import { series } from "./noise.ts";
 
 const MACHINE: NightMachine = { cpu: "a CPU", cores: 2, node: "v20.19.0", filesystem: "ext4", probes: [] };

@@ -1,5 +1,5 @@
 import { Prng } from "../../../../src/base/prng.ts";
-import type { Night, NightFigure, NightRun } from "../../../../src/harness/model/night.ts";
+import type { Night, NightFigure, NightRun } from "../../../../src/harness/model/suite-run.ts";
 import { normal } from "../../figures/trends/noise.ts";
 
 const PLANS = [

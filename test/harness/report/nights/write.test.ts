@@ -4,9 +4,9 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFile
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
-import { appendNight, NIGHTS_FILE } from "../../../../src/harness/history/nights.ts";
-import type { Night } from "../../../../src/harness/model/night.ts";
-import { writeIndex } from "../../../../src/harness/report/nights/write.ts";
+import { appendNight, NIGHTS_FILE } from "../../../../src/harness/history/suite-history.ts";
+import type { Night } from "../../../../src/harness/model/suite-run.ts";
+import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
 import { HOSTILE } from "../example.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
 import { generatedNights } from "./generated.ts";

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { comparisonText } from "../../../../src/commands/compare-text.ts";
+import { comparisonText } from "../../../../src/commands/compare/text.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
 import type { Build, Comparison, Pair } from "../../../../src/harness/series/compare/comparison.ts";
 import { conclude, type Findings, isDecided } from "../../../../src/harness/series/compare/conclude.ts";

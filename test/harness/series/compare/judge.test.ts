@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
+import { changeOf, judgeChange, tailsOf } from "../../../../src/harness/series/compare/changes.ts";
 import type { Pair } from "../../../../src/harness/series/compare/comparison.ts";
 import { conclude, isDecided } from "../../../../src/harness/series/compare/conclude.ts";
-import { changeOf, judgeChange, tailsOf } from "../../../../src/harness/series/compare/judge.ts";
 import { BUDGET_MIN_MS, plannedLooks } from "../../../../src/harness/series/compare/schedule.ts";
 import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, normal, P50, P99, PUT_P50, pairOf } from "./simulated.ts";
 

@@ -1,7 +1,7 @@
 /** Simulated pairs of runs of the shipped plan `steady`, for tests of a comparison's decisions. */
 import type { Prng } from "../../../../src/base/prng.ts";
-import { loadPlan } from "../../../../src/commands/plan-file.ts";
-import type { FigureUnit } from "../../../../src/harness/model/figure.ts";
+import { loadPlan } from "../../../../src/commands/shared/plan-file.ts";
+import type { FigureUnit } from "../../../../src/harness/model/metric.ts";
 import type { Phase, Plan } from "../../../../src/harness/model/plan.ts";
 import type { Pair } from "../../../../src/harness/series/compare/comparison.ts";
 import type { Findings } from "../../../../src/harness/series/compare/conclude.ts";

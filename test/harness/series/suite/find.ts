@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import { PLAN_KINDS } from "../../../../src/commands/plan-file.ts";
-import { shippedFile } from "../../../../src/commands/shipped-plans.ts";
+import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
+import { shippedFile } from "../../../../src/commands/shared/shipped-plans.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import type { PlanFinder } from "../../../../src/harness/series/suite/parse.ts";
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readNights } from "../../../../src/harness/history/nights.ts";
-import { tooMany } from "../../../../src/harness/series/suite/keep.ts";
+import { readNights } from "../../../../src/harness/history/suite-history.ts";
+import { tooMany } from "../../../../src/harness/series/suite/retention.ts";
 import { PuppetNights, suiteOf } from "./puppet.ts";
 
 test("the oldest of what is too much goes: failures of one kind, and whatever goes past the size", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { machineText } from "../../../../src/harness/series/suite/machine.ts";
+import { machineText } from "../../../../src/harness/series/suite/host-probes.ts";
 import { PuppetNights, suiteOf } from "./puppet.ts";
 
 const SUITE = "name: own\nbudget: 10m\nmustFail: null\nreference: etcd@3.7.3\nplans: [steady]\n";

@@ -1,11 +1,11 @@
 /** A merge passes only on every shard of one suite run. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Night } from "../../../../src/harness/model/night.ts";
+import type { Night } from "../../../../src/harness/model/suite-run.ts";
 import type { Attempt } from "../../../../src/harness/series/suite/attempt.ts";
 import { mergeNights } from "../../../../src/harness/series/suite/merge.ts";
+import { seedOf } from "../../../../src/harness/series/suite/run-arguments.ts";
 import { parseShard, shareOf } from "../../../../src/harness/series/suite/shard.ts";
-import { seedOf } from "../../../../src/harness/series/suite/words.ts";
 import { type Fate, nights, suiteOf } from "./puppet.ts";
 
 const SUITE = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nsearch: [short]\n";

@@ -3,8 +3,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { readNights } from "../../../../src/harness/history/nights.ts";
-import type { Night } from "../../../../src/harness/model/night.ts";
+import { readNights } from "../../../../src/harness/history/suite-history.ts";
+import type { Night } from "../../../../src/harness/model/suite-run.ts";
 import fc from "../../../support/fast-check.ts";
 import { type Fate, type FateOf, nights, suiteOf } from "./puppet.ts";
 

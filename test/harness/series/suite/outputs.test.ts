@@ -1,7 +1,7 @@
 /** What other programs read of a night, with texts from a store that mean harm there. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nightResult } from "../../../../src/commands/suite-text.ts";
+import { nightResult } from "../../../../src/commands/suite/text.ts";
 import { annotationsOf } from "../../../../src/harness/report/github.ts";
 import { junitOf } from "../../../../src/harness/report/junit.ts";
 import { markdownOf } from "../../../../src/harness/report/markdown.ts";

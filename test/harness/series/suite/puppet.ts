@@ -3,17 +3,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
-import type { Shard } from "../../../../src/harness/model/night.ts";
 import { type Evidence, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
+import type { Shard } from "../../../../src/harness/model/suite-run.ts";
 import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../../../src/harness/model/verdict.ts";
 import type { Attempt } from "../../../../src/harness/series/suite/attempt.ts";
-import type { ProbeTimes } from "../../../../src/harness/series/suite/machine.ts";
-import { runNight } from "../../../../src/harness/series/suite/night.ts";
+import type { ProbeTimes } from "../../../../src/harness/series/suite/host-probes.ts";
 import type { DecidedNight } from "../../../../src/harness/series/suite/outcome.ts";
 import { parseSuite } from "../../../../src/harness/series/suite/parse.ts";
 import type { RunWanted } from "../../../../src/harness/series/suite/run-once.ts";
 import { ALONE } from "../../../../src/harness/series/suite/shard.ts";
 import type { Suite } from "../../../../src/harness/series/suite/suite.ts";
+import { runNight } from "../../../../src/harness/series/suite/suite-run.ts";
 import { findShipped } from "./find.ts";
 
 /** What became of a run, for a test to say; the rest is that of a run that passed. */

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { cpSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { readNights } from "../../../../src/harness/history/nights.ts";
-import type { Night } from "../../../../src/harness/model/night.ts";
-import { writeIndex } from "../../../../src/harness/report/nights/write.ts";
+import { readNights } from "../../../../src/harness/history/suite-history.ts";
+import type { Night } from "../../../../src/harness/model/suite-run.ts";
+import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
 import { historyEvidence } from "../../../../src/harness/series/suite/against-history.ts";
 import { mergeNights } from "../../../../src/harness/series/suite/merge.ts";
 import { nights } from "./puppet.ts";

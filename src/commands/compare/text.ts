@@ -1,0 +1,41 @@
+/** What `faultline compare` prints. */
+import { evidenceOf } from "../../harness/model/outcome.ts";
+import { formatDuration, formatRate } from "../../harness/report/format.ts";
+import type { Calibration } from "../../harness/series/compare/calibration.ts";
+import type { Comparison } from "../../harness/series/compare/comparison.ts";
+import { buildTexts, changeCells, mainOthers, namesOf, signed, syncText } from "../../harness/series/compare/text.ts";
+import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
+import { formatTable } from "../shared/table.ts";
+
+/** The outcome with its cause first, then its evidence, the builds and the metrics. */
+export function comparisonText(comparison: Comparison, page: string): string {
+  const { a, b, judged, pairs, headline, outcome, command, tookMs } = comparison;
+  const [names, builds] = [namesOf(comparison), buildTexts(comparison)];
+  const rows = [...judged.filter((one) => one.pairs > 0), ...mainOthers(comparison)].map(changeCells);
+  // Every summary here can be read without its subject.
+  const evidence = evidenceOf(outcome).map((one) => ({ ...one, subject: "" }));
+  return [
+    statusLine(outcome, headline),
+    ...evidenceLines(evidence),
+    ...(outcome.reasons[0]?.details ?? []).map((line) => `    ${line}`),
+    "",
+    ...[a, b].flatMap((build, i) => [`${names[i]}: ${builds[i]}`, `  syncs    ${syncText(build)}`]),
+    ...(rows.length === 0 ? [] : ["", formatTable([["", ...names, "change", "interval"], ...rows])]),
+    "",
+    ...(pairs.length === 0
+      ? []
+      : [`${pairs.length} pairs at ${formatRate(comparison.ratePerSecond)} in ${formatDuration(tookMs * 1e6)}`]),
+    `report   ${page}`,
+    `repeat   ${command}`,
+  ].join("\n");
+}
+
+/** What `--calibrate` prints. */
+export function calibrationText({ rounds, spread, planted, smallestLimit, found }: Calibration): string {
+  const percent = (share: number): string => `${(share * 100).toFixed(1)} %`;
+  return [
+    `spread            ${percent(spread)}: how much two runs of one build differ in CPU a request, over ${rounds} rounds`,
+    `smallest limit    ${percent(smallestLimit)}: what a comparison of 15 minutes clears an unchanged build of, 9 times in 10`,
+    `a tenth more CPU  was measured as ${signed(planted)}; ${found.toFixed(0)} of 100 such comparisons find it at a limit of 5 %`,
+  ].join("\n");
+}

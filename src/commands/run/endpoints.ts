@@ -1,0 +1,108 @@
+import { isIPv4 } from "node:net";
+import type { Credentials } from "../../client/credentials.ts";
+import { readCaFile, readPemFile } from "../../env/node/pem.ts";
+import { tlsStreams } from "../../env/node/streams-tls.ts";
+import { ABILITIES } from "../../harness/model/capabilities.ts";
+import type { Plan, Target } from "../../harness/model/plan.ts";
+import { parseTarget } from "../../harness/plan/target.ts";
+import type { Access } from "../../harness/run/launch.ts";
+import { needing } from "../../harness/run/requirements.ts";
+import { CommandError } from "../shared/exit.ts";
+
+const PASSWORD_VARIABLE = "ETCDCTL_PASSWORD";
+
+/** Of `faultline run`: how to reach members that run already, named as etcdctl names it. */
+export interface AccessOptions {
+  readonly cacert?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  /** NAME or NAME:PASSWORD. */
+  readonly user?: string;
+  readonly yes?: true;
+  /** Not for endpoints: these say how members are launched. */
+  readonly runtime?: string;
+  readonly proxy?: string;
+}
+
+/** The target that `--target` names. With a TLS option, an endpoint without a scheme is https. Throws `CommandError`. */
+export function targetOf(text: string, { cacert, cert, key }: AccessOptions): Target {
+  const target = parseTarget(text, (cacert ?? cert ?? key) === undefined ? "http" : "https");
+  if (target !== null) return target;
+  throw new CommandError("--cacert, --cert and --key are for https endpoints: write https://HOST:PORT");
+}
+
+/**
+ * Keys, certificates and the user for a plan's endpoints. Throws `CommandError` when the plan, the addresses and the options do not go
+ * together, before anything is touched.
+ */
+export function accessOf(plan: Plan, options: AccessOptions, environment: NodeJS.ProcessEnv = process.env): Access {
+  const { target } = plan;
+  const given = (["cacert", "cert", "key", "user", "yes"] as const).filter((name) => options[name] !== undefined);
+  if (target.kind !== "endpoints") {
+    if (given.length === 0) return { tls: {} };
+    throw new CommandError(`--${given[0]} is for a target of endpoints: --target endpoints=HOST:PORT,...`);
+  }
+  const launching = (["runtime", "proxy"] as const).find((name) => options[name] !== undefined);
+  if (launching !== undefined)
+    throw new CommandError(`--${launching} is for members that faultline launches: these endpoints run already`);
+  const beyond = needing("own-cluster", plan);
+  if (beyond.length > 0)
+    throw new CommandError(
+      `plan ${plan.name} is not for endpoints: it asks for ${beyond.join(" and ")}, and that takes ${ABILITIES["own-cluster"]}; name a plan without, for example steady`,
+    );
+  const secure = target.endpoints.every((endpoint) => endpoint.startsWith("https:"));
+  const secret = given.find((name) => name !== "yes" && name !== "user");
+  if (!secure && secret !== undefined)
+    throw new CommandError(`--${secret} is for https endpoints: write https://HOST:PORT`);
+  const far = target.endpoints.find((endpoint) => !isLoopback(new URL(endpoint).hostname));
+  if (far !== undefined && options.yes !== true)
+    throw new CommandError(`${far} is not this machine: --yes says that it may be put under load`);
+  if ((options.cert === undefined) !== (options.key === undefined))
+    throw new CommandError("--cert and --key belong together");
+  const pem = {
+    ...(options.cacert === undefined ? {} : { ca: read("cacert", options.cacert) }),
+    ...(options.cert === undefined ? {} : { cert: read("cert", options.cert) }),
+    ...(options.key === undefined ? {} : { key: read("key", options.key) }),
+  };
+  const user = userOf(options, environment);
+  try {
+    if (secure) tlsStreams(pem);
+    return { tls: pem, ...(user === null ? {} : { user }) };
+  } catch (error) {
+    throw new CommandError(`--cacert, --cert or --key is not what TLS needs: ${(error as Error).message}`);
+  }
+}
+
+/** Whom `--user` names, if it is there. The password may also come from etcdctl's variable, which no list of processes shows. */
+function userOf({ user }: AccessOptions, environment: NodeJS.ProcessEnv): Credentials | null {
+  if (user === undefined) return null;
+  const [username, ...rest] = user.split(":") as [string, ...string[]];
+  const password = rest.length > 0 ? rest.join(":") : environment[PASSWORD_VARIABLE];
+  if (username === "" || password === undefined)
+    throw new CommandError(`--user is NAME:PASSWORD, or NAME with the password in ${PASSWORD_VARIABLE}`);
+  return { username, password };
+}
+
+/** The options as they were given, for the command that repeats the run: without a password, since reports are shown. */
+export function accessArguments(options: AccessOptions): readonly string[] {
+  const files = (["cacert", "cert", "key"] as const).flatMap((name) => {
+    const file = options[name];
+    return file === undefined ? [] : [`--${name}`, file];
+  });
+  const user = options.user === undefined ? [] : ["--user", options.user.split(":")[0] as string];
+  return [...files, ...user, ...(options.yes === true ? ["--yes"] : [])];
+}
+
+function read(option: "cacert" | "cert" | "key", file: string): string {
+  try {
+    return option === "cacert" ? readCaFile(file) : readPemFile(file);
+  } catch (error) {
+    const { message } = error as Error;
+    throw new CommandError(`--${option} ${message.startsWith(`${file}: `) ? "" : `${file}: `}${message}`);
+  }
+}
+
+/** Of a URL's host: IPv6 in brackets and in its shortest form. A name other than localhost may lead anywhere. */
+function isLoopback(host: string): boolean {
+  return host === "localhost" || host === "[::1]" || (isIPv4(host) && host.startsWith("127."));
+}

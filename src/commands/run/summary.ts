@@ -1,0 +1,118 @@
+import { labelledBuildText } from "../../harness/model/build.ts";
+import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
+import { evidenceOf } from "../../harness/model/outcome.ts";
+import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
+import type { Verdict } from "../../harness/model/verdict.ts";
+import {
+  formatCount,
+  formatDuration,
+  formatMicros,
+  formatRate,
+  formatShare,
+  WITHHELD,
+} from "../../harness/report/format.ts";
+import { indicativeText } from "../../harness/report/indicative-text.ts";
+import { classIn, type StretchRow, stretchDetails, stretchRows } from "../../harness/report/intervals.ts";
+import type { LeaseEvidence } from "../../harness/report/lease-evidence.ts";
+import { silenceText } from "../../harness/report/unresponsive-text.ts";
+import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
+import { formatTable, paint } from "../shared/table.ts";
+import { leaseLines } from "./lease-text.ts";
+
+/** The outcome, phases that got few responses, and a line for each piece of evidence. */
+export function verdictLines({ outcome, headline, silentPhases = [] }: Verdict): string[] {
+  const silences = silentPhases.map((phase) => paint(`  ${silenceText(phase)}`, "yellow"));
+  return [`VERDICT ${statusLine(outcome, headline)}`, ...silences, ...evidenceLines(evidenceOf(outcome))];
+}
+
+/** What a run prints at its end. */
+export function summaryText(
+  samples: Samples,
+  verdict: Verdict,
+  leases: LeaseEvidence | null,
+  reportPath: string,
+): string {
+  const stretches = stretchRows(samples);
+  const classes = classesOf(stretches);
+  const isWatched = stretches.some(({ watchDelivery }) => watchDelivery.count > 0);
+  const build = labelledBuildText(samples.environment);
+  const columns = ["", ...classes.map((one) => OPERATIONS[one].label), isWatched ? "watch delivery" : ""];
+  return [
+    ...verdictLines(verdict),
+    "",
+    formatTable([columns, ...stretches.flatMap((row) => rowsOf(row, classes))]),
+    "",
+    ...outageLines(samples),
+    ...stalenessLines(verdict),
+    ...(leases === null ? [] : leaseLines(leases)),
+    ...samples.environment.warnings.map((text) => `warning  ${text}`),
+    ...indicativeLines(samples),
+    ...(build === null ? [] : [`build    ${build}`]),
+    `report   ${reportPath}`,
+    `repeat   ${samples.command}`,
+  ].join("\n");
+}
+
+/** Those with a column. For writes stand puts, or where there are none transactions that put. */
+function classesOf(rows: readonly StretchRow[]): readonly OperationClass[] {
+  const has = (one: OperationClass): boolean => rows.some((row) => classIn(row, one) !== undefined);
+  const write = !has("put") && has("update") ? "update" : "put";
+  return (["get-linearizable", "get-serializable", "range", "connect", write] as const).filter(has);
+}
+
+function rowsOf(row: StretchRow, classes: readonly OperationClass[]): string[][] {
+  const { watchDelivery: delivery, loop, serverCpuMicrosPerOperation: cpu } = row;
+  const line = (label: string, cell: (summary: ClassSummary) => string, watch = ""): string[] => [
+    label,
+    ...classes.map((one) => {
+      const summary = classIn(row, one);
+      return summary === undefined ? "" : cell(summary);
+    }),
+    watch,
+  ];
+  const watched = (ns: number | null): string => (delivery.count === 0 ? "" : formatDuration(ns));
+  const quantiles = [
+    line("  p50", (one) => formatDuration(one.latency.p50Ns), watched(delivery.p50Ns)),
+    line("  p99", (one) => formatDuration(one.latency.p99Ns), watched(delivery.p99Ns)),
+    line("  p99.9", (one) => formatDuration(one.latency.p999Ns), watched(delivery.p999Ns)),
+  ].filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== WITHHELD));
+  const unanswered = ({ ok, failed, unknown }: ClassSummary): string =>
+    formatShare(failed + unknown, ok + failed + unknown);
+  return [
+    line(
+      `${row.name} (${stretchDetails(row)})`,
+      (one) => formatRate(one.perSecond),
+      delivery.count === 0 ? "" : formatCount(delivery.count),
+    ),
+    ...(cpu === null ? [] : [["  server CPU a request", formatMicros(cpu), ...classes.map(() => "")]]),
+    ...(loop === "closed" ? [] : [...quantiles, line("  not answered", unanswered)]),
+  ];
+}
+
+function outageLines(samples: Samples): string[] {
+  if (samples.outage === null) return [];
+  const { startNs, endNs } = samples.outage;
+  return [
+    `outage   ${formatDuration(endNs - startNs)} without an acknowledged write, from ${(startNs / 1e9).toFixed(1)} s`,
+  ];
+}
+
+function stalenessLines(verdict: Verdict): string[] {
+  return verdict.staleness
+    .filter((one) => one.stale > 0 && one.window === "during")
+    .map(
+      (one) =>
+        `stale    ${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} during the fault, ` +
+        `at worst ${formatDuration(one.worstNs)} and ${formatCount(one.worstRevisions)} revisions behind`,
+    );
+}
+
+function indicativeLines(samples: Samples): string[] {
+  const indicative = indicativeText(samples);
+  return [
+    ...(indicative === null ? [] : [`note     ${indicative}`]),
+    ...(samples.unsent > 0
+      ? [`note     ${formatCount(samples.unsent)} operations were due but not sent: too many in flight`]
+      : []),
+  ];
+}

@@ -1,0 +1,35 @@
+/** An outcome in the terminal. */
+import { type Evidence, type Outcome, type Status, statusOf } from "../../harness/model/outcome.ts";
+import { paint } from "./table.ts";
+
+const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow" } as const satisfies Record<Status, string>;
+
+/** "FAIL  n2 crashed": the first line of every result. */
+export function statusLine({ status }: Outcome, headline: string): string {
+  return `${paint(status, COLOURS[status])}  ${headline}`;
+}
+
+/** An indented line for each piece of evidence: its status, subject and summary. */
+export function evidenceLines(evidence: readonly Evidence[]): string[] {
+  const rows = evidence.map(({ subject, kind, summary }) => {
+    const isNote = kind === "known" || kind === "warning";
+    return {
+      word: isNote ? kind.toUpperCase() : statusOf(kind),
+      colour: isNote ? "yellow" : COLOURS[statusOf(kind)],
+      // Most summaries name their subject; a column for it would say it twice.
+      text: mentions(summary, bare(subject)) ? summary : `${bare(subject)}: ${summary}`,
+    } as const;
+  });
+  const width = rows.reduce((most, { word }) => Math.max(most, word.length), 0);
+  return rows.map(({ word, colour, text }) => `  ${paint(word.padEnd(width), colour)}  ${text}`);
+}
+
+/** As a whole word: "1 watcher" does not name the check "watch". */
+function mentions(summary: string, name: string): boolean {
+  const [, ...following] = summary.toLowerCase().split(name.toLowerCase());
+  return following.some((text) => !/^[a-z]/.test(text));
+}
+
+function bare(subject: string): string {
+  return subject.replace(/^(check|threshold) /, "");
+}

@@ -1,0 +1,156 @@
+/** Publishes a command's outcome wherever the options ask: terminal or JSON, JUnit, Markdown and GitHub annotations. */
+import { appendFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { parseArgs } from "node:util";
+import type { Command } from "commander";
+import { makeDirectories } from "../../env/node/directories.ts";
+import {
+  decideOutcome,
+  type Evidence,
+  type EvidenceKind,
+  mapEvidence,
+  type Outcome,
+  withEvidence,
+} from "../../harness/model/outcome.ts";
+import { annotationsOf } from "../../harness/report/github.ts";
+import { junitOf } from "../../harness/report/junit.ts";
+import { codeBlock, markdownOf } from "../../harness/report/markdown.ts";
+import { CommandError } from "./exit.ts";
+import { print } from "./print.ts";
+import { printable } from "./printable.ts";
+
+/** Where results go besides the terminal and the run's folder. */
+export interface OutputOptions {
+  readonly junit?: string;
+  readonly markdown?: string;
+  readonly github?: true;
+  readonly json?: true;
+}
+
+/** What the files and annotations are made of. */
+export interface Summary {
+  /** The JUnit test suite's name: a run's, a suite's or the command's. */
+  readonly name: string;
+  readonly outcome: Outcome;
+  /** One line that starts with the cause; the status is put before it. */
+  readonly headline: string;
+  /** Repeats the whole command. It is added to each reason's details. */
+  readonly command?: string;
+  /** Markdown that follows the outcome: tables of metrics. */
+  readonly markdown?: string;
+}
+
+export interface CommandResult extends Summary {
+  /** For the terminal. */
+  readonly text: string;
+  /** For `--json`; `outcome` is added to it. */
+  readonly json: object;
+}
+
+/**
+ * Adds `--junit`, `--markdown` and `--github`. Before the command starts, its files are written as "did not finish":
+ * an unwritable path fails early, and a killed process leaves neither an empty file nor an earlier run's pass.
+ */
+export function addOutputOptions(command: Command): Command {
+  return command
+    .option("--junit <file>", "write the outcome as JUnit XML")
+    .option("--markdown <file>", "write the outcome as Markdown, for a pull request")
+    .option("--github", "print annotations and write a job summary; on by default in GitHub Actions")
+    .hook("preAction", () => {
+      const unfinished = summaryOfError(command.name(), "inconclusive", "faultline did not finish");
+      const [error] = writeFiles(unfinished, command.opts<OutputOptions>());
+      if (error !== undefined) throw new CommandError(error);
+    });
+}
+
+/** The output options of a command line, even one that the command's own parser has refused. */
+export function outputOptionsIn(argv: readonly string[]): OutputOptions {
+  const file = { type: "string" } as const;
+  const { values } = parseArgs({ args: [...argv], strict: false, options: { junit: file, markdown: file } });
+  const { junit, markdown, github, json } = values;
+  return {
+    ...(typeof junit === "string" ? { junit } : {}),
+    ...(typeof markdown === "string" ? { markdown } : {}),
+    ...(github === true ? { github } : {}),
+    ...(json === true ? { json } : {}),
+  };
+}
+
+/**
+ * Writes the result everywhere and returns the exit code. An output that cannot be written is reported on stderr and
+ * turns a pass into exit code 69, but never hides a failure.
+ */
+export async function publishResult(result: CommandResult, options: OutputOptions): Promise<number> {
+  const errors = writeFiles(result, options);
+  const outcome = (): Outcome => withEvidence(result.outcome, errors.map(outputError));
+  try {
+    await print(options.json ? JSON.stringify({ ...result.json, outcome: outcome() }, null, 2) : result.text);
+  } catch (error) {
+    errors.push((error as Error).message);
+  }
+  for (const error of errors) console.error(printable(error));
+  const [first] = errors;
+  const headline = first !== undefined && result.outcome.status === "PASS" ? first : result.headline;
+  const published = { ...result, headline, outcome: outcome() };
+  if (first !== undefined) writeFiles(published, options);
+  announce(published, options);
+  return published.outcome.exitCode;
+}
+
+/** Publishes the end of a command that has no result. Synchronous, so that it can run while the process exits. */
+export function publishError(name: string, kind: EvidenceKind, message: string, options: OutputOptions): void {
+  const summary = summaryOfError(name, kind, message);
+  // The error that ended the command has been printed; one about these files would only bury it.
+  writeFiles(summary, options);
+  announce(summary, options);
+  const { outcome, headline } = summary;
+  if (options.json) console.log(printable(JSON.stringify({ exitCode: outcome.exitCode, headline, outcome }, null, 2)));
+}
+
+function summaryOfError(name: string, kind: EvidenceKind, message: string): Summary {
+  const [headline = "", ...details] = message.split("\n");
+  const evidence = { subject: name, kind, summary: headline, details, durationMs: performance.now() };
+  return { name, headline, outcome: decideOutcome([name], [evidence]) };
+}
+
+function outputError(summary: string): Evidence {
+  return { subject: "output", kind: "environment", summary };
+}
+
+/** Returns a line for each file that could not be written. */
+function writeFiles(summary: Summary, { junit, markdown }: OutputOptions): string[] {
+  return [
+    ...(junit === undefined ? [] : write(junit, junitOf(summary.name, withCommand(summary)))),
+    ...(markdown === undefined ? [] : write(markdown, markdownText(summary))),
+  ];
+}
+
+function announce(summary: Summary, { github }: OutputOptions): void {
+  if (github !== true && process.env["GITHUB_ACTIONS"] !== "true") return;
+  // The runner reads commands from both streams, and stdout may be JSON.
+  for (const line of annotationsOf(withCommand(summary))) console.error(line);
+  const file = process.env["GITHUB_STEP_SUMMARY"] ?? "";
+  // The job summary is a convenience: losing it does not change the outcome that has just been published.
+  if (file !== "")
+    for (const error of write(file, markdownText(summary), appendFileSync)) console.error(printable(error));
+}
+
+function withCommand({ outcome, command }: Summary): Outcome {
+  if (command === undefined) return outcome;
+  return mapEvidence(outcome, (one) => ({ ...one, details: [...(one.details ?? []), `repeat: ${command}`] }));
+}
+
+function markdownText({ headline, outcome, markdown, command }: Summary): string {
+  const parts = [markdownOf(headline, outcome), markdown, command === undefined ? undefined : codeBlock(command)];
+  return `${parts.filter((part) => part !== undefined && part !== "").join("\n\n")}\n`;
+}
+
+function write(file: string, text: string, how: (file: string, text: string) => void = writeFileSync): string[] {
+  try {
+    makeDirectories(dirname(file));
+    how(file, text);
+    return [];
+  } catch (error) {
+    return [`${file} cannot be written: ${(error as Error).message}`];
+  }
+}

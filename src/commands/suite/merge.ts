@@ -1,0 +1,84 @@
+/** `faultline merge`. */
+import { cpSync, existsSync, realpathSync } from "node:fs";
+import { join } from "node:path";
+import type { Command } from "commander";
+import { appendNight, readNights } from "../../harness/history/suite-history.ts";
+import type { Night, NightRun } from "../../harness/model/suite-run.ts";
+import { writeIndex } from "../../harness/report/dashboard/write.ts";
+import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
+import { nightFiles } from "../../harness/series/suite/journal.ts";
+import { mergeNights } from "../../harness/series/suite/merge.ts";
+import { CommandError } from "../shared/exit.ts";
+import { parseTime } from "../shared/option-values.ts";
+import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { nightResult } from "./text.ts";
+
+interface MergeOptions extends OutputOptions {
+  readonly out: string;
+  /** Milliseconds. */
+  readonly maxAge?: number;
+}
+
+const HOUR_MS = 3_600_000;
+/** Well under a day, so that yesterday's result cannot stand in for a shard that failed to report. */
+const MAX_AGE_DEFAULT_MS = 12 * HOUR_MS;
+const MAX_AGE_MAX_MS = 8760 * HOUR_MS;
+
+/** `faultline merge <folders>`: combines the last suite run of each shard's folder, and adds the result to the history. */
+export function addMerge(program: Command, exit: (code: number) => void): void {
+  addOutputOptions(program.command("merge"))
+    .argument("<reports...>", "folders that `faultline suite --shard i/n` wrote, one for each shard")
+    .option("--out <dir>", "where the merged folder and the history go", "reports")
+    .option("--max-age <time>", "a shard that ended longer ago is stale (default: 12h)", (text) =>
+      parseTime(text, 1000, MAX_AGE_MAX_MS, "the age is 1s to 8760h"),
+    )
+    .option("--json", "print the merged suite run as JSON instead of the table")
+    .action(async (folders: readonly string[], options: MergeOptions) => exit(await run(folders, options)));
+}
+
+async function run(folders: readonly string[], options: MergeOptions): Promise<number> {
+  const { out, maxAge: maxAgeMs = MAX_AGE_DEFAULT_MS } = options;
+  const found = folders.map((folder) => ({ folder, last: lastNight(folder) }));
+  const [first] = found as [(typeof found)[number]];
+  const places = found.map(({ folder }) => realpathSync(folder));
+  for (const [i, { folder, last }] of found.entries()) {
+    if (places.indexOf(places[i] as string) < i) throw new CommandError(`${folder} stands here twice`);
+    if (last.suite !== first.last.suite || last.faultlineVersion !== first.last.faultlineVersion)
+      throw new CommandError(`${folder}: ${nameOf(last)}, and ${first.folder} has ${nameOf(first.last)}`);
+  }
+  checkReportsDir(out);
+  const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
+  const shards = found.map(({ folder, last }, i) => {
+    const runs = last.runs.map((one) => withReport(one, folder, last, out, join(name, `machine-${i + 1}`)));
+    return { folder, night: { ...last, runs }, unfinished: unfinishedAfter(last, folder) };
+  });
+  const night = mergeNights(shards, { name, now: new Date(), maxAgeMs, history: readNights(out).nights });
+  appendNight(out, night);
+  writeIndex(out);
+  return await publishResult(nightResult(night, out), options);
+}
+
+/** A suite run that was killed or interrupted is not in the history, whose last line is then an older result. */
+function unfinishedAfter({ suite, startedAt }: Night, folder: string): string | null {
+  return nightFiles(folder, suite).find(({ header }) => header.startedAt > startedAt)?.night ?? null;
+}
+
+function lastNight(folder: string): Night {
+  const last = readNights(folder).nights.at(-1);
+  if (last === undefined) throw new CommandError(`${folder}: no night has ended there; name a folder of reports`);
+  return last;
+}
+
+function nameOf({ suite, faultlineVersion }: Night): string {
+  return `a night of ${suite} by faultline ${faultlineVersion}`;
+}
+
+/** Copies what a machine kept of a run, and says where it lies now. */
+function withReport(run: NightRun, from: string, { night }: Night, out: string, into: string): NightRun {
+  const { report } = run;
+  const folder = report === null ? null : report.split("/").slice(0, -1).join("/");
+  if (report === null || folder === null || !existsSync(join(from, report))) return { ...run, report: null };
+  const place = join(into, folder.slice(night.length + 1));
+  cpSync(join(from, folder), join(out, place), { recursive: true });
+  return { ...run, report: join(place, report.slice(folder.length + 1)) };
+}

@@ -1,0 +1,127 @@
+/**
+ * Linearizable reads (D4): those of one turn share a ReadIndex round, and do not wait for the rounds before it. A read runs when this
+ * member has applied up to its round's index; a round that could not be confirmed is asked for again, for a read does no harm twice.
+ */
+import { assert } from "../../base/assert.ts";
+import type { LogIndex } from "../../base/ids.ts";
+import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
+import type { MemberDecisions } from "./mutation-points.ts";
+
+/** Null: read now. */
+export type ReadTurn = (refusal: EtcdError | null) => void;
+
+interface Waiting {
+  readonly turn: ReadTurn;
+  readonly deadlineMs: number;
+}
+
+interface Round {
+  readonly id: number;
+  reads: readonly Waiting[];
+}
+
+interface Confirmed {
+  readonly index: LogIndex;
+  readonly reads: readonly Waiting[];
+}
+
+const WAITING_MAX = 50_000;
+/** Rounds under way. When there are as many, reads gather until one is over. */
+const ROUNDS_MAX = 16;
+
+export class Reads {
+  readonly #timeoutMs: number;
+  readonly #decisions: MemberDecisions;
+  /** In order of deadline, as everywhere here. */
+  #gathering: Waiting[] = [];
+  /** Ascending. */
+  #rounds: Round[] = [];
+  #newestRound = 0;
+  #confirmed: Confirmed[] = [];
+  #size = 0;
+  /** A round was dropped: the next begins with the next tick, not in a circle. */
+  #resting = false;
+
+  constructor(timeoutMs: number, decisions: MemberDecisions) {
+    this.#timeoutMs = timeoutMs;
+    this.#decisions = decisions;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  add(nowMs: number, turn: ReadTurn): void {
+    if (this.#size >= WAITING_MAX) {
+      turn(ETCD_ERRORS.tooManyRequests);
+      return;
+    }
+    this.#size++;
+    this.#gathering.push({ turn, deadlineMs: nowMs + this.#timeoutMs });
+  }
+
+  /** The id of a round to ask the core for; null when none is due. Only while there is a leader to ask. */
+  begin(): number | null {
+    if (this.#rounds.length >= ROUNDS_MAX || this.#gathering.length === 0 || this.#resting) return null;
+    this.#newestRound++;
+    this.#rounds.push({ id: this.#newestRound, reads: this.#gathering });
+    this.#gathering = [];
+    return this.#newestRound;
+  }
+
+  confirmed(id: number, index: LogIndex): void {
+    const round = this.#takeRound(id);
+    this.#confirmed.push({ index, reads: round });
+  }
+
+  dropped(id: number): void {
+    // Rounds are dropped together, the oldest first.
+    this.#gathering = [...this.#takeRound(id), ...this.#gathering].sort((a, b) => a.deadlineMs - b.deadlineMs);
+    this.#resting = true;
+  }
+
+  /** Runs the reads whose index is applied. */
+  applied(index: LogIndex): void {
+    while (this.#confirmed.length > 0 && this.#decisions.mayRead((this.#confirmed[0] as Confirmed).index, index))
+      this.#answer((this.#confirmed.shift() as Confirmed).reads, null);
+  }
+
+  /** Once a tick, and when a leader was found: what was dropped may be asked for again. */
+  retry(): void {
+    this.#resting = false;
+  }
+
+  expire(nowMs: number): void {
+    const late: Waiting[] = [];
+    const keep = (reads: readonly Waiting[]): readonly Waiting[] => {
+      if (reads.length === 0 || (reads[0] as Waiting).deadlineMs > nowMs) return reads;
+      const end = reads.findIndex((read) => read.deadlineMs > nowMs);
+      late.push(...(end === -1 ? reads : reads.slice(0, end)));
+      return end === -1 ? [] : reads.slice(end);
+    };
+    this.#confirmed = this.#confirmed.map(({ index, reads }) => ({ index, reads: keep(reads) }));
+    for (const round of this.#rounds) round.reads = keep(round.reads);
+    this.#gathering = [...keep(this.#gathering)];
+    this.#answer(late, ETCD_ERRORS.timeout);
+  }
+
+  stop(): void {
+    const all = [...[...this.#confirmed, ...this.#rounds].flatMap(({ reads }) => reads), ...this.#gathering];
+    this.#confirmed = [];
+    this.#rounds = [];
+    this.#gathering = [];
+    this.#answer(all, ETCD_ERRORS.stopped);
+  }
+
+  #takeRound(id: number): readonly Waiting[] {
+    const round = this.#rounds.find((one) => one.id === id);
+    assert(round !== undefined, "the core answers rounds that are under way", { id });
+    this.#rounds = this.#rounds.filter((one) => one !== round);
+    return round.reads;
+  }
+
+  #answer(reads: readonly Waiting[], refusal: EtcdError | null): void {
+    this.#size -= reads.length;
+    for (const read of reads) read.turn(refusal);
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * Clients' requests about users and roles: changed through the log, which never sees a password; looked at after a quorum was asked. A login
+ * is checked by the member that was asked, because it takes long, and every member hears of it.
+ */
+import { assert } from "../../base/assert.ts";
+import type { User } from "../../proto/gen/authpb.ts";
+import type {
+  AuthenticateRequest,
+  AuthenticateResponse,
+  AuthRoleGetResponse,
+  AuthRoleListResponse,
+  AuthStatusResponse,
+  AuthUserAddRequest,
+  AuthUserAddResponse,
+  AuthUserChangePasswordRequest,
+  AuthUserGetResponse,
+  AuthUserListResponse,
+  ResponseHeader,
+} from "../../proto/gen/etcdserverpb.ts";
+import type { AuditLog } from "../auth/audit.ts";
+import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
+import type { Answer, Member } from "../member/member.ts";
+import type { Command } from "../member/proposals.ts";
+import type { Caller, Cancellable } from "../model.ts";
+
+export interface AuthCall extends Cancellable {
+  /** The client's "host:port". */
+  readonly remote: string;
+}
+
+export interface AuthRequestsOptions {
+  readonly audit: AuditLog;
+  readonly passwords: {
+    hash(password: string, call: Cancellable): Promise<string | EtcdError>;
+    matches(password: string, hashed: Uint8Array, call: Cancellable): Promise<boolean | EtcdError>;
+  };
+  /** How a token begins that nobody can guess. */
+  readonly newToken: () => string;
+  /** Makes a token that every member can read; absent: tokens are names for logins in the log. Null: it cannot. */
+  readonly issue?: ((caller: Caller) => string | null) | undefined;
+}
+
+export type AuthChange = Pick<
+  Command,
+  | "authEnable"
+  | "authDisable"
+  | "authUserAdd"
+  | "authUserChangePassword"
+  | "authUserDelete"
+  | "authUserGrantRole"
+  | "authUserRevokeRole"
+  | "authRoleAdd"
+  | "authRoleDelete"
+  | "authRoleGrantPermission"
+  | "authRoleRevokePermission"
+>;
+
+export class AuthRequests {
+  readonly #member: Member;
+  readonly #options: AuthRequestsOptions;
+
+  constructor(member: Member, options: AuthRequestsOptions) {
+    this.#member = member;
+    this.#options = options;
+    member.users.whenChanged((command) => {
+      if (command !== null) options.audit.changed(command);
+    });
+  }
+
+  /** All changes answer with a header alone. */
+  async change(change: AuthChange, caller: Caller, call: AuthCall): Promise<Answer<AuthUserAddResponse>> {
+    return this.#audited(Object.keys(change).join(), caller, call, await this.#write(change, caller));
+  }
+
+  async addUser(request: AuthUserAddRequest, caller: Caller, call: AuthCall): Promise<Answer<AuthUserAddResponse>> {
+    const hashedPassword = request.options?.noPassword ? "" : await this.#hash(request.password, caller, call);
+    if (typeof hashedPassword !== "string") return this.#audited("authUserAdd", caller, call, hashedPassword);
+    return this.change({ authUserAdd: { ...request, password: "", hashedPassword } }, caller, call);
+  }
+
+  async changePassword(
+    request: AuthUserChangePasswordRequest,
+    caller: Caller,
+    call: AuthCall,
+  ): Promise<Answer<AuthUserAddResponse>> {
+    // As in etcd, an empty password with an empty hash locks the user out.
+    const hashedPassword =
+      request.password === ""
+        ? await this.#givenHash(request, caller)
+        : await this.#hash(request.password, caller, call);
+    if (typeof hashedPassword !== "string")
+      return this.#audited("authUserChangePassword", caller, call, hashedPassword);
+    return this.change({ authUserChangePassword: { ...request, password: "", hashedPassword } }, caller, call);
+  }
+
+  /** Resolves with a token. A login whose call is cancelled is neither hashed nor written to the log from then on. */
+  async authenticate(request: AuthenticateRequest, call: AuthCall): Promise<Answer<AuthenticateResponse>> {
+    const answer = await this.#authenticate(request, call);
+    // A client with credentials always tries them, also where authentication is disabled.
+    if (isEtcdError(answer) && answer !== ETCD_ERRORS.authNotEnabled)
+      this.#options.audit.loginFailed(request.name, call.remote, answer);
+    return answer;
+  }
+
+  async #authenticate({ name, password }: AuthenticateRequest, call: AuthCall): Promise<Answer<AuthenticateResponse>> {
+    for (;;) {
+      const user = await this.#read(() => this.#userToLogIn(name));
+      if (isEtcdError(user)) return user;
+      const isRight = await this.#options.passwords.matches(password, user.password, call);
+      if (typeof isRight !== "boolean") return isRight;
+      if (!isRight) return ETCD_ERRORS.authFailed;
+      if (call.cancelled) return ETCD_ERRORS.requestCanceled;
+      const answer = await this.#logIn(name);
+      // It may have been changed while it was compared.
+      if (isEtcdError(answer) || this.#member.users.user(name)?.password === user.password) return answer;
+    }
+  }
+
+  /** Of anybody, also of who has not logged in. */
+  status(): Promise<Answer<AuthStatusResponse>> {
+    return this.#read(() => {
+      const { isEnabled: enabled, revision: authRevision } = this.#member.users;
+      return { header: this.#header(), enabled, authRevision };
+    });
+  }
+
+  users(caller: Caller): Promise<Answer<AuthUserListResponse>> {
+    const { users } = this.#member;
+    return this.#read(() => users.checkAdmin(caller) ?? { header: this.#header(), users: users.userNames });
+  }
+
+  roles(caller: Caller): Promise<Answer<AuthRoleListResponse>> {
+    const { users } = this.#member;
+    return this.#read(() => users.checkAdmin(caller) ?? { header: this.#header(), roles: users.roleNames });
+  }
+
+  /** Everybody may look at himself. */
+  user(name: string, caller: Caller): Promise<Answer<AuthUserGetResponse>> {
+    const { users } = this.#member;
+    return this.#read(() => {
+      const refusal = users.checkAdmin(caller);
+      if (refusal !== null && name !== caller.username) return refusal;
+      const user = users.user(name);
+      return user === null ? ETCD_ERRORS.userNotFound : { header: this.#header(), roles: user.roles };
+    });
+  }
+
+  /** And at his own roles. */
+  role(name: string, caller: Caller): Promise<Answer<AuthRoleGetResponse>> {
+    const { users } = this.#member;
+    return this.#read(() => {
+      const refusal = users.checkAdmin(caller);
+      if (refusal !== null && !users.user(caller.username)?.roles.includes(name)) return refusal;
+      const perm = users.permissionsOf(name);
+      return perm === null ? ETCD_ERRORS.roleNotFound : { header: this.#header(), perm };
+    });
+  }
+
+  #userToLogIn(name: string): User | EtcdError {
+    const { users } = this.#member;
+    if (!users.isEnabled) return ETCD_ERRORS.authNotEnabled;
+    const user = users.user(name);
+    if (user === null) return ETCD_ERRORS.authFailed;
+    return user.options?.noPassword ? ETCD_ERRORS.noPasswordUser : user;
+  }
+
+  async #logIn(name: string): Promise<Answer<AuthenticateResponse>> {
+    const { issue, newToken } = this.#options;
+    if (issue === undefined) {
+      const command = { authenticate: { name, password: "", simpleToken: newToken() } };
+      const outcome = await this.#member.write(command);
+      if (outcome.kind === "refused") return outcome.error;
+      assert(outcome.kind === "authenticate", "a command has the outcome of its kind");
+      return outcome.response;
+    }
+    const token = issue({ username: name, authRevision: this.#member.users.revision });
+    return token === null ? ETCD_ERRORS.authFailed : { header: this.#header(), token };
+  }
+
+  /** Only an admin's passwords are hashed: other callers could fill the queue that logins wait in. */
+  async #hash(password: string, caller: Caller, call: AuthCall): Promise<string | EtcdError> {
+    const hashed = this.#member.users.checkAdmin(caller) ?? (await this.#options.passwords.hash(password, call));
+    return typeof hashed === "string" ? Buffer.from(hashed).toString("base64") : hashed;
+  }
+
+  /** A hash that is not base64 gets etcd's errors, in etcd's order. It is refused here because released members would apply it. */
+  async #givenHash(
+    { name, hashedPassword }: AuthUserChangePasswordRequest,
+    caller: Caller,
+  ): Promise<string | EtcdError> {
+    const text = hashedPassword.replace(/[\r\n]/g, "");
+    if (text.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(text)) return text;
+    const { users } = this.#member;
+    const user = await this.#read(() => users.checkAdmin(caller) ?? users.user(name) ?? ETCD_ERRORS.userNotFound);
+    if (isEtcdError(user)) return user;
+    return user.options?.noPassword ? "" : ETCD_ERRORS.noPasswordUser;
+  }
+
+  #audited<Response extends object>(
+    request: string,
+    caller: Caller,
+    call: AuthCall,
+    answer: Answer<Response>,
+  ): Answer<Response> {
+    if (isEtcdError(answer)) this.#options.audit.changeFailed(request, caller.username, call.remote, answer);
+    return answer;
+  }
+
+  async #read<Response extends object>(run: () => Answer<Response>): Promise<Answer<Response>> {
+    const read = await this.#member.read(false, run);
+    return typeof read === "function" ? read() : read;
+  }
+
+  async #write(command: Command, caller: Caller): Promise<Answer<AuthUserAddResponse>> {
+    const outcome = await this.#member.write({ ...command, header: caller });
+    if (outcome.kind === "refused") return outcome.error;
+    assert(outcome.kind === "auth", "a command has the outcome of its kind");
+    return outcome.response;
+  }
+
+  #header(): ResponseHeader {
+    return this.#member.makeHeader(this.#member.store.revision);
+  }
+}

@@ -1,0 +1,58 @@
+/** Carries out the cluster's own compactions, as long as this member leads. Owns one timer. */
+import type { Revision } from "../../base/ids.ts";
+import type { Clock, Timer } from "../../env/clock.ts";
+import type { Trace } from "../../env/trace.ts";
+import { CompactionRequest } from "../../proto/gen/etcdserverpb.ts";
+import { ETCD_ERRORS, isEtcdError } from "../errors.ts";
+import type { Member } from "../member/member.ts";
+import type { Retention } from "../model.ts";
+import { type CompactionSchedule, scheduleOf } from "./compaction-schedule.ts";
+import type { Requests } from "./kv.ts";
+
+export interface AutoCompactionOptions {
+  readonly member: Pick<Member, "serving" | "status">;
+  readonly requests: Pick<Requests, "compact">;
+  readonly clock: Clock;
+  readonly trace: Trace;
+  readonly retention: Retention;
+}
+
+export class AutoCompaction {
+  readonly #options: AutoCompactionOptions;
+  #timer: Timer | null = null;
+  #isStopped = false;
+
+  /** Begins when the member serves. */
+  constructor(options: AutoCompactionOptions) {
+    this.#options = options;
+    void options.member.serving.then(() => this.#wait(scheduleOf(options.retention, options.member.status.revision)));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #wait(schedule: CompactionSchedule): void {
+    if (this.#isStopped) return;
+    this.#timer = this.#options.clock.after(schedule.everyMs, () => {
+      const { revision: newest, role } = this.#options.member.status;
+      const due = schedule.look(newest, role === "leader");
+      if (due === null) this.#wait(schedule);
+      else void this.#compact(schedule, due).then(() => this.#wait(schedule));
+    });
+  }
+
+  async #compact(schedule: CompactionSchedule, revision: Revision): Promise<void> {
+    const { requests, trace, retention } = this.#options;
+    const kind = retention.kind === "time" ? "periodic" : "revision";
+    const answer = await requests.compact(CompactionRequest.create({ revision }));
+    // Another leader may have done it before.
+    if (isEtcdError(answer) && answer !== ETCD_ERRORS.compacted) {
+      trace.warn(`failed auto ${kind} compaction`, { revision, error: answer.message });
+      return;
+    }
+    schedule.compacted(revision);
+    trace.info(`completed auto ${kind} compaction`, { revision });
+  }
+}

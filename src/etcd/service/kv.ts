@@ -1,0 +1,266 @@
+/**
+ * The requests of clients, validated, and each on its way: at once, through a quorum's consent to read, or through the log. What touches
+ * keys comes with its caller, who is asked for permission where it is carried out.
+ */
+import { assert } from "../../base/assert.ts";
+import {
+  AlarmAction,
+  type AlarmRequest,
+  type AlarmResponse,
+  AlarmType,
+  type CompactionRequest,
+  type CompactionResponse,
+  type DefragmentResponse,
+  type DeleteRangeRequest,
+  type DeleteRangeResponse,
+  type HashKVRequest,
+  type HashKVResponse,
+  type HashResponse,
+  type PutRequest,
+  type PutResponse,
+  type RangeRequest,
+  type RangeResponse,
+  SortTarget,
+  type TxnRequest,
+  type TxnResponse,
+} from "../../proto/gen/etcdserverpb.ts";
+import { admit, needsAdmission } from "../apply/admission.ts";
+import { encodeRange, isPassedOn } from "../apply/encoded-range.ts";
+import { answerLargeRange, isLargeRange } from "../apply/large-range.ts";
+import { refuseRange, refuseTxn } from "../apply/permission.ts";
+import { costOfPut, costOfTxn, LEASE_COST_BYTES } from "../apply/quota.ts";
+import { answerRange } from "../apply/range.ts";
+import { type RangeChunks, RangeStream } from "../apply/range-stream.ts";
+import { SortedStreams } from "../apply/sorted-streams.ts";
+import { answerTxn, isReadOnlyTxn, isSerializableTxn } from "../apply/txn.ts";
+import {
+  nestingOf,
+  validateDeleteRange,
+  validatePut,
+  validateRange,
+  validateRangeStream,
+  validateTxn,
+} from "../apply/validate.ts";
+import type { Backup } from "../backup/save.ts";
+import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
+import type { Answer, Member, Reading } from "../member/member.ts";
+import type { Command } from "../member/proposals.ts";
+import { type Caller, type ClusterMember, NOBODY } from "../model.ts";
+
+/** An answer that is there already, or one to wait for: of a read, what makes it, because only the caller knows when there is room. */
+export type Soon<Response> = Answer<Response> | Promise<Answer<Response> | Reading<Response>>;
+
+interface WriteResponses {
+  readonly put: PutResponse;
+  readonly deleteRange: DeleteRangeResponse;
+  readonly txn: TxnResponse;
+  readonly compaction: CompactionResponse;
+  readonly alarm: AlarmResponse;
+}
+
+export interface RequestLimits {
+  /** etcd's --max-txn-ops. Default: 128. */
+  readonly txnOperationsMax?: number;
+  /** Whether every member can decode a log entry whose messages nest this deeply. Default: yes. */
+  readonly allDecode?: (nesting: number) => boolean;
+}
+
+/** What a chunk of a streamed range comes near to: one is read in some milliseconds. */
+const CHUNK_BYTES = 96 * 1024;
+
+export class Requests {
+  readonly #member: Member;
+  readonly #quotaBytes: number | null;
+  readonly #limits: RequestLimits;
+  /** Large ranges between two slices. */
+  readonly #waiting: (() => void)[] = [];
+  readonly #sortedStreams = new SortedStreams(() => this.#turn());
+
+  /** `quotaBytes` null: no quota. */
+  constructor(member: Member, quotaBytes: number | null, limits: RequestLimits = {}) {
+    this.#member = member;
+    this.#quotaBytes = quotaBytes;
+    this.#limits = limits;
+  }
+
+  /** A serializable read is answered at once from what is here, and costs nothing but the reading. */
+  range(request: RangeRequest, caller: Caller = NOBODY): Soon<RangeResponse> {
+    const refusal = validateRange(request);
+    if (refusal !== null) return refusal;
+    const member = this.#member;
+    if (isLargeRange(member.store, request)) return this.#largeRange(request, caller);
+    const encodes = isPassedOn(request);
+    const answer = (): Answer<RangeResponse> =>
+      refuseRange(member, caller, request) ??
+      (encodes ? encodeRange : answerRange)(member.store, request, member.makeHeader);
+    return request.serializable && member.isServing ? answer() : member.read(request.serializable, answer);
+  }
+
+  async #largeRange(request: RangeRequest, caller: Caller): Promise<Answer<RangeResponse>> {
+    const member = this.#member;
+    const read = await member.read(request.serializable, () => refuseRange(member, caller, request) ?? {});
+    const refusal = typeof read === "function" ? read() : read;
+    if (isEtcdError(refusal)) return refusal;
+    const { contents } = member.store;
+    const answer = await answerLargeRange(member.store, request, member.makeHeader, () => this.#turn());
+    // If a snapshot replaced the store meanwhile, the range was read again from that newer state.
+    return (member.store.contents === contents ? null : refuseRange(member, caller, request)) ?? answer;
+  }
+
+  /** One slice of one large range in each turn of the loop, however many there are. */
+  #turn(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve);
+      if (this.#waiting.length === 1) this.#nextTurn();
+    });
+  }
+
+  #nextTurn(): void {
+    void this.#member.pause().then(() => {
+      const next = this.#waiting[0];
+      next?.();
+      this.#waiting.shift();
+      if (this.#waiting.length > 0) this.#nextTurn();
+    });
+  }
+
+  async rangeStream(request: RangeRequest, caller: Caller = NOBODY): Promise<Answer<RangeChunks>> {
+    const refusal = validateRangeStream(request);
+    if (refusal !== null) return refusal;
+    if (request.sortTarget !== SortTarget.KEY && !request.countOnly)
+      return this.#sortedStreams.open(() => this.#largeRange(request, caller));
+    const member = this.#member;
+    const { store, makeHeader } = member;
+    const options = { chunkBytes: CHUNK_BYTES, pause: () => this.#turn() };
+    const begin = (): Answer<RangeStream> =>
+      refuseRange(member, caller, request) ?? new RangeStream(store, request, makeHeader, options);
+    const read = await member.read(request.serializable, begin);
+    return typeof read === "function" ? read() : read;
+  }
+
+  put(request: PutRequest, caller: Caller = NOBODY): Soon<PutResponse> {
+    if (!this.#fits(costOfPut(request))) return this.#refuseForSpace();
+    return validatePut(request) ?? this.#write({ put: request, header: caller }, "put");
+  }
+
+  deleteRange(request: DeleteRangeRequest, caller: Caller = NOBODY): Soon<DeleteRangeResponse> {
+    return validateDeleteRange(request) ?? this.#write({ deleteRange: request, header: caller }, "deleteRange");
+  }
+
+  /** A read-only transaction is a read: it never enters the log. */
+  txn(request: TxnRequest, caller: Caller = NOBODY): Soon<TxnResponse> {
+    if (!this.#fits(costOfTxn(request))) return this.#refuseForSpace();
+    const refusal = validateTxn(request, this.#limits.txnOperationsMax);
+    if (refusal !== null) return refusal;
+    const member = this.#member;
+    if (!isReadOnlyTxn(request)) return this.#writeTxn(request, caller);
+    return member.read(
+      isSerializableTxn(request),
+      () =>
+        refuseTxn(member, caller, request) ?? answerTxn(member.store, request, member.makeHeader, member.readMaxBytes),
+    );
+  }
+
+  #writeTxn(request: TxnRequest, caller: Caller): Soon<TxnResponse> {
+    // The entry wraps the request in one more level. During a rolling upgrade, an older member would exit on it.
+    if (this.#limits.allDecode?.(nestingOf(request) + 1) === false) return ETCD_ERRORS.notCapable;
+    const write = (): Promise<Answer<TxnResponse>> => this.#write({ txn: request, header: caller }, "txn");
+    return needsAdmission(request) ? this.#admit(request, caller).then((refusal) => refusal ?? write()) : write();
+  }
+
+  /** On an up-to-date state, and only for a permitted caller: the verdict tells how many keys a range has. */
+  async #admit(request: TxnRequest, caller: Caller): Promise<EtcdError | null> {
+    const member = this.#member;
+    const check = () => refuseTxn(member, caller, request) ?? admit(member.store, request, member.readMaxBytes) ?? {};
+    const read = await member.read(false, check);
+    const verdict = typeof read === "function" ? read() : read;
+    return isEtcdError(verdict) ? verdict : null;
+  }
+
+  /** A physical one is answered when what it removes is gone from the store's file, too; also that it was compacted before. */
+  async compact(request: CompactionRequest): Promise<Answer<CompactionResponse>> {
+    const response = await this.#write({ compaction: request }, "compaction");
+    const removes = response === ETCD_ERRORS.compacted || !isEtcdError(response);
+    return (request.physical && removes ? await this.#member.whenRemoved(request.revision) : null) ?? response;
+  }
+
+  /** Also asking for them goes through the log: it sees what was raised before. */
+  alarm(request: AlarmRequest): Promise<Answer<AlarmResponse>> {
+    return this.#write({ alarm: request }, "alarm");
+  }
+
+  /** Of this member's own contents: nobody else is asked. */
+  async hashKv({ revision }: HashKVRequest): Promise<Answer<HashKVResponse>> {
+    return (await this.#member.whenServing()) ?? this.hashOwn(revision);
+  }
+
+  /** The same for the other members, who may ask before clients may. */
+  async hashOwn(revision: number): Promise<Answer<HashKVResponse>> {
+    const member = this.#member;
+    const found = await member.store.hashByRevision(revision, () => member.pause());
+    if (isEtcdError(found)) return found;
+    const { hash, compactedRevision, hashRevision } = found;
+    return { header: member.makeHeader(member.store.revision), hash, compactRevision: compactedRevision, hashRevision };
+  }
+
+  /** Of all that this member has stored: members that have applied and compacted alike agree. */
+  async hash(): Promise<Answer<HashResponse>> {
+    const member = this.#member;
+    const refusal = await member.whenServing();
+    if (refusal !== null) return refusal;
+    const hash = await member.hash();
+    return { header: member.makeHeader(member.store.revision), hash };
+  }
+
+  async defragment(): Promise<Answer<DefragmentResponse>> {
+    const refusal = await this.#member.whenServing();
+    if (refusal !== null) return refusal;
+    return (await this.#member.defragment()) ?? { header: null };
+  }
+
+  async snapshot(isWanted: () => boolean): Promise<Answer<Backup>> {
+    const refusal = await this.#member.whenServing();
+    return refusal ?? this.#member.backup(isWanted);
+  }
+
+  /** To which version the cluster goes back; null: to none. */
+  async setDowngrade(target: string | null): Promise<EtcdError | null> {
+    const outcome = await this.#member.write({ downgradeInfoSet: { enabled: target !== null, ver: target ?? "" } });
+    return outcome.kind === "refused" ? outcome.error : null;
+  }
+
+  async members(options: { readonly linearizable: boolean }): Promise<Answer<readonly ClusterMember[]>> {
+    const read = await this.#member.read(!options.linearizable, () => this.#member.members.list());
+    return typeof read === "function" ? read() : read;
+  }
+
+  /** Null: there is room for a lease. */
+  leaseRefusal(): Promise<EtcdError> | null {
+    return this.#fits(LEASE_COST_BYTES) ? null : this.#refuseForSpace();
+  }
+
+  /** At the door and not in apply: members may differ in size (D1). */
+  #fits(cost: number): boolean {
+    return cost === 0 || this.#quotaBytes === null || this.#member.store.sizeBytes + cost < this.#quotaBytes;
+  }
+
+  /** And tells the cluster, so that every member refuses. */
+  async #refuseForSpace(): Promise<EtcdError> {
+    const memberId = this.#member.status.identity.member;
+    const alarm = { action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.NOSPACE };
+    const isKnown = this.#member.alarms.raised.some(
+      (raised) => raised.memberId === memberId && raised.alarm === alarm.alarm,
+    );
+    if (!isKnown) await this.#member.write({ alarm });
+    return ETCD_ERRORS.noSpace;
+  }
+
+  #write<Kind extends keyof WriteResponses>(command: Command, kind: Kind): Promise<Answer<WriteResponses[Kind]>> {
+    return this.#member.write(command).then((outcome) => {
+      if (outcome.kind === "refused") return outcome.error;
+      if (outcome.kind === "over-budget") return ETCD_ERRORS.appliedWithoutResponse;
+      assert(outcome.kind === kind && "response" in outcome, "a command has the outcome of its kind", { kind });
+      return outcome.response as WriteResponses[Kind];
+    });
+  }
+}

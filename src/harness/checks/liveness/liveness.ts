@@ -1,0 +1,236 @@
+/**
+ * Liveness: while no fault is active the store serves its requests, and after the last fault every member serves again.
+ * Every run is checked; a failure is exit code 1, since no safety guarantee was violated.
+ */
+import type { Stretch } from "../../metrics/intervals.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { exemptMembers } from "../../model/exempt.ts";
+import { standardName, WHOLE_RUN } from "../../model/metric.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import type { PlannedFault } from "../../model/plan.ts";
+import type { Starvation } from "../../model/samples.ts";
+import type { Threshold } from "../../model/threshold.ts";
+import { count } from "../findings.ts";
+import type { RunTables } from "../kind.ts";
+import { type Disruptions, disruptionsOf } from "./disruptions.ts";
+import { type ClassTotal, classTotals, type ErrorRate, errorRates } from "./error-rates.ts";
+import { SpanSet } from "./span-set.ts";
+
+/** After a fault the cluster has so many election timeouts to recover. */
+export const RECOVERY_ELECTIONS = 10;
+const ERROR_RATE_MAX = 0.05;
+/** Fewer errors fail no run, whatever their share. */
+const ERRORS_MIN = 10;
+/** A backlog outlasts the starvation that caused it: by up to so many times its length, and at most the recovery time. */
+const BACKLOG_FACTOR = 5;
+/** How far from the moment that a new leader was seen requests can be lost to its election. */
+const ELECTION_REACH = 3;
+const DETAILS_MAX = 20;
+const SUBJECT = "liveness";
+
+export interface LivenessOptions {
+  /** The measured stretches, in order. */
+  readonly stretches: readonly Stretch[];
+  readonly faults: readonly PlannedFault[];
+  /** Those on `errors` raise the limit for the requests that they cover. */
+  readonly thresholds: readonly Threshold[];
+  readonly electionTimeoutMs: number;
+  readonly deadlineMs: number;
+  /** The plan sets a quota, so writes may be refused for lack of space. */
+  readonly hasQuota: boolean;
+  readonly starvation: readonly Starvation[];
+}
+
+type Run = Pick<RunTables, "header" | "operations" | "events">;
+
+/** Failures and doubts, or one pass and its warnings. An interrupted run has no pass, and needs no further doubt. */
+export function checkLiveness(run: Run, options: LivenessOptions): readonly Evidence[] {
+  const { header, operations, events } = run;
+  if (events.some(({ kind }) => kind === "harness-broke"))
+    return [evidence("inconclusive", "Liveness was not checked: the errors may be the harness's own")];
+  const electionNs = options.electionTimeoutMs * 1e6;
+  const recoveryNs = RECOVERY_ELECTIONS * electionNs;
+  const disruptions = disruptionsOf(events, header.members, options.faults, recoveryNs);
+  const withBacklog = options.starvation.map(({ startNs, endNs }) => ({
+    startNs,
+    endNs: endNs + Math.min(recoveryNs, BACKLOG_FACTOR * (endNs - startNs)),
+  }));
+  const elections = events
+    .filter(({ kind }) => kind === "leader")
+    .slice(1)
+    .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
+  const rates = errorRates(operations, {
+    stretches: options.stretches,
+    disruptions,
+    members: header.members,
+    deadlineNs: options.deadlineMs * 1e6,
+    hasQuota: options.hasQuota,
+    starved: new SpanSet(withBacklog),
+    elections: new SpanSet(elections),
+  });
+  const found = [...checkMembers(run, disruptions, options.starvation), ...checkRates(rates, options)];
+  if (found.length > 0 || events.some(({ kind }) => kind === "interrupted")) return found;
+  if (!events.some(({ kind }) => kind === "converged"))
+    return [evidence("inconclusive", "Liveness is not decided: the members were not probed after the load")];
+  const doubts = mostlyFailing(rates, disruptions, options.thresholds);
+  if (doubts.length > 0) return doubts;
+  return [
+    evidence("pass", passText(rates, [...disruptions.lostNs.keys()])),
+    ...unchecked(classTotals(operations, options.stretches), rates),
+  ];
+}
+
+/**
+ * Too few errors to fail a run are still no pass if they are most of a class's fault-free requests. A store that hangs
+ * gets few requests from a closed loop, which sends the next one only after the deadline.
+ */
+function mostlyFailing(
+  rates: readonly ErrorRate[],
+  { spans }: Disruptions,
+  thresholds: readonly Threshold[],
+): Evidence[] {
+  return [...new Set(rates.map((rate) => rate.class))].flatMap((name) => {
+    const own = rates.filter((rate) => rate.class === name);
+    // A fault takes effect a moment before it is recorded, so a few errors just before it prove nothing.
+    const over = own.filter(
+      (rate) => rate.errors / rate.requests > limitOf(rate, thresholds) && !spans.touches(rate.endNs, rate.endNs),
+    );
+    const [errors, requests] = [total(over, "errors"), total(own, "requests")];
+    if (errors <= requests / 2) return [];
+    const failed = `${errors.toLocaleString("en")} of ${count(requests, `${name} request`)} failed with no fault active`;
+    const most = reasonText(over.reduce((a, b) => (b.errors > a.errors ? b : a)));
+    return [
+      evidence(
+        "inconclusive",
+        `Liveness is not decided: ${failed}, but fewer than ${ERRORS_MIN} in any interval; ${most}`,
+      ),
+    ];
+  });
+}
+
+/** Warns of each class that mostly failed while faults excused it, and had too few other requests to fail the run. */
+function unchecked(totals: readonly ClassTotal[], rates: readonly ErrorRate[]): Evidence[] {
+  return totals.flatMap(({ class: name, requests, errors }) => {
+    const checked = total(
+      rates.filter((rate) => rate.class === name),
+      "requests",
+    );
+    if (checked >= ERRORS_MIN || errors < ERRORS_MIN || errors <= requests / 2) return [];
+    const summary = `The error rate of ${name} was not checked: ${percent(errors / requests)} of its requests failed, but only ${count(checked, "request")} fell outside faults and their recovery time`;
+    return [{ ...evidence("warning", summary), subject: `error rate of ${name}` }];
+  });
+}
+
+function checkRates(rates: readonly ErrorRate[], { thresholds, starvation }: LivenessOptions): Evidence[] {
+  const exceeds = (rate: ErrorRate, errors: number): boolean =>
+    errors >= ERRORS_MIN && errors / rate.requests > limitOf(rate, thresholds);
+  const over = rates
+    .filter((rate) => exceeds(rate, rate.errors))
+    .sort((a, b) => b.errors / b.requests - a.errors / a.requests);
+  const failed = over.filter((rate) => exceeds(rate, rate.errors - rate.starved));
+  const [worst] = failed.length > 0 ? failed : over;
+  if (worst === undefined) return [];
+  const text = (rate: ErrorRate): string => rateText(rate, limitOf(rate, thresholds));
+  const details = over.filter((rate) => rate !== worst).slice(0, DETAILS_MAX);
+  const summary =
+    failed.length > 0
+      ? `Liveness failure: ${text(worst)}`
+      : `The host starved the run (${starvationText(starvation)}), so liveness is not decided: ${text(worst)}`;
+  return [{ ...evidence(failed.length > 0 ? "liveness" : "inconclusive", summary), details: details.map(text) }];
+}
+
+/** The default, or a higher limit that the plan sets for these requests. A lower one is the threshold's own business. */
+function limitOf({ class: name, stretch }: ErrorRate, thresholds: readonly Threshold[]): number {
+  const metrics = [name, "request"].flatMap((what) => [stretch.name, WHOLE_RUN].map((at) => `${what}.${at}.errors`));
+  const own = thresholds.filter(
+    ({ figure, comparison }) => comparison.startsWith("<") && metrics.includes(standardName(figure)),
+  );
+  return Math.max(ERROR_RATE_MAX, ...own.map(({ limit }) => limit));
+}
+
+/** Whether every member served again after the load. */
+function checkMembers(
+  { header, events }: Run,
+  disruptions: Disruptions,
+  starvation: readonly Starvation[],
+): Evidence[] {
+  const final = events.find((event) => event.kind === "converged");
+  if (final === undefined) return [];
+  const exempt = exemptMembers(events, header.members);
+  const unserved = Object.entries(final.unserved ?? unservedOfRelease(final, events)).filter(
+    ([member]) => header.members.includes(member) && !exempt.includes(member) && !disruptions.lostNs.has(member),
+  );
+  if (unserved.length === 0) return [];
+  const text = (["reads", "writes"] as const)
+    .map((what) => [unserved.flatMap(([member, lack]) => (lack === what ? [member] : [])), what] as const)
+    .flatMap(([members, what]) => (members.length === 0 ? [] : [`${members.join(", ")} served no ${what}`]))
+    .join(", and ");
+  const { atNs, waitedNs = 0 } = final;
+  const said = `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load`;
+  const undecided = (why: string): Evidence[] => [
+    evidence("inconclusive", `${why}, so liveness is not decided: ${said}`),
+  ];
+  if (disruptions.unhealed.length > 0) return undecided(`Fault ${disruptions.unhealed.join(", ")} was not healed`);
+  if (final.progressing === true) return undecided("The members were still catching up");
+  const free = new SpanSet(starvation).gapsIn({ startNs: atNs - waitedNs, endNs: atNs });
+  if (free.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0) < waitedNs / 2)
+    return undecided(`The host starved the run (${starvationText(starvation)})`);
+  return [evidence("liveness", `Liveness failure: ${said}`)];
+}
+
+/** Up to release 2d1094b only a missing revision was recorded, which a crash or a signal also explains. */
+function unservedOfRelease(
+  { revisions }: Extract<RunEvent, { kind: "converged" }>,
+  events: readonly RunEvent[],
+): Readonly<Record<string, "reads">> {
+  if (events.some(({ kind }) => kind === "member-exited" || kind === "interrupted")) return {};
+  return Object.fromEntries(
+    Object.keys(revisions).flatMap((name) => (revisions[name] === -1 ? [[name, "reads"]] : [])),
+  );
+}
+
+function rateText(rate: ErrorRate, limit: number): string {
+  const { class: name, stretch, startNs, endNs, errors, requests } = rate;
+  const counts = `${errors.toLocaleString("en")} of ${requests.toLocaleString("en")}`;
+  const where = `${stretch.name} (${seconds(startNs)} to ${seconds(endNs)})`;
+  return `${percent(errors / requests)} of ${name} requests failed in ${where} with no fault active (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
+}
+
+function reasonText({ reason }: ErrorRate): string {
+  return `most frequent error: ${reason.replaceAll(/\s+/g, " ").slice(0, 200)}`;
+}
+
+function total(rates: readonly ErrorRate[], part: "requests" | "errors" | "overload"): number {
+  return rates.reduce((sum, rate) => sum + rate[part], 0);
+}
+
+function passText(rates: readonly ErrorRate[], lost: readonly string[]): string {
+  const overloaded = total(rates, "overload");
+  const overload = overloaded === 0 ? "" : ` (and ${overloaded.toLocaleString("en")} from deliberate overload)`;
+  const errors =
+    rates.length === 0
+      ? "No measured request fell outside faults and their recovery time"
+      : `${count(total(rates, "errors"), "error")}${overload} in ${count(total(rates, "requests"), "request")} with no fault active`;
+  return `${errors}; ${lost.length === 0 ? "every member served after the load" : `${lost.join(", ")} stayed down`}.`;
+}
+
+function starvationText(starvation: readonly Starvation[]): string {
+  return (["cpu", "disk"] as const)
+    .flatMap((resource) => {
+      const ns = starvation.reduce((sum, one) => sum + (one.resource === resource ? one.endNs - one.startNs : 0), 0);
+      return ns === 0 ? [] : [`${resource === "cpu" ? "short of CPU" : "disk stalled"} for ${seconds(ns)}`];
+    })
+    .join(", ");
+}
+
+function evidence(kind: "liveness" | "inconclusive" | "warning" | "pass", summary: string): Evidence {
+  return { subject: SUBJECT, kind, summary };
+}
+
+function seconds(ns: number): string {
+  return `${(ns / 1e9).toFixed(1)} s`;
+}
+
+function percent(share: number): string {
+  return `${Number((share * 100).toPrecision(3))} %`;
+}

@@ -1,0 +1,163 @@
+import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Prng } from "../../../base/prng.ts";
+import { throttle, whyNoThrottle } from "../../host/cgroup-io.ts";
+import type { Corrupted, Corruption, DiskTrouble, MemberDisks } from "../disk-faults.ts";
+import { isToldServer, memberDataDir, type Program } from "../targets/command-line.ts";
+import { corruptFile } from "./corrupt-file.ts";
+import { type SharedFiles, ToldDisks, toldName } from "./disk-control.ts";
+import { fillUp } from "./fill.ts";
+import { type OwnDisks, whyNoOwnDisks } from "./mounts.ts";
+import { CANARY, whyNoPowerCut } from "./power-cut.ts";
+
+const BALLAST = "ballast";
+const TOLD_FOLDER = "disks";
+/** What a file system writes for a sync of a log's last record, and for its own records, at the least. */
+const WRITES_PER_SYNC = 2;
+
+export interface ProcessDisksOptions {
+  readonly runDir: string;
+  readonly target: Program;
+  /** Null: members write to the machine's own disk. */
+  readonly ownDisks: OwnDisks | null;
+  readonly pidOf: (member: string) => number | null;
+  readonly kill: (member: string) => Promise<void>;
+}
+
+/**
+ * The disks of members that are processes. Our own server is told by a file to be slow with its disk, or forgetful; what Go etcd writes is held
+ * up by the system.
+ */
+export class ProcessDisks extends ToldDisks implements MemberDisks {
+  readonly #options: ProcessDisksOptions;
+  /** Each with how to end it. */
+  readonly #throttles = new Map<string, () => void>();
+
+  constructor(options: ProcessDisksOptions) {
+    super(filesIn(join(options.runDir, TOLD_FOLDER)));
+    this.#options = options;
+  }
+
+  /** Does `work` with the member's data folder while no loss of power takes that away. */
+  async use<T>(member: string, work: (folder: string) => Promise<T>): Promise<T> {
+    const folder = memberDataDir(this.#options.runDir, member);
+    return await (this.#options.ownDisks?.use(folder, work) ?? work(folder));
+  }
+
+  async fill(member: string): Promise<number> {
+    return await this.#own.use(memberDataDir(this.#options.runDir, member), async (folder) => {
+      const file = await open(join(folder, BALLAST), "a");
+      try {
+        return await fillUp((zeros) => file.write(zeros).then(({ bytesWritten }) => bytesWritten, endOfRoom));
+      } finally {
+        await file.close();
+      }
+    });
+  }
+
+  async clear(member: string): Promise<void> {
+    await this.use(member, (folder) => removeForGood(folder, (name) => name === BALLAST));
+  }
+
+  /** Removes all that the member has stored. */
+  async empty(member: string): Promise<void> {
+    await this.use(member, (folder) => removeForGood(folder, (name) => name !== CANARY));
+  }
+
+  async freeBytes(member: string): Promise<number> {
+    const { bavail, bsize } = await this.use(member, (folder) => statfs(folder));
+    return bavail * bsize;
+  }
+
+  override async slow(member: string, delayMs: number): Promise<void> {
+    if (this.#options.target.kind === "ts") await super.slow(member, delayMs);
+    else await this.use(member, async (folder) => this.#holdUp(member, folder, delayMs));
+  }
+
+  async cutPower(members: readonly string[]): Promise<number | null> {
+    const { runDir, kill } = this.#options;
+    const folders = members.map((member) => memberDataDir(runDir, member));
+    return await this.#own.cutPower(folders, () => Promise.all(members.map(kill)));
+  }
+
+  async corrupt(member: string, corruption: Corruption, prng: Prng): Promise<Corrupted> {
+    return await this.use(member, (folder) => corruptFile(folder, corruption, prng));
+  }
+
+  /** Ends what holds members up. */
+  close(): void {
+    for (const end of this.#throttles.values()) end();
+    this.#throttles.clear();
+  }
+
+  #holdUp(member: string, folder: string, delayMs: number): void {
+    this.#throttles.get(member)?.();
+    this.#throttles.delete(member);
+    if (delayMs === 0) return;
+    const pid = this.#options.pidOf(member);
+    if (pid === null) throw new Error(`${member} is down`);
+    const writesPerSecond = Math.max(1, Math.round((WRITES_PER_SYNC * 1000) / delayMs));
+    this.#throttles.set(member, throttle(pid, folder, writesPerSecond));
+  }
+
+  get #own(): OwnDisks {
+    const { ownDisks } = this.#options;
+    if (ownDisks === null) throw new Error("the members were launched without disks of their own");
+    return ownDisks;
+  }
+}
+
+/** Why members of this program cannot have it as processes on this machine; null: they can. */
+export function whyNoTrouble(program: Program, trouble: DiskTrouble): string | null {
+  if (trouble === "corrupt") return null;
+  if (trouble === "full") return ofMachine(whyNoOwnDisks);
+  if (trouble === "power-loss")
+    return ofMachine(whyNoPowerCut) ?? (ofMachine(whyNoOwnDisks) && "this root may not mount file systems");
+  if (program.kind === "ts")
+    return isToldServer(program)
+      ? null
+      : `the etcd-ts of another checkout cannot be told to be ${trouble} with its disk`;
+  if (trouble === "forgetful") return "only this package's etcd-ts has such a disk: take the fault power-loss";
+  return whyNoThrottle();
+}
+
+const ANSWERS = new Map<() => string | null, string | null>();
+
+/** Asks once: asking starts programs and holds this process up, and a nemesis asks in the middle of the load. */
+function ofMachine(ask: () => string | null): string | null {
+  if (!ANSWERS.has(ask)) ANSWERS.set(ask, ask());
+  return ANSWERS.get(ask) ?? null;
+}
+
+/** What a member's program reads to know how to be with its disk. */
+export function toldFile(runDir: string, member: string): string {
+  return join(runDir, TOLD_FOLDER, toldName(member));
+}
+
+function filesIn(folder: string): SharedFiles {
+  const write = async (name: string, text: string): Promise<void> => {
+    await mkdir(folder, { recursive: true });
+    await writeFile(join(folder, name), text);
+  };
+  return {
+    async replace(name, text) {
+      await write(`${name}.new`, text);
+      await rename(join(folder, `${name}.new`), join(folder, name));
+    },
+    empty: (name) => write(name, ""),
+    read: (name) => readFile(join(folder, name), "utf8").catch(() => ""),
+  };
+}
+
+/** The folder is synced, or a loss of power would bring back what was removed. */
+async function removeForGood(folder: string, goes: (name: string) => boolean): Promise<void> {
+  for (const name of (await readdir(folder)).filter(goes)) await rm(join(folder, name), { recursive: true });
+  const handle = await open(folder, "r");
+  await handle.sync().finally(() => handle.close());
+}
+
+/** Written: nothing more. */
+function endOfRoom(error: NodeJS.ErrnoException): 0 {
+  if (error.code === "ENOSPC") return 0;
+  throw error;
+}

@@ -1,0 +1,90 @@
+import type { Build } from "../cluster.ts";
+import type { DiskTrouble, MemberDisks } from "../disk-faults.ts";
+import { ToldDisks } from "../disks/disk-control.ts";
+import { type Engine, engineTrouble } from "./engine/engine.ts";
+
+/** Where the members' containers and the proxy's have the volume by which members are told how their disks are to behave. */
+export const TOLD_DIR = "/told";
+
+/** Programs for the proxy's container, which has all volumes mounted. Each is given `fs`, `path` and `text`, and prints what it has found. */
+const STEPS = {
+  // A file system in memory takes as much of a write as fits.
+  fill: `const [file, zeros] = [fs.openSync(path + "/ballast", "a"), Buffer.alloc(1048576)];
+let bytes = 0;
+try { for (;;) bytes += fs.writeSync(file, zeros); }
+catch (error) { if (error.code !== "ENOSPC") throw error; }
+console.log(String(bytes));`,
+  clear: `fs.rmSync(path + "/ballast", { force: true });`,
+  freeBytes: "const { bavail, bsize } = fs.statfsSync(path); console.log(String(bavail * bsize));",
+  replace: `fs.writeFileSync(path + ".new", text); fs.renameSync(path + ".new", path);`,
+  empty: `fs.writeFileSync(path, "");`,
+  read: "if (fs.existsSync(path)) process.stdout.write(fs.readFileSync(path));",
+} as const;
+
+type Run = (step: keyof typeof STEPS, path: string, text?: string) => Promise<string>;
+
+/** The disks of members that are containers. Those that can get full are file systems in memory, which the proxy's container holds. */
+export class DockerDisks extends ToldDisks implements MemberDisks {
+  readonly #run: Run;
+
+  constructor(engine: Engine, holder: string) {
+    const run = runIn(engine, holder);
+    super({
+      replace: async (name, text) => void (await run("replace", `${TOLD_DIR}/${name}`, text)),
+      empty: async (name) => void (await run("empty", `${TOLD_DIR}/${name}`)),
+      read: (name) => run("read", `${TOLD_DIR}/${name}`),
+    });
+    this.#run = run;
+  }
+
+  async fill(member: string): Promise<number> {
+    return Number(await this.#run("fill", heldAt(member)));
+  }
+
+  async clear(member: string): Promise<void> {
+    await this.#run("clear", heldAt(member));
+  }
+
+  async freeBytes(member: string): Promise<number> {
+    return Number(await this.#run("freeBytes", heldAt(member)));
+  }
+
+  async cutPower(): Promise<never> {
+    throw new Error(NO_POWER_LOSS);
+  }
+
+  async corrupt(): Promise<never> {
+    throw new Error(NO_CORRUPTION);
+  }
+}
+
+function runIn({ client, dockerode }: Engine, holder: string): Run {
+  return async (step, path, text = "") => {
+    const program = `const fs = require("node:fs"), [path, text] = ${JSON.stringify([path, text])};\n${STEPS[step]}`;
+    const container = dockerode.getContainer(holder);
+    const { exitCode, stdout, output } = await client.container
+      .exec(container, ["node", "-e", program])
+      .catch((error) => {
+        throw new Error(engineTrouble(error));
+      });
+    if (exitCode !== 0) throw new Error(output.trim().split("\n").at(-1) ?? `exit code ${exitCode}`);
+    return stdout;
+  };
+}
+
+/** Where the proxy's container has a member's disk. */
+export function heldAt(member: string): string {
+  return `/held/${member}`;
+}
+
+const NO_POWER_LOSS = "an engine's volumes cannot be taken from under it: leave --runtime docker out";
+const NO_CORRUPTION = "a stopped container's files are out of reach: leave --runtime docker out";
+
+/** Why members of this build cannot have it as containers; null: they can. */
+export function whyNoTrouble({ kind }: Build, trouble: DiskTrouble): string | null {
+  if (trouble === "power-loss") return NO_POWER_LOSS;
+  if (trouble === "corrupt") return NO_CORRUPTION;
+  if (trouble === "full" || kind === "ts") return null;
+  const instead = trouble === "forgetful" ? ", and take the fault power-loss" : "";
+  return `in containers only etcd-ts can have one: leave --runtime docker out${instead}`;
+}

@@ -1,0 +1,76 @@
+/** What `docker login` has stored, for pulls: the engine has no credentials of its own, its client sends them along. */
+import { execFile } from "node:child_process";
+import { type DockerConfig, readDockerConfig, type StoredCredentials } from "./config.ts";
+
+/** As the engine takes it (X-Registry-Auth). */
+export interface RegistryCredentials {
+  readonly serveraddress: string;
+  readonly username?: string;
+  readonly password?: string;
+  readonly identitytoken?: string;
+  readonly registrytoken?: string;
+}
+
+/** Under which credentials for the images of Docker Hub are kept. */
+const HUB = "https://index.docker.io/v1/";
+const HELPER_LIMIT_MS = 30_000;
+const HELPER_OUTPUT_MAX_BYTES = 256 * 1024;
+/** A helper's name for a token in place of a password. */
+const TOKEN_USER = "<token>";
+
+/**
+ * Of the registry that the image comes from; null where nothing is stored. Rejects with an error that names the culprit: a file that
+ * cannot be read, or a program that fails.
+ */
+export async function credentialsFor(
+  reference: string,
+  environment: NodeJS.ProcessEnv,
+): Promise<RegistryCredentials | null> {
+  const registry = registryOf(reference);
+  const config = readDockerConfig(environment);
+  const helper = config.credHelpers?.[registry] ?? config.credsStore ?? "";
+  const found =
+    helper === "" ? stored(registry, config) : await ask(`docker-credential-${helper}`, registry, environment);
+  return found === null ? null : { ...found, serveraddress: registry };
+}
+
+/** An image's name begins with its registry's where that looks like an address. */
+export function registryOf(reference: string): string {
+  const [first = "", ...rest] = reference.split("/");
+  const isAddress = rest.length > 0 && (/[.:]/.test(first) || first === "localhost");
+  return !isAddress || /^(index\.)?docker\.io$/.test(first) ? HUB : first;
+}
+
+type Found = Omit<RegistryCredentials, "serveraddress">;
+
+function stored(registry: string, { auths = {} }: DockerConfig): Found | null {
+  // Old versions have written addresses with scheme and path.
+  const hostOf = (name: string): string => name.replace(/^https?:\/\//, "").replace(/\/.*/, "");
+  const entry = auths[registry] ?? Object.entries(auths).find(([name]) => hostOf(name) === hostOf(registry))?.[1];
+  return entry === undefined ? null : fromEntry(entry);
+}
+
+function fromEntry({ auth = "", username, password, identitytoken, registrytoken }: StoredCredentials): Found | null {
+  if (registrytoken !== undefined) return { registrytoken };
+  const [, user = username, secret = password] = /^([^:]*):(.*)$/s.exec(Buffer.from(auth, "base64").toString()) ?? [];
+  if (identitytoken !== undefined) return { identitytoken, ...(user === undefined ? {} : { username: user }) };
+  return user === undefined || secret === undefined ? null : { username: user, password: secret };
+}
+
+/** Docker's protocol for credential helpers: the address on their input, JSON on their output. */
+async function ask(program: string, registry: string, environment: NodeJS.ProcessEnv): Promise<Found | null> {
+  const output = await new Promise<string | null>((resolve, reject) => {
+    const limits = { timeout: HELPER_LIMIT_MS, maxBuffer: HELPER_OUTPUT_MAX_BYTES };
+    const child = execFile(program, ["get"], { env: environment, ...limits }, (error, stdout, stderr) => {
+      if (error === null) resolve(stdout);
+      else if (/credentials not found/.test(stdout)) resolve(null);
+      else reject(new Error(`${program}: ${(stdout || stderr || error.message).trim().split("\n")[0]}`));
+    });
+    // One that ends without reading is judged by how it ends.
+    child.stdin?.on("error", () => undefined);
+    child.stdin?.end(registry);
+  });
+  if (output === null) return null;
+  const { Username: username, Secret: secret } = JSON.parse(output) as Readonly<Record<"Username" | "Secret", string>>;
+  return username === TOKEN_USER ? { identitytoken: secret } : { username, password: secret };
+}

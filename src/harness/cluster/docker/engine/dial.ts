@@ -1,0 +1,96 @@
+/** Connections to an engine's HTTP API, wherever it is. */
+import { spawn } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { Duplex } from "node:stream";
+import { connect as connectTls } from "node:tls";
+import { trustOnly } from "../../../../env/node/pem.ts";
+import type { EnginePlace, Tls } from "./context.ts";
+
+const SYSTEM_SOCKET = "/var/run/docker.sock";
+const PLAIN_PORT = 2375;
+const TLS_PORT = 2376;
+/** ssh's own limit for the connection, in seconds. */
+const SSH_CONNECT_SECONDS = 10;
+/** Characters of what ssh says about itself. */
+const WORDS_KEPT = 1000;
+
+export type EngineAddress =
+  | { readonly kind: "socket"; readonly path: string }
+  | { readonly kind: "tcp"; readonly host: string; readonly port: number; readonly tls: Tls }
+  | {
+      readonly kind: "ssh";
+      readonly host: string;
+      readonly port: string;
+      readonly user: string;
+      readonly path: string;
+    };
+
+/** Reads a host as Docker's client does: a port, a scheme and a socket's path may be missing. Throws an error that says what is wrong. */
+export function addressOf({ host, tls }: EnginePlace): EngineAddress {
+  if (host.startsWith("unix://")) return { kind: "socket", path: host.slice("unix://".length) || SYSTEM_SOCKET };
+  const [, scheme, rest = ""] = /^(?:([a-z]+):\/\/)?(.*)$/s.exec(host) ?? [];
+  // As a scheme that URL does not know: it hides the usual ports of those that it does.
+  const text = `engine://${/^(:|$)/.test(rest) ? "localhost" : ""}${rest}`;
+  if (!/^(tcp|https?|ssh)$/.test(scheme ?? "tcp"))
+    throw new Error("cannot be asked from here: only unix://, tcp://, http://, https:// and ssh:// can");
+  if (!URL.canParse(text)) throw new Error("is not an address");
+  const url = new URL(text);
+  const name = url.hostname.replace(/^\[(.*)\]$/, "$1");
+  const path = url.pathname === "/" ? "" : url.pathname;
+  if (scheme === "ssh")
+    return { kind: "ssh", host: name, port: url.port, user: decodeURIComponent(url.username), path };
+  if (path !== "") throw new Error("has a path, which cannot be followed");
+  const secured = scheme === "http" ? "none" : scheme === "https" && tls === "none" ? "verified" : tls;
+  const port = url.port === "" ? (secured === "none" ? PLAIN_PORT : TLS_PORT) : Number(url.port);
+  return { kind: "tcp", host: name, port, tls: secured };
+}
+
+/** A connection that nobody has used; errors come as the stream's. Throws as `addressOf`. */
+export function dialEngine(place: EnginePlace): Duplex {
+  const address = addressOf(place);
+  if (address.kind === "socket") return connect({ path: address.path });
+  if (address.kind === "ssh") return dialSsh(address);
+  const { host, port, tls } = address;
+  if (tls === "none") return connect({ host, port, noDelay: true });
+  const read = (name: string): Buffer | undefined => {
+    const path = join(place.certificates, name);
+    return existsSync(path) ? readFileSync(path) : undefined;
+  };
+  const ca = tls === "verified" ? read("ca.pem") : undefined;
+  const files = { ...(ca !== undefined && trustOnly(ca.toString())), cert: read("cert.pem"), key: read("key.pem") };
+  return connectTls({ host, port, ...files, rejectUnauthorized: tls === "verified" });
+}
+
+/** Docker's own way: its client on the other machine passes on what it hears. Nobody can be asked for a password in the middle of a run. */
+function dialSsh({ host, port, user, path }: EngineAddress & { readonly kind: "ssh" }): Duplex {
+  const options = ["-T", "-o", "BatchMode=yes", "-o", `ConnectTimeout=${SSH_CONNECT_SECONDS}`];
+  if (user !== "") options.push("-l", user);
+  if (port !== "") options.push("-p", port);
+  const engine = path === "" ? [] : ["--host", `unix://${path}`];
+  const child = spawn("ssh", [...options, "--", host, "docker", ...engine, "system", "dial-stdio"]);
+  const stream = new Duplex({
+    read: () => child.stdout.resume(),
+    // What could not be written is told by how ssh ends, and why.
+    write: (bytes, _, done) => child.stdin.write(bytes, (error) => (error ? undefined : done())),
+    final: (done) => child.stdin.end(done),
+  });
+  child.stdin.on("error", () => undefined);
+  child.stdout.on("data", (bytes: Buffer) => {
+    if (!stream.push(bytes)) child.stdout.pause();
+  });
+  let words = "";
+  child.stderr.on("data", (text: Buffer) => {
+    words = (words + text.toString()).slice(-WORDS_KEPT);
+  });
+  child.once("error", (error: NodeJS.ErrnoException) =>
+    stream.destroy(error.code === "ENOENT" ? new Error("needs ssh, which is not on the PATH") : error),
+  );
+  child.once("close", (code) => {
+    if (code === 0) stream.push(null);
+    else stream.destroy(new Error(words.trim().split("\n").at(-1) || `ssh ended with exit code ${code}`));
+  });
+  stream.once("close", () => child.kill());
+  return stream;
+}

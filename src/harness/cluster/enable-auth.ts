@@ -1,0 +1,44 @@
+import type { Prng } from "../../base/prng.ts";
+import { EtcdClient } from "../../client/client.ts";
+import { nodeClock } from "../../env/node/clock.ts";
+import { nodeStreams } from "../../env/node/streams.ts";
+import { PermissionType } from "../../proto/gen/authpb.ts";
+import { type Cluster, LaunchError } from "./cluster.ts";
+import { clientUser, type Logins, PASSWORD, ROOT } from "./credentials.ts";
+
+/** The role of the load's users. */
+const CLIENTS = "clients";
+const ALL_KEYS = new Uint8Array(1);
+
+/**
+ * From now on the members of a new cluster ask everybody who they are: the operator, or one of the clients' users, who may read and write
+ * every key and do nothing else. Rejects with `LaunchError`.
+ */
+export async function requireLogins(
+  { members }: Pick<Cluster, "members">,
+  { clients }: Logins,
+  prng: Prng,
+): Promise<void> {
+  const client = new EtcdClient({
+    endpoints: members.map(({ directClientEndpoint }) => directClientEndpoint),
+    ...{ network: nodeStreams, clock: nodeClock, prng: prng.fork() },
+  });
+  const { auth } = client;
+  try {
+    await auth.addRole(CLIENTS);
+    const perm = { permType: PermissionType.READWRITE, key: ALL_KEYS, rangeEnd: ALL_KEYS };
+    await auth.grantPermission({ name: CLIENTS, perm });
+    await auth.addRole(ROOT);
+    const names = clients.map((_, i) => clientUser(i));
+    for (const name of [ROOT, ...names]) {
+      await auth.addUser({ name, password: PASSWORD });
+      await auth.grantRole(name, name === ROOT ? ROOT : CLIENTS);
+    }
+    // Last: a member that lags behind serves everybody until it knows all users.
+    await auth.enable();
+  } catch (error) {
+    throw new LaunchError(`the members could not be made to ask for logins: ${(error as Error).message}`);
+  } finally {
+    client.close();
+  }
+}

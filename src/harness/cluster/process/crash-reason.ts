@@ -1,0 +1,90 @@
+/** The crash signature of a member: the cause that its log names last, in one line. */
+import { statSync } from "node:fs";
+import { endOfLog } from "../../host/managed-process.ts";
+
+/** A dying server may name the cause and then its consequences, with other lines between. It has survived what stands further up. */
+const LINES_BETWEEN_MAX = 20;
+const REASON_MAX_CHARACTERS = 200;
+/** Nobody answered, or one who has not heard of the addition did. */
+const NO_CLUSTER = /cannot fetch cluster info from peer urls|error validating peerURLs/;
+/** etcd's scheduler recovers a panic of the apply loop or of a compaction, and panics again with this message. */
+const JOB_PANICKED = "execute job failed";
+/** A function in a Go stack trace, as the runtime prints it (with arguments) or zap (without). */
+const GO_FRAME = /^(?:[\w.-]+\/)*([\w-]+\.\S+?)(?:\([^()]*\))?$/;
+
+/** A member writes to the same log after each restart, so this keeps where the lines of its latest process begin. */
+export class CrashReasons {
+  readonly #fromByte = new Map<string, number>();
+
+  /** To be called whenever a member's process has ended. Null: it did not crash, or its log is not there or does not say. */
+  ended(logFile: string, crashed: boolean): string | null {
+    const reason = crashed ? reasonIn(endOfLog(logFile, this.#fromByte.get(logFile))) : null;
+    this.#fromByte.set(logFile, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
+    return reason;
+  }
+}
+
+/**
+ * Whether a newcomer ended because it reached no member that knew of it. etcd does so by design, and leaves the next try to whoever
+ * supervises it: that is no crash.
+ */
+export function foundNoCluster(reason: string | null): boolean {
+  return reason !== null && NO_CLUSTER.test(reason);
+}
+
+/**
+ * The first of the fatal messages with which Go's runtime, etcd's loggers, Node or etcd-ts end `log`. A Go runtime
+ * error is followed by the function that raised it, because one nil dereference reads like any other.
+ */
+export function reasonIn(log: string): string | null {
+  const lines = log.split("\n");
+  let found: (Fatal & { readonly index: number }) | null = null;
+  let between = 0;
+  for (let index = lines.length - 1; index >= 0; index--) {
+    const line = lines[index] as string;
+    const fatal = fatalIn(line);
+    if (fatal !== null) found = { ...fatal, index };
+    else if (found !== null && isEntry(line) && ++between > LINES_BETWEEN_MAX) break;
+  }
+  if (found === null) return null;
+  const { message, stack = lines.slice(found.index + 1) } = found;
+  const origin = message.startsWith("runtime error: ") ? panickingFunction(stack) : null;
+  const plain = (origin === null ? message : `${message} in ${origin}`).replace(/[\p{Cc}\s]+/gu, " ").trim();
+  return plain.length > REASON_MAX_CHARACTERS ? `${plain.slice(0, REASON_MAX_CHARACTERS)}...` : plain;
+}
+
+interface Fatal {
+  readonly message: string;
+  /** The lines of a stack trace that is part of the log entry. */
+  readonly stack?: readonly string[];
+}
+
+/** Null for a line that a server can survive. */
+function fatalIn(line: string): Fatal | null {
+  const plain = /^(?:panic|fatal error|FATAL ERROR|etcd-ts): (.+)|^[-\d]+ [\d:.]+ C \| (.+)/.exec(line);
+  if (plain !== null) return { message: (plain[1] ?? plain[2] ?? "").replace(/ \[recovered(?:, repanicked)?\]$/, "") };
+  if (!/^\{"level":"(?:d?panic|fatal)"/.test(line)) return null;
+  try {
+    const { msg, error, panic, stacktrace } = JSON.parse(line) as Readonly<Record<string, unknown>>;
+    const parts = msg === JOB_PANICKED && typeof panic === "string" ? [panic] : [msg, error];
+    const message = parts.filter((part) => typeof part === "string" && part !== "").join(": ");
+    return message === "" ? null : { message, stack: String(stacktrace).split("\n") };
+  } catch {
+    // Cut off in the middle.
+    return null;
+  }
+}
+
+/** "mvcc.(*store).compact": the first frame outside the runtime below the earliest panic of the first goroutine. */
+function panickingFunction(stack: readonly string[]): string | null {
+  const start = stack.findIndex((line) => line.startsWith("goroutine ")) + 1;
+  const end = stack.indexOf("", start);
+  const frames = stack.slice(start, end < 0 ? undefined : end);
+  const below = frames.slice(frames.findLastIndex((line) => /^(?:panic\(|runtime\.gopanic\b)/.test(line)) + 1);
+  return below.flatMap((line) => GO_FRAME.exec(line)?.[1] ?? []).find((name) => !name.startsWith("runtime.")) ?? null;
+}
+
+/** An ordinary line of a log, none of a stack trace. */
+function isEntry(line: string): boolean {
+  return /^\{"level":|^(?:raft)?\d{4}[-/]\d\d[-/]\d\d /.test(line);
+}

@@ -1,0 +1,131 @@
+import { mkdirSync } from "node:fs";
+import { Prng } from "../../../base/prng.ts";
+import { logEnd, logTail, ManagedProcess } from "../../host/managed-process.ts";
+import { ProcessRegistry } from "../../host/pid-registry.ts";
+import { Ports } from "../../host/ports.ts";
+import type { LogLevel } from "../../model/plan.ts";
+import { LaunchError, type MemberFlags, type OwnCluster } from "../cluster.ts";
+import type { Logins } from "../credentials.ts";
+import type { DiskNeeds } from "../disk-faults.ts";
+import { OwnDisks } from "../disks/mounts.ts";
+import { requireLogins } from "../enable-auth.ts";
+import { createProxies, localUrl, type MemberAddresses, type ProxyProgram, reserveAddresses } from "../proxies.ts";
+import { membersServe, pollPause, READY_LIMIT_MS } from "../ready.ts";
+import { memberDataDir, needsDialer, type Program } from "../targets/command-line.ts";
+import { dialerAnswers, startDialer } from "../targets/dialer.ts";
+import { memberLogFile, PROXY_NAME, ProcessCluster } from "./driver.ts";
+
+const PROXY_GRACE_MS = 1000;
+
+export interface LaunchOptions {
+  readonly members: number;
+  /** So many more get their ports, proxies and disks, and join when a fault adds them. Default: none. */
+  readonly spares?: number;
+  /** The run's own folder: gets data/, logs/ and, while it runs, processes.json. */
+  readonly runDir: string;
+  /** `findProgram` makes it from a plan's target. */
+  readonly target: Program;
+  /** What members can be started with instead, by the target as the plan writes it. Of the same kind: peers find each other alike. */
+  readonly others?: ReadonlyMap<string, Program>;
+  /** The server between the members, as faults/proxy-program.ts describes it. */
+  readonly proxy: ProxyProgram;
+  readonly seed: number;
+  /** Default: info. */
+  readonly logLevel?: LogLevel;
+  /** Of each member, beyond those that it needs. */
+  readonly flags?: MemberFlags;
+  readonly disks?: DiskNeeds;
+  /** For `requireLogins`. */
+  readonly logins?: Logins | undefined;
+  /** A later sweep leaves the data alone. */
+  readonly keepData: boolean;
+  /** Ends the launch; afterwards the cluster is ended by `stop` alone. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Starts the proxy with one proxy for each member's clients and one for each ordered pair of members, the peer dialer if the target
+ * needs one, then the members n1 to nN, and waits until all serve through their proxies under one leader. When it rejects
+ * (LaunchError, or the signal's reason), nothing is left running.
+ */
+export async function launchCluster(options: LaunchOptions): Promise<OwnCluster> {
+  options.signal?.throwIfAborted();
+  const { runDir, members, spares = 0 } = options;
+  const registry = new ProcessRegistry(runDir, options);
+  const ports = new Ports();
+  const between: ManagedProcess[] = [];
+  let cluster: ProcessCluster | null = null;
+  try {
+    const addresses = await reserveAddresses(members + spares, ports);
+    for (const { name } of addresses) mkdirSync(memberDataDir(runDir, name), { recursive: true });
+    const proxyPort = await ports.reserve();
+    const proxyUrl = localUrl(proxyPort);
+    await ports.release(proxyPort);
+    const proxy = startProxy(options, registry, proxyPort);
+    between.push(proxy);
+    const control = options.proxy.connect(proxyUrl);
+    const version = await answer(proxy, "the proxy", () => control.version(), options.signal);
+    // The second hop costs time that the report's reader should know of.
+    const way = needsDialer(options.target) ? ", to peers by way of SOCKS5" : "";
+    const proxyVersion = `${options.proxy.name} ${options.proxy.version ?? version}${way}`;
+    await createProxies(addresses, ports, control);
+    if (needsDialer(options.target)) {
+      for (const { socksPort } of addresses) await ports.release(socksPort);
+      const dialer = startDialer(addresses, (name) => memberLogFile(runDir, name), registry);
+      between.push(dialer);
+      await answer(dialer, "the peer dialer", () => dialerAnswers(addresses), options.signal);
+    }
+    const ownDisks = await mountDisks(options, addresses, registry);
+    if (ownDisks !== null) between.push(ownDisks.process);
+    const prng = new Prng(options.seed);
+    const shared = { ownDisks, registry, ports, between, control, addresses, proxyUrl, proxyVersion, prng };
+    cluster = new ProcessCluster({ ...options, ...shared });
+    await cluster.startMembers();
+    const lastWords = (name: string): string => logEnd(memberLogFile(runDir, name));
+    await membersServe({ cluster, prng, signal: options.signal, lastWords });
+    if (options.logins !== undefined) await requireLogins(cluster, options.logins, prng);
+    return cluster;
+  } catch (error) {
+    if (cluster !== null) await cluster.stop();
+    else {
+      await Promise.all(between.map((each) => each.stop(PROXY_GRACE_MS)));
+      await ports.close();
+      registry.close();
+    }
+    throw error;
+  }
+}
+
+async function mountDisks(
+  { disks, runDir }: LaunchOptions,
+  addresses: readonly MemberAddresses[],
+  registry: ProcessRegistry,
+): Promise<OwnDisks | null> {
+  if (disks?.megabytes === undefined && disks?.losesPower !== true) return null;
+  const folders = addresses.map(({ name }) => memberDataDir(runDir, name));
+  return await OwnDisks.mount(folders, disks, { logFile: memberLogFile(runDir, "own-disks"), registry });
+}
+
+function startProxy({ proxy, runDir, seed }: LaunchOptions, registry: ProcessRegistry, port: number): ManagedProcess {
+  const logFile = memberLogFile(runDir, PROXY_NAME);
+  return ManagedProcess.start({ name: PROXY_NAME, command: proxy.command(port, seed), logFile, registry });
+}
+
+/** Asks until the program answers. */
+async function answer<T>(
+  program: ManagedProcess,
+  name: string,
+  ask: () => Promise<T>,
+  signal?: AbortSignal,
+): Promise<T> {
+  const untilMs = performance.now() + READY_LIMIT_MS;
+  for (;;) {
+    try {
+      return await ask();
+    } catch (error) {
+      if (program.exit !== null || performance.now() > untilMs)
+        throw new LaunchError(`${name} did not come up: ${(error as Error).message}\n${logTail(program.logFile)}`);
+    }
+    await pollPause(signal);
+  }
+}

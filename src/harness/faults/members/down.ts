@@ -1,0 +1,44 @@
+import { z } from "zod";
+import type { OwnCluster } from "../../cluster/cluster.ts";
+import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import type { Effect, FaultContext } from "../fault.ts";
+import { hold, type Release } from "../holds.ts";
+import { chooseMember } from "./choose.ts";
+
+export interface Downed {
+  readonly member: MemberChoice | "all";
+}
+
+/** Of faults that end members without warning. */
+export const downed: z.ZodType<Downed> = z.strictObject({ member: z.enum([...MEMBER_CHOICES, "all"]) });
+
+/** Ends the chosen members by `end`, and starts them when the fault is undone. `how` is for people: "killed". Rejects as `end`. */
+export async function takeDown(
+  { member: choice }: Downed,
+  how: string,
+  context: FaultContext,
+  end: (members: readonly string[]) => Promise<unknown>,
+): Promise<Effect> {
+  const { cluster, undo } = context;
+  const members = choice === "all" ? cluster.members.map(({ name }) => name) : [await chooseMember(choice, context)];
+  undo(await keepDown(cluster, members));
+  await end(members);
+  const running = async (): Promise<string | null> => {
+    const found = cluster.members.find(({ name, pid }) => members.includes(name) && pid !== null);
+    return found === undefined ? null : `${found.name} runs`;
+  };
+  const who = choice === "all" ? "all members" : `${choice} ${members[0]}`;
+  return { members, description: `${who} ${how}`, prove: running, lasted: running };
+}
+
+/** Keeps other faults from starting members that the caller is about to end. Whoever lets go of one last starts it. */
+export function keepDown(cluster: OwnCluster, members: readonly string[]): Promise<Release> {
+  return hold(cluster, members, "down", async (member) => {
+    if (isDown(cluster, member)) await cluster.restart(member);
+  });
+}
+
+/** Whether it belongs to the cluster and has no process. */
+export function isDown(cluster: OwnCluster, member: string): boolean {
+  return cluster.members.some(({ name, pid }) => name === member && pid === null);
+}

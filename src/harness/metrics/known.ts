@@ -1,0 +1,77 @@
+/** The metrics that a plan's run can have, known before anything starts. */
+import type { RunEvent } from "../model/events.ts";
+import {
+  aliasName,
+  type FigureUnit,
+  percentileOf,
+  STANDARD_PERCENTILES,
+  splitMetricName,
+  standardName,
+  WHOLE_RUN,
+} from "../model/metric.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
+import type { Plan } from "../model/plan.ts";
+import { measuredStretches, type Stretch } from "./intervals.ts";
+
+type Measures = Readonly<Record<string, FigureUnit>>;
+
+const LATENCIES: Measures = {
+  ...Object.fromEntries(STANDARD_PERCENTILES.map((percentile) => [`p${percentile}`, "ns"])),
+  mean: "ns",
+  max: "ns",
+};
+const OF_REQUESTS: Measures = { throughput: "per-second", errors: "share", ...LATENCIES };
+
+/** The standard names of the plan's metrics, with their units: the list to show to users. */
+export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, FigureUnit> {
+  const known = new Map<string, FigureUnit>();
+  const stretches = plannedStretches(plan);
+  for (const { name: where, phase } of [...stretches, ...stretches.map((one) => ({ ...one, name: WHOLE_RUN }))]) {
+    const add = (what: string, measures: Measures): void => {
+      for (const [measure, unit] of Object.entries(measures)) known.set(`${what}.${where}.${measure}`, unit);
+    };
+    const isOpen = phase.loop.kind === "open";
+    const ofRequests: Measures = isOpen ? { ...OF_REQUESTS, outage: "ns" } : OF_REQUESTS;
+    add("request", { ...ofRequests, cpu: "ns" });
+    for (const one of OPERATION_CLASSES.filter((each) => (phase.mix[each] ?? 0) > 0)) {
+      add(one, ofRequests);
+      if (OPERATIONS[one].serializable) add(one, { staleness: "ns" });
+      if (isOpen && OPERATIONS[one].request === "put") for (const what of ["watch", "watch-lag"]) add(what, LATENCIES);
+    }
+    add("member", { memory: "bytes" });
+  }
+  return known;
+}
+
+/** `planMetrics` and their older spellings: every name that `figuresOf` can return for any run of this plan. */
+export function knownFigures(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, FigureUnit> {
+  const known = new Map(planMetrics(plan));
+  for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);
+  return known;
+}
+
+/** The unit of a metric in any spelling and with any percentile; undefined when `known` has no such metric. */
+export function unitOf(name: string, known: ReadonlyMap<string, FigureUnit>): FigureUnit | undefined {
+  const standard = standardName(name);
+  const parts = splitMetricName(standard);
+  const isPercentile = parts !== null && percentileOf(parts.measure) !== null;
+  return known.get(isPercentile ? `${parts.what}.${parts.where}.p50` : standard);
+}
+
+/** The stretches of a run in which everything happens when it is planned. */
+function plannedStretches({ phases, faults }: Pick<Plan, "phases" | "faults">): readonly Stretch[] {
+  const events: RunEvent[] = [];
+  let startNs = 0;
+  for (const { name, durationMs } of phases) {
+    events.push({ atNs: startNs, kind: "phase-started", phase: name });
+    for (const { name: fault, atMs, durationMs: lastsMs } of faults.filter(({ phase }) => phase === name)) {
+      const atNs = startNs + atMs * 1e6;
+      events.push({ atNs, kind: "fault-injected", fault, members: [], description: "" });
+      events.push({ atNs: atNs + lastsMs * 1e6, kind: "fault-healed", fault });
+    }
+    startNs += durationMs * 1e6;
+    events.push({ atNs: startNs, kind: "phase-ended", phase: name });
+  }
+  events.sort((a, b) => a.atNs - b.atNs);
+  return measuredStretches(phases, events, startNs);
+}

@@ -1,0 +1,70 @@
+import { countWhile } from "../../base/partition-point.ts";
+import { Numbers } from "../history/numbers.ts";
+import type { OperationClass } from "../model/operations.ts";
+import type { Outage } from "../model/samples.ts";
+import { idleNs, type Span } from "./intervals.ts";
+
+/** When operations of the open loops were acknowledged, for the times in which none was. */
+export class Acknowledgements {
+  readonly #atNs = new Map<OperationClass, { readonly instants: Numbers; count: number }>();
+  /** By the names that were asked about. */
+  readonly #sorted = new Map<string, Float64Array>();
+
+  add(name: OperationClass, isOk: boolean, endNs: number): void {
+    let own = this.#atNs.get(name);
+    if (own === undefined) {
+      own = { instants: new Numbers(), count: 0 };
+      this.#atNs.set(name, own);
+    }
+    if (isOk) own.instants.set(own.count++, endNs);
+  }
+
+  /** The longest for each class that was asked for. */
+  outagesIn(spans: readonly Span[], phases: readonly Span[]): Partial<Record<OperationClass, number>> {
+    const entries = [...this.#atNs.keys()].flatMap((name) => {
+      const longest = this.outage([name], spans, phases);
+      return longest === null ? [] : [[name, longest.endNs - longest.startNs]];
+    });
+    return Object.fromEntries(entries);
+  }
+
+  /**
+   * The longest time without an acknowledged operation of these classes, between the start of the first phase and the end of the last,
+   * that reaches into one of the spans; the time between phases is left out. Null when none was asked for.
+   */
+  outage(names: readonly OperationClass[], spans: readonly Span[], phases: readonly Span[]): Outage | null {
+    const [first, last] = [phases[0], phases.at(-1)];
+    if (first === undefined || last === undefined || !names.some((name) => this.#atNs.has(name))) return null;
+    const instants = this.#instants(names);
+    let longest: Outage = { startNs: 0, endNs: 0 };
+    for (const span of spans) {
+      // Only what reaches into the span is looked at: there are many spans, and millions of instants.
+      let next = countWhile(instants, (instant) => instant <= span.startNs);
+      let previousNs = Math.max(first.startNs, instants[next - 1] ?? 0);
+      while (previousNs < span.endNs && next <= instants.length) {
+        const instant = instants[next++] ?? last.endNs;
+        const length = longest.endNs - longest.startNs;
+        const startNs =
+          instant - previousNs <= length
+            ? previousNs
+            : previousNs + idleNs(phases, { startNs: previousNs, endNs: instant });
+        if (instant - startNs > length && instant > span.startNs) longest = { startNs, endNs: instant };
+        previousNs = Math.max(previousNs, instant);
+      }
+    }
+    return longest.endNs === 0 ? null : longest;
+  }
+
+  #instants(names: readonly OperationClass[]): Float64Array {
+    const name = names.join();
+    const known = this.#sorted.get(name);
+    if (known !== undefined) return known;
+    const all = names.flatMap((each) => this.#atNs.get(each) ?? []);
+    const sorted = new Float64Array(all.reduce((sum, { count }) => sum + count, 0));
+    let next = 0;
+    for (const { instants, count } of all) for (let i = 0; i < count; i++) sorted[next++] = instants.get(i);
+    sorted.sort();
+    this.#sorted.set(name, sorted);
+    return sorted;
+  }
+}

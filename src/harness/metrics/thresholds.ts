@@ -1,0 +1,215 @@
+/** Parses thresholds, and evaluates them on the metrics of a run. */
+import { durationMistake, parseDurationMs } from "../../base/duration.ts";
+import { nearest } from "../../base/nearest.ts";
+import {
+  type Figure,
+  type FigureUnit,
+  percentileOf,
+  splitMetricName,
+  standardName,
+  WHOLE_RUN,
+} from "../model/metric.ts";
+import type { Plan } from "../model/plan.ts";
+import type { LatencySummary, RequestSummary, Samples } from "../model/samples.ts";
+import type { Threshold, ThresholdResult } from "../model/threshold.ts";
+import { knownFigures, unitOf } from "./known.ts";
+import { figuresOf, type Staleness } from "./metrics.ts";
+import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
+
+const FORM = /^(\S+?)\s*(<=|>=|<|>)\s*(\S.*)$/u;
+const SHARE = /^(\d+(?:\.\d+)?)\s*%$/;
+const RATE = /^(\d+(?:[_,]\d{3})*(?:\.\d+)?)\s*(?:\/\s*s)?$/;
+const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
+
+/** What a plan's run can measure: the names of its figures, and their units. */
+export type KnownFigures = ReadonlyMap<string, FigureUnit>;
+
+/** Reads a plan's thresholds. A mistake has the threshold's place in the plan's list. */
+export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "thresholds">): {
+  readonly thresholds: readonly Threshold[];
+  readonly mistakes: readonly { readonly place: number; readonly message: string }[];
+} {
+  const known = knownFigures(plan);
+  const read = (plan.thresholds ?? []).map((text) => parseThreshold(text, known));
+  return {
+    thresholds: read.filter((one) => typeof one !== "string"),
+    mistakes: read.flatMap((one, place) => (typeof one === "string" ? [{ place, message: one }] : [])),
+  };
+}
+
+/** A threshold as people write it, `put.steady.p99 < 50ms`; or, as a text, what is wrong with it. */
+export function parseThreshold(text: string, known: KnownFigures): Threshold | string {
+  const match = FORM.exec(text.trim());
+  if (match === null) return `"${text}" is not a threshold; write, for example, put.steady.p99 < 50ms`;
+  const [, figure, comparison, limitText] = match as unknown as readonly [string, string, string, string];
+  const unit = unitOf(figure, known);
+  if (unit === undefined) return `no figure of this plan is named "${figure}"${hintFor(figure, known)}`;
+  if (refersToBaseline(text))
+    return `${figure}: a single run has no history and so no baseline; put this threshold in a suite file`;
+  const limit = limitOf(limitText, unit);
+  if (typeof limit === "string") return `${figure}: ${limit}`;
+  return { text: text.trim(), figure, comparison: comparison as Threshold["comparison"], limit };
+}
+
+/** Whether the limit is relative to the history, as in `put.steady.p99 < baseline + 10%`. Only a suite has one. */
+export function refersToBaseline(text: string): boolean {
+  return /[<>]=?\s*baseline/i.test(text);
+}
+
+/** What the user may have meant. Never another percentile, which would be a different threshold. */
+function hintFor(name: string, known: KnownFigures): string {
+  const parts = splitMetricName(standardName(name));
+  if (parts === null) return "; a name is WHAT.WHERE.MEASURE, such as put.steady.p99";
+  const { what, where, measure } = parts;
+  const standard = [...known.keys()].filter((one) => one === standardName(one));
+  const prefix = `${what}.${where}.`;
+  const measures = standard.flatMap((one) => (one.startsWith(prefix) ? [one.slice(prefix.length)] : []));
+  if (measures.length > 0) {
+    const meant = nearest(
+      measure,
+      measures.filter((one) => percentileOf(one) === null),
+    );
+    return meant === null ? `; ${what}.${where} has ${measures.join(", ")}` : `; did you mean ${prefix}${meant}?`;
+  }
+  const candidates =
+    percentileOf(measure) === null
+      ? [...known.keys()]
+      : standard.flatMap((one) => (one.endsWith(".p50") ? [one.replace(/p50$/, measure)] : []));
+  const close = nearest(name, candidates);
+  return close === null ? "" : `; did you mean ${close}?`;
+}
+
+function limitOf(text: string, unit: FigureUnit): number | string {
+  switch (unit) {
+    case "ns": {
+      const ms = parseDurationMs(text);
+      return ms === null ? durationMistake(text) : ms * 1e6;
+    }
+    case "share": {
+      const percent = SHARE.exec(text);
+      return percent === null ? `"${text}" is not a share: write 30%` : Number(percent[1]) / 100;
+    }
+    case "per-second": {
+      const rate = RATE.exec(text);
+      return rate === null
+        ? `"${text}" is not a rate: write 1000/s`
+        : Number((rate[1] as string).replaceAll(/[_,]/g, ""));
+    }
+    case "bytes": {
+      const [, amount, prefix = "", binary] = SIZE.exec(text) ?? [];
+      if (amount === undefined) return `"${text}" is not a size: write 512MiB or 2GB`;
+      return Number(amount) * (binary === "i" ? 1024 : 1000) ** ["", "K", "M", "G"].indexOf(prefix.toUpperCase());
+    }
+  }
+}
+
+/** The percentiles that thresholds name, which a run must record (`SamplesInput.percentiles`). */
+export function percentilesIn(thresholds: readonly Pick<Threshold, "figure">[]): readonly number[] {
+  return thresholds.flatMap(({ figure }) => percentileOf(splitMetricName(figure)?.measure ?? "") ?? []);
+}
+
+/** Evaluates thresholds on plain values. A metric that is absent is inconclusive, never met. */
+export function judgeThresholds(
+  thresholds: readonly Threshold[],
+  figures: readonly Figure[],
+): readonly ThresholdResult[] {
+  const byName = new Map(figures.map((figure) => [standardName(figure.name), figure]));
+  return thresholds.map((threshold) => {
+    const figure = byName.get(standardName(threshold.figure));
+    if (figure === undefined) return { ...threshold, verdict: "inconclusive", value: null, unit: null, samples: 0 };
+    const { value, unit, samples } = figure;
+    return { ...threshold, verdict: holds(threshold, value) ? "met" : "missed", value, unit, samples };
+  });
+}
+
+/** Evaluates thresholds on a run. Unlike the reported latencies, latency thresholds account for timeouts and errors. */
+export function judgeRunThresholds(
+  thresholds: readonly Threshold[],
+  samples: Samples,
+  staleness: Staleness,
+): readonly ThresholdResult[] {
+  if (thresholds.length === 0) return [];
+  return judgeThresholds(thresholds, figuresOf(samples, staleness)).map((plain, i) => {
+    const latency = latencyNamed(plain.figure, samples);
+    return latency === null ? plain : judgeLatency(thresholds[i] as Threshold, latency.measure, latency.population);
+  });
+}
+
+/**
+ * The value of a metric with each timeout counted as a request that took `deadlineNs`, for comparisons that need a
+ * finite number. Any metric but a latency with timeouts keeps its value.
+ */
+export function valueWithTimeouts(
+  { name, value }: Pick<Figure, "name" | "value">,
+  samples: Samples,
+  deadlineNs: number,
+): number {
+  const latency = latencyNamed(name, samples);
+  if (latency === null) return value;
+  const { measure } = latency;
+  const { ok, timeouts = 0, withTimeoutsNs } = latency.population;
+  if (timeouts === 0) return value;
+  const timeoutNs = Math.max(value, deadlineNs);
+  if (measure === "mean") return (value * ok + timeoutNs * timeouts) / (ok + timeouts);
+  return rankOf(percentileOf(measure) ?? 100, ok + timeouts) > ok ? timeoutNs : (withTimeoutsNs?.[measure] ?? value);
+}
+
+/** Null where the metric is no latency, or the run has nothing to measure it on. */
+function latencyNamed(
+  name: string,
+  samples: Samples,
+): { readonly measure: string; readonly population: Population } | null {
+  const { what, where, measure } = splitMetricName(standardName(name)) ?? {};
+  if (measure === undefined || !(measure === "mean" || measure === "max" || percentileOf(measure) !== null))
+    return null;
+  const population = populationOf(samples, what, where);
+  return population === undefined ? null : { measure, population };
+}
+
+/** The requests, or watch events, that a latency is measured on. */
+type Population = Omit<RequestSummary, "perSecond">;
+
+function populationOf({ total, stretches }: Samples, what?: string, where?: string): Population | undefined {
+  const interval = where === WHOLE_RUN ? total : stretches?.find(({ name }) => name === where);
+  const events = (latency: LatencySummary | undefined): Population | undefined =>
+    latency && { ok: latency.count, failed: 0, unknown: 0, latency };
+  if (what === "watch") return events(interval?.watchDelivery);
+  if (what === "watch-lag") return events(interval?.watchLag);
+  return what === "request" ? interval?.requests : interval?.classes.find((one) => one.class === what);
+}
+
+/**
+ * A timeout ranks above every success and is slower than any limit. Other errors have no latency and are left out; if
+ * most requests failed, the few that succeeded cannot meet the threshold for them.
+ */
+function judgeLatency(threshold: Threshold, measure: string, population: Population): ThresholdResult {
+  const { ok, failed, unknown, timeouts = 0, latency, withTimeoutsNs } = population;
+  const [samples, sent, needed] = [ok + timeouts, ok + failed + unknown, samplesNeeded(measure)];
+  const result = { ...threshold, verdict: "inconclusive", value: null, unit: "ns", samples } as const;
+  const share = (part: number, whole: number): string =>
+    `${part.toLocaleString("en")} of ${whole.toLocaleString("en")}`;
+  const mostFailed = samples < sent / 2 ? `${share(sent - samples, sent)} requests failed` : null;
+  if (samples < needed) return { ...result, reason: mostFailed ?? `too few samples (${share(samples, needed)})` };
+  if (rankOf(percentileOf(measure) ?? 100, samples) > ok) {
+    const verdict = holds(threshold, Number.POSITIVE_INFINITY) ? "met" : "missed";
+    return { ...result, verdict, reason: `${share(timeouts, sent)} requests timed out` };
+  }
+  const value = timeouts > 0 ? withTimeoutsNs?.[measure] : latenciesOf(latency).get(measure);
+  if (value === undefined) return result;
+  if (!holds(threshold, value)) return { ...result, verdict: "missed", value };
+  return mostFailed === null ? { ...result, verdict: "met", value } : { ...result, value, reason: mostFailed };
+}
+
+/** Whether `value` meets the threshold. */
+export function holds({ comparison, limit }: Pick<Threshold, "comparison" | "limit">, value: number): boolean {
+  switch (comparison) {
+    case "<":
+      return value < limit;
+    case "<=":
+      return value <= limit;
+    case ">":
+      return value > limit;
+    case ">=":
+      return value >= limit;
+  }
+}

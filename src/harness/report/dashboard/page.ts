@@ -1,0 +1,53 @@
+import { trendsOf } from "../../metrics/trends/trends.ts";
+import type { Night } from "../../model/suite-run.ts";
+import { wholePage } from "../document.ts";
+import { embeddedJson, type Html, html, raw } from "../html.ts";
+import { packed, policyFor } from "../scripts.ts";
+import { stepsTable } from "./change-points.ts";
+import { chartsOf } from "./charts.ts";
+import { indexData } from "./data.ts";
+import { runsGrid } from "./grid.ts";
+import { newestNight } from "./latest.ts";
+import type { PageLinks } from "./links.ts";
+import { nightsList } from "./list.ts";
+import { indexScript } from "./script.ts";
+import { INDEX_STYLE } from "./style.ts";
+import { suiteTables } from "./table.ts";
+
+export interface IndexedNights {
+  /** Where the folders of their runs lie, for commands. */
+  readonly folder: string;
+  /** Oldest first. */
+  readonly nights: readonly Night[];
+  /** What of the history is not on the page, a sentence each. */
+  readonly missing: readonly string[];
+}
+
+/** All nights on one page that needs no network. */
+export function indexPage({ folder, nights, missing }: IndexedNights, links: PageLinks): string {
+  const tables = suiteTables(nights);
+  const trends = trendsOf(nights);
+  const script = indexScript();
+  const body = html`${tables.length === 0 ? html`<h1>No night yet</h1>` : tables.map((table) => newestNight(table, links))}
+<main>
+${missing.map((text) => html`<p class="warning">${text}</p>`)}
+<h2 id="changes">What got slower or faster</h2>
+${stepsTable(trends)}
+<h2 id="runs">Every run</h2>
+<p class="legend soft"><b class="p">✓</b>passed <b class="f">✗</b>failed <b class="k">k</b>known failure <b class="i">?</b>inconclusive <b class="s">–</b>skipped <b class="off">18</b>noisy host</p>
+<p class="hint">Choose a run to see what became of it, and a second one to lay both side by side.</p>
+${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
+<h2 id="figures">Figures over time</h2>
+${chartsOf(trends)}
+<h2 id="nights">Every night</h2>
+${nightsList([...nights].reverse(), links)}
+</main>
+<aside id="chosen" hidden aria-label="chosen runs"><button type="button">Close</button><h2 role="status"></h2><div></div></aside>
+<script type="application/json" id="packed-runs">${embeddedJson(packed(JSON.stringify(indexData(folder, tables, links))))}</script>
+<script>${raw(script)}</script>`;
+  return wholePage({ title: "faultline: nights", policy: policyFor([script]), style: INDEX_STYLE, body });
+}
+
+function suiteHeading(suites: number, suite: string): Html | null {
+  return suites === 1 ? null : html`<h3>${suite}</h3>`;
+}

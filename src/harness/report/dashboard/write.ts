@@ -1,0 +1,38 @@
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { NIGHTS_FILE, readNights } from "../../history/suite-history.ts";
+import { standardName } from "../../model/metric.ts";
+import type { Night } from "../../model/suite-run.ts";
+import { indexPage } from "./page.ts";
+
+export const INDEX_FILE = "index.html";
+/** More than two years of nightly runs; what is older stays in the history. */
+const NIGHTS_MAX = 800;
+
+/** Writes index.html beside the history of nights, from that history alone, and returns its path. Throws the system's errors. */
+export function writeIndex(reportsDir: string): string {
+  const history = readNights(reportsDir);
+  const nights = history.nights.slice(-NIGHTS_MAX).map(withStandardNames);
+  const reports = nights.flatMap(({ runs }) => runs.flatMap(({ report }) => (report === null ? [] : [report])));
+  const links = new Set(reports.filter((report) => existsSync(join(reportsDir, report))));
+  const missing = [
+    ...(history.unread.length === 0
+      ? []
+      : [`Lines of ${NIGHTS_FILE} that are no night, or of a newer faultline: ${history.unread.join(", ")}.`]),
+    ...(history.nights.length === nights.length
+      ? []
+      : [`${history.nights.length - nights.length} older nights stand in ${NIGHTS_FILE} only.`]),
+  ];
+  const path = join(reportsDir, INDEX_FILE);
+  writeFileSync(path, indexPage({ folder: reportsDir, nights, missing }, links));
+  return path;
+}
+
+/** The history has each metric as its suite spelt it, so one that was renamed from an alias would get two charts. */
+function withStandardNames(night: Night): Night {
+  const runs = night.runs.map((run) => {
+    const figures = run.figures.map((figure) => ({ ...figure, name: standardName(figure.name) }));
+    return { ...run, figures: [...new Map(figures.map((figure) => [figure.name, figure])).values()] };
+  });
+  return { ...night, runs };
+}

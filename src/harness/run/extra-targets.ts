@@ -1,0 +1,55 @@
+import type { Build, Builds, MemberFlags } from "../cluster/cluster.ts";
+import type { DiskNeeds } from "../cluster/disk-faults.ts";
+import { FAULT_KINDS } from "../faults/catalogue.ts";
+import { allNeeds, leastOf } from "../faults/members/requirements.ts";
+import type { LaunchedTarget, Plan } from "../model/plan.ts";
+import { parseTarget } from "../plan/target.ts";
+import { RunError } from "./error.ts";
+
+/** Targets that the plan's faults start members with, by what the plan calls them. */
+export function otherTargets({ faults }: Plan): ReadonlyMap<string, LaunchedTarget> {
+  const names = faults.flatMap(({ fault }) => kindOf(fault.kind)?.programs?.(fault) ?? []);
+  return new Map(names.map((name) => [name, parseTarget(name) as LaunchedTarget]));
+}
+
+/** What members are to be started with by the plan's own words, and by what its faults need, which counts where both say something. */
+export function memberFlags({ faults, flags = {} }: Plan): MemberFlags {
+  const own = Object.entries(flags).map(([name, value]) => [`--${name}`, value] as const);
+  const needed = leastOf(faults.map(({ fault }) => kindOf(fault.kind)?.memberFlags?.(fault) ?? {}));
+  return { ...Object.fromEntries(own), ...needed };
+}
+
+/** What the plan's faults need members' disks to be. */
+export function diskNeeds({ faults }: Plan): DiskNeeds {
+  return allNeeds(faults.map(({ fault }) => kindOf(fault.kind)?.diskNeeds?.(fault) ?? {}));
+}
+
+/** How many members the plan's faults may add to its own. They take turns, so the most that one of them adds. */
+export function sparesOf({ faults }: Plan): number {
+  return Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind)?.spares?.(fault) ?? 0));
+}
+
+/** `refuseBuilds` by what the targets' names tell, before anything is found or built. */
+export function refuseTargets(plan: Plan, target: LaunchedTarget): void {
+  const others = new Map([...otherTargets(plan)].map(([name, one]) => [name, buildOf(one)]));
+  refuseBuilds(plan, { own: buildOf(target), others });
+}
+
+/** As far as the target's own words tell. */
+export function buildOf(target: LaunchedTarget): Build {
+  if (target.kind !== "etcd") return { kind: "ts" };
+  const { kind, source } = target;
+  return source.kind === "version" ? { kind, version: source.version } : { kind };
+}
+
+/** Throws `RunError` when a fault could do nothing with these. */
+export function refuseBuilds({ faults }: Plan, builds: Builds): void {
+  for (const { name, fault } of faults) {
+    const reason = kindOf(fault.kind)?.refuse?.(fault, builds) ?? null;
+    if (reason !== null) throw new RunError(`fault ${name}: ${reason}`, "usage");
+  }
+}
+
+function kindOf(name: string): (typeof FAULT_KINDS)[number] | undefined {
+  return FAULT_KINDS.find((kind) => kind.name === name);
+}

@@ -1,0 +1,115 @@
+/** The statistics of a comparison: how a metric changed over the pairs, and whether that exceeds its limit. */
+import { assert } from "../../../base/assert.ts";
+import type { FigureUnit } from "../../model/metric.ts";
+import { estimateMiddle } from "../../stats/signed-rank.ts";
+import type { Change, Decision, JudgedChange, Limit, Pair } from "./comparison.ts";
+
+/** The probability of a false alarm over all looks and metrics together, and likewise that of a false pass. */
+const ERROR = 0.01;
+
+/**
+ * A rank test needs ten pairs, however large a regression is. So B also fails when it is `factor` times worse in every
+ * one of at least `pairs` pairs. Tail latencies are left out: one stalled fsync moves them that far.
+ */
+export const LARGE = { factor: 3, pairs: 3, metrics: /\.(cpu|p50|capacity|memory)$/ as RegExp } as const;
+
+/** The probability with which each end of an interval may err. */
+export interface Tails {
+  readonly low: number;
+  readonly high: number;
+}
+
+/** Judges each limit at one of `looks` planned looks. */
+export function judgeLimits(
+  pairs: readonly Pair[],
+  limits: readonly Limit[],
+  units: ReadonlyMap<string, FigureUnit>,
+  looks: number,
+): readonly JudgedChange[] {
+  return limits.map((limit) => {
+    const change = changeOf(pairs, limit.figure, units.get(limit.figure) ?? "ns", tailsOf(limit, limits, looks));
+    const judged = judgeChange(change, limit);
+    return isLarge(pairs, limit) ? { ...judged, decision: "fail", large: true, pairsNeeded: null } : judged;
+  });
+}
+
+/**
+ * Any metric can raise a false alarm, so they share its probability (Bonferroni): half goes to the required limits, so
+ * that the other defaults do not blunt them. A pass needs every limit, so the passing end is only split over the looks.
+ */
+export function tailsOf(limit: Limit, limits: readonly Limit[], looks: number): Tails {
+  const family = limits.filter(({ required }) => required === limit.required).length;
+  const [failing, passing] = [ERROR / (2 * family * looks), ERROR / looks];
+  return limit.share > 0 ? { low: failing, high: passing } : { low: passing, high: failing };
+}
+
+/** See `LARGE`. */
+export function isLarge(pairs: readonly Pair[], { figure, share }: Limit): boolean {
+  if (pairs.length < LARGE.pairs || !LARGE.metrics.test(figure)) return false;
+  const border = Math.max(Math.log(LARGE.factor), Math.abs(Math.log1p(share)));
+  return pairs.every(({ a, b }) => {
+    const [before, after] = [a[figure] ?? 0, b[figure] ?? 0];
+    return before > 0 && after > 0 && Math.sign(share) * Math.log(after / before) > border;
+  });
+}
+
+/** What the pairs say of a figure. Ratios are compared, so all is done on their logarithms. */
+export function changeOf(pairs: readonly Pair[], figure: string, unit: FigureUnit, tails: Tails): Change {
+  const both = pairs.flatMap(({ a, b }) => {
+    const [before, after] = [a[figure] ?? 0, b[figure] ?? 0];
+    return before > 0 && after > 0 ? [{ before, after, log: Math.log(after / before) }] : [];
+  });
+  if (both.length === 0) return { figure, unit, a: 0, b: 0, pairs: 0, median: 0, low: null, high: null, spread: 0 };
+  const logs = both.map(({ log }) => log);
+  const { median, low, high } = estimateMiddle(logs, tails.low, tails.high);
+  const finite = (log: number): number | null => (Number.isFinite(log) ? Math.expm1(log) : null);
+  return {
+    figure,
+    unit,
+    a: medianOf(both.map(({ before }) => before)),
+    b: medianOf(both.map(({ after }) => after)),
+    pairs: both.length,
+    median: Math.expm1(median),
+    low: finite(low),
+    high: finite(high),
+    spread: deviation(logs),
+  };
+}
+
+/**
+ * Fails when B is worse for certain and, most likely, by more than the limit; passes when it is certainly not worse by as much. Anything
+ * else is inconclusive, however small the difference looks.
+ */
+export function judgeChange(change: Change, limit: Limit): JudgedChange {
+  // As logarithms, and mirrored where less is worse.
+  const worse = (share: number): number => Math.sign(limit.share) * Math.log1p(share);
+  const [least, most] = limit.share > 0 ? [change.low, change.high] : [change.high, change.low];
+  const [low, high] = [least === null ? -Infinity : worse(least), most === null ? Infinity : worse(most)];
+  const [middle, border] = [worse(change.median), worse(limit.share)];
+  const decision: Decision = low > 0 && middle > border ? "fail" : high < border ? "pass" : "inconclusive";
+  // An interval shrinks with the square root of the number of pairs; its middle is assumed to stay where it is.
+  const [reach, room] = middle > border ? [middle - low, middle] : [high - middle, border - middle];
+  const all = change.pairs * (reach / room) ** 2;
+  const isOpen = decision === "inconclusive" && Number.isFinite(all);
+  return {
+    ...change,
+    limit,
+    decision,
+    large: false,
+    pairsNeeded: isOpen ? Math.max(1, Math.ceil(all) - change.pairs) : null,
+  };
+}
+
+export function medianOf(values: readonly number[]): number {
+  assert(values.length > 0, "a median is one of something");
+  const sorted = [...values].sort((a, b) => a - b);
+  const middle = (sorted.length - 1) / 2;
+  return ((sorted[Math.floor(middle)] as number) + (sorted[Math.ceil(middle)] as number)) / 2;
+}
+
+/** Of a single value there is none to tell: 0. */
+function deviation(values: readonly number[]): number {
+  const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
+  const squares = values.reduce((sum, value) => sum + (value - mean) ** 2, 0);
+  return Math.sqrt(squares / Math.max(1, values.length - 1));
+}

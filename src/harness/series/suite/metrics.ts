@@ -1,0 +1,40 @@
+import { knownFigures } from "../../metrics/known.ts";
+import { valueWithTimeouts } from "../../metrics/thresholds.ts";
+import type { NightFigure } from "../../model/suite-run.ts";
+import type { Attempt } from "./attempt.ts";
+import type { RunReport } from "./child.ts";
+import type { SuitePlan } from "./suite.ts";
+import { trackedMetrics } from "./thresholds.ts";
+
+/** A plan that keeps those of the suite, too, as far as it has them. */
+export function withFigures(entry: SuitePlan, ofSuite: readonly string[]): SuitePlan {
+  const known = knownFigures(entry.plan);
+  return { ...entry, figures: [...new Set([...entry.figures, ...ofSuite.filter((name) => known.has(name))])] };
+}
+
+/**
+ * The metrics that the history keeps of a run, as far as the run has them. Latencies include timeouts: otherwise a build
+ * whose slowest requests hang would look faster than its baseline.
+ */
+export function trackedFigures(
+  entry: SuitePlan,
+  { figures, samples }: Pick<RunReport, "figures" | "samples">,
+): readonly NightFigure[] {
+  const [names, deadlineNs] = [trackedMetrics(entry), entry.plan.clients.deadlineMs * 1e6];
+  return figures.flatMap(({ name, value, unit, better }) =>
+    names.includes(name)
+      ? [{ name, value: valueWithTimeouts({ name, value }, samples, deadlineNs), unit, better }]
+      : [],
+  );
+}
+
+/** Of several runs of one plan: the median of each figure, of an even number the better one of the two in the middle. */
+export function middleFigures(ended: readonly Pick<Attempt, "figures">[]): readonly NightFigure[] {
+  const byName = new Map<string, NightFigure[]>();
+  for (const figure of ended.flatMap(({ figures }) => figures))
+    byName.set(figure.name, [...(byName.get(figure.name) ?? []), figure]);
+  return [...byName.values()].map((same) => {
+    const sorted = same.sort((a, b) => (a.better === "lower" ? a.value - b.value : b.value - a.value));
+    return sorted[Math.floor((sorted.length - 1) / 2)] as NightFigure;
+  });
+}

@@ -1,0 +1,195 @@
+/** Leads a suite run: picks each next run, records how it ended, and adds the result to the history. */
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { RUN_FILES } from "../../history/run-files.ts";
+import { appendNight, readNights } from "../../history/suite-history.ts";
+import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
+import { interruptEvidence, statusOf } from "../../model/outcome.ts";
+import type { HistoryGate, Night } from "../../model/suite-run.ts";
+import { writeIndex } from "../../report/dashboard/write.ts";
+import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
+import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { runsOfNight } from "./history-lines.ts";
+import { type ProbeTimes, probesOf } from "./host-probes.ts";
+import { addAttempt, addProbe, leaveNight } from "./journal.ts";
+import { withKnown } from "./known.ts";
+import { digestOf, type NightOptions, type OpenNight, openNight } from "./open.ts";
+import { type DecidedNight, decideNight, outcomeOfLine } from "./outcome.ts";
+import { packData, tidyNights } from "./retention.ts";
+import { commandLine, seedOf, wordsOf } from "./run-arguments.ts";
+import { howFar, nextRun, type Pair } from "./schedule.ts";
+import { shareOf } from "./shard.ts";
+import { OWN_CHECKS, type Part, type Suite } from "./suite.ts";
+import { attemptText } from "./text.ts";
+import { baselineThresholds } from "./thresholds.ts";
+
+/**
+ * Runs a suite until everything has run or its time is over, and adds the night to the history. One that is interrupted is not added: the
+ * next call goes on with it. Rejects with `RunError` where folders cannot be made, or another process leads the same suite.
+ */
+export async function runNight(options: NightOptions): Promise<DecidedNight> {
+  const { reportsDir, interruption, suite } = options;
+  const lead = new Lead(options, openNight(options));
+  const night = await lead.go();
+  if (interruption.by !== null) return night;
+  appendNight(reportsDir, night);
+  tidyNights(reportsDir, suite.name, suite.keep);
+  writeIndex(reportsDir);
+  return night;
+}
+
+/** Of a run that the suite's interruption cut short, only a proven failure is kept. Null: it is run again on resuming. */
+function salvaged(attempt: Attempt): Attempt | null {
+  const evidence = lastingEvidence(attempt).filter(({ kind }) => statusOf(kind) === "FAIL");
+  if (evidence.length === 0) return null;
+  return { ...attempt, evidence, exitCode: outcomeOfLine(evidence).exitCode, missed: [], figures: [] };
+}
+
+/** A signal to the whole process group can also end a tool that the run has started, and then looks like an error. */
+function wasCutShort({ exitCode, evidence }: Attempt): boolean {
+  return exitCode >= EXIT.usage || evidence.some(({ kind }) => kind in SIGNAL_EXITS);
+}
+
+/** Owns a night while this process leads it. */
+class Lead {
+  readonly #options: NightOptions;
+  /** What this shard runs. */
+  readonly #share: Suite;
+  readonly #gate: HistoryGate;
+  readonly #history: readonly Night[];
+  readonly #opened: OpenNight;
+  readonly #attempts: Attempt[];
+  readonly #probes: ProbeTimes[];
+  readonly #folder: string;
+  readonly #startedMs: number;
+
+  constructor(options: NightOptions, opened: OpenNight) {
+    this.#options = options;
+    this.#share = shareOf(options.suite, options.shard);
+    const { failsOnRegression, accepted, entries } = options.suite;
+    this.#gate = { failsOnRegression, accepted, thresholds: entries.flatMap(baselineThresholds) };
+    this.#history = readNights(options.reportsDir).nights;
+    this.#opened = opened;
+    this.#attempts = [...opened.attempts];
+    this.#probes = [...opened.probes];
+    this.#folder = join(options.reportsDir, opened.night);
+    this.#startedMs = performance.now() - this.#attempts.reduce((sum, { tookMs }) => sum + tookMs, 0);
+  }
+
+  async go(): Promise<DecidedNight> {
+    try {
+      await this.#runAll();
+    } finally {
+      this.#options.progress.end();
+      leaveNight(this.#folder);
+    }
+    return this.#night();
+  }
+
+  async #runAll(): Promise<void> {
+    const { interruption } = this.#options;
+    if (this.#probes.length === 0) this.#probe();
+    while (interruption.by === null) {
+      const pair = nextRun(this.#share, this.#attempts, this.#leftMs());
+      if (pair === null) break;
+      const attempt = this.#judged(await this.#run(pair));
+      const kept = interruption.by !== null && wasCutShort(attempt) ? salvaged(attempt) : attempt;
+      if (kept === null) this.#forget(attempt);
+      else await this.#add(kept);
+    }
+    if (interruption.by === null) this.#probe();
+  }
+
+  #probe(): void {
+    const times = this.#options.probe(this.#folder);
+    this.#probes.push(times);
+    addProbe(this.#folder, times);
+  }
+
+  /** Adds what only the suite knows: its known failures, and its thresholds on the baseline. */
+  #judged(attempt: Attempt): Attempt {
+    if (OWN_CHECKS.includes(attempt.part)) return attempt;
+    const { suite, startedAt, machine } = this.#opened.header;
+    const night = { suite, startedAt, machine: { ...machine, probes: [] }, runs: [] };
+    return {
+      ...attempt,
+      evidence: withKnown(attempt, this.#share.known),
+      missed: [...attempt.missed, ...missedAgainstBaseline(attempt, night, this.#gate, this.#history)],
+    };
+  }
+
+  #night(): DecidedNight {
+    const { suite, shard, program, reportsDir, interruption, now } = this.#options;
+    const isInterrupted = interruption.by !== null;
+    const { night: name, header } = this.#opened;
+    const { startedAt, faultlineVersion, machine, seed } = header;
+    const reportOf = ({ folder }: Attempt): string | null => {
+      const report = folder === null ? null : join(name, folder, RUN_FILES.report);
+      return report !== null && existsSync(join(reportsDir, report)) ? report : null;
+    };
+    const probes = probesOf(this.#timesOf(0, "before"), this.#timesOf(1, "after"), machine, this.#history);
+    const attempts = this.#attempts;
+    const night = {
+      format: 1,
+      night: name,
+      suite: suite.name,
+      seed,
+      startedAt,
+      endedAt: now().toISOString(),
+      tookMs: this.#tookMs(),
+      faultlineVersion,
+      shard,
+      digest: digestOf(suite),
+      ...(suite.label === null ? {} : { label: suite.label }),
+      gate: this.#gate,
+      machine: { ...machine, probes },
+      runs: runsOfNight({ suite: this.#share, seed, shard, program, attempts, isInterrupted, reportOf }),
+    } as const;
+    // Shards are compared with the history by `merge`, which keeps it.
+    const ofHistory = isInterrupted || shard.of > 1 ? [] : historyEvidence(night, this.#gate, this.#history);
+    return decideNight(night, [], [...interruptEvidence("suite", interruption.by), ...ofHistory]);
+  }
+
+  /** What the machine took, with the CPU of the fixed build. */
+  #timesOf(place: 0 | 1, part: Part): ProbeTimes {
+    const reference = this.#attempts.find((one) => one.part === part)?.figures[0]?.value;
+    return { ...this.#probes[place], ...(reference === undefined ? {} : { reference }) };
+  }
+
+  async #run(pair: Pair): Promise<Attempt> {
+    const { suite, shard, program, progress, interruption, run } = this.#options;
+    const seed = seedOf(this.#opened.header.seed, pair, shard);
+    const words = wordsOf(pair, suite, seed);
+    const far = howFar(this.#share, this.#attempts, this.#leftMs());
+    return await run({
+      ...{ pair, seed, words, command: commandLine(program, words), folder: this.#folder, interruption },
+      show: (text) => progress.show(`${far}: ${pair.entry.name} on ${pair.target}: ${text}`),
+    });
+  }
+
+  async #add(attempt: Attempt): Promise<void> {
+    const { suite, reportsDir, progress } = this.#options;
+    const passed = attempt.exitCode === EXIT.pass;
+    // Of a search that found nothing, and of the night's own checks, the seed is all that is worth keeping.
+    const isKept = attempt.part === "search" ? !passed : !OWN_CHECKS.includes(attempt.part);
+    const bare = isKept ? attempt : { ...attempt, folder: null };
+    this.#attempts.push(bare);
+    addAttempt(this.#folder, bare);
+    progress.say(attemptText(bare));
+    if (bare.folder === null) return this.#forget(attempt);
+    if (!passed) await packData(join(this.#folder, bare.folder));
+    tidyNights(reportsDir, suite.name, suite.keep);
+  }
+
+  #forget({ folder }: Attempt): void {
+    if (folder !== null) rmSync(join(this.#folder, folder), { recursive: true, force: true });
+  }
+
+  #tookMs(): number {
+    return Math.round(performance.now() - this.#startedMs);
+  }
+
+  #leftMs(): number {
+    return this.#options.suite.budgetMs - this.#tookMs();
+  }
+}
