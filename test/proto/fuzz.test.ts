@@ -8,7 +8,7 @@ import { CodecError } from "../../src/base/codec.ts";
 import { InternalRaftRequest, TxnRequest } from "../../src/proto/gen/etcdserverpb.ts";
 import { NESTING_MAX } from "../../src/proto/reader.ts";
 import { fieldPrefix } from "../../src/proto/wire.ts";
-import { nested } from "../apply/txns.ts";
+import { nested } from "../etcd/apply/txns.ts";
 import fc from "../support/fast-check.ts";
 import { subjects } from "./messages.ts";
 

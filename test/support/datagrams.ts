@@ -1,9 +1,9 @@
 /** A Unix datagram socket that somebody else has bound: Node has none. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { endsWithUs } from "./belongings.ts";
 import { isInstalled } from "./etcd-server.ts";
 import type { Owner } from "./owner.ts";
+import { endsWithUs } from "./resources.ts";
 
 const RECEIVER = `
 import os, socket, sys

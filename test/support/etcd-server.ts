@@ -9,8 +9,8 @@ import { MEMBER_NODE_OPTIONS } from "../../src/base/node-options.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { memberEnvironment } from "../../src/harness/cluster/targets/command-line.ts";
 import { Ports } from "../../src/harness/host/ports.ts";
-import { endsWithUs, removedWithUs } from "./belongings.ts";
 import type { Owner } from "./owner.ts";
+import { endsWithUs, removedWithUs } from "./resources.ts";
 
 export type ServerKind = "etcd-ts" | "etcd";
 

@@ -11,8 +11,8 @@ import { describe, type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ToxiproxyClient } from "../../src/toxiproxy/client.ts";
-import { endsWithUs } from "../support/belongings.ts";
 import { freePorts } from "../support/etcd-server.ts";
+import { endsWithUs } from "../support/resources.ts";
 import { startToxiproxy } from "./support.ts";
 
 const MODULE = "github.com/Shopify/toxiproxy/v2";

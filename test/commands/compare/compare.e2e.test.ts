@@ -1,0 +1,76 @@
+/** `faultline compare` as a person runs it, as far as it ends soon: builds that break a promise, wrong words, and Ctrl-C. */
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { COMPARISON_FILES } from "../../../src/harness/series/compare/compare.ts";
+import type { Comparison } from "../../../src/harness/series/compare/comparison.ts";
+import { countsFlushes } from "../../../src/harness/series/compare/flushes.ts";
+import { Faultline, faultline, Workplace } from "../../support/faultline.ts";
+
+const place = new Workplace();
+after(() => place.remove());
+
+const compare = (...words: readonly string[]): Faultline =>
+  new Faultline(["compare", ...words, "--out", place.reports, "--seed", "7"]);
+
+for (const [name, cause] of [
+  ["skip-sync", /^FAIL {2}mutant:skip-sync acknowledges puts before they are synced: /],
+  [
+    "read-locally",
+    /^FAIL {2}safety run of mutant:read-locally: Consistency violation \(linearizable\).*client \d+ read /s,
+  ],
+  [
+    "answer-early",
+    /^FAIL {2}safety run of mutant:answer-early: Consistency violation \(linearizable\).*client \d+ read /s,
+  ],
+] as const)
+  test(`mutant:${name} is compared with nothing: it breaks a promise`, async (t) => {
+    if (name === "skip-sync" && !countsFlushes(place.folder)) return t.skip("this disk counts no flushes");
+    const [junit, markdown] = [join(place.folder, `${name}.xml`), join(place.folder, `${name}.md`)];
+    const words = [`mutant:${name}`, "ts", "--junit", junit, "--markdown", markdown, "--github"];
+    const { code, stdout, stderr } = await compare(...words).ended;
+    assert.equal(code, 2, stderr + stdout);
+    assert.match(stdout, cause);
+    assert.match(stderr, new RegExp(`^::error title=.*safety run of mutant%3A${name}::`, "m"));
+    assert.match(readFileSync(junit, "utf8"), /failures="[1-9]"/);
+    assert.match(readFileSync(markdown, "utf8"), new RegExp(`^### ❌ FAIL: .*mutant:${name}\\b`));
+    const folder = /^report {3}(.*)\/report\.html$/m.exec(stdout)?.[1] ?? "";
+    const text = readFileSync(join(folder, COMPARISON_FILES.comparison), "utf8");
+    const { pairs, exitCode } = JSON.parse(text) as Comparison;
+    assert.deepEqual([pairs, exitCode], [[], 2]);
+    assert.match(readFileSync(join(folder, COMPARISON_FILES.page), "utf8"), /<span class="badge invalid">FAIL</);
+    assert.equal(existsSync(join(folder, "data")), false);
+  });
+
+for (const words of [["ts", "ts"], ["--calibrate"]])
+  test(`Ctrl-C leaves nothing behind: compare ${words.join(" ")}`, async () => {
+    const before = existsSync(place.reports) ? readdirSync(place.reports) : [];
+    const running = compare(...words);
+    await running.says(/measuring its capacity/);
+    running.process.kill("SIGINT");
+    const { code, stdout, stderr } = await running.ended;
+    assert.deepEqual([code, stdout], [130, ""], stderr);
+    assert.deepEqual(existsSync(place.reports) ? readdirSync(place.reports) : [], before);
+  });
+
+/** If a wrong option were accepted, this build would end the command before a comparison of many minutes. */
+const MISSING = "ts=/no/such/build";
+
+test("what cannot be compared is said in one line, before anything starts", async () => {
+  for (const [words, line] of [
+    [["ts"], /^faultline compare: name two builds/],
+    [["ts", "tss"], /^faultline compare: "tss" is not a target; write ts, /],
+    [["ts", "endpoints=127.0.0.1"], /each run has a new cluster/],
+    [[MISSING, "ts", "--duration", "5m"], /lasts 1s to 1m/],
+    [[MISSING, "ts", "--label", "two\nlines"], /a label is one line/],
+    [[MISSING, "ts", "--budget", "3m"], /a comparison takes 8m to 24h/],
+    [[MISSING, "ts", "--limit", "put.stedy.p99 +10%"], /^--limit: .* did you mean put\.steady\.p99\?/],
+    [[MISSING, "ts", "--limit", "put.steady.p99 +1%", "--limit", "put.steady.p99 +2%"], /has two limits/],
+  ] as const) {
+    const { code, stdout, stderr } = await faultline("compare", ...words);
+    assert.deepEqual([code, stdout], [64, ""], stderr);
+    assert.match(stderr, line);
+    assert.equal(stderr.trimEnd().split("\n").length, 1, stderr);
+  }
+});

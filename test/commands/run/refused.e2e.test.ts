@@ -1,0 +1,39 @@
+/** A run in which the store refused every request has shown nothing, and says so first. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
+import { Workplace } from "../../support/faultline.ts";
+
+const place = new Workplace(`
+name: refused
+seed: 7
+keys: { prefix: t/, count: 16, valueBytes: 32 }
+clients: { connectionsPerMember: 1, deadline: 1s }
+phases:
+  - { name: only, open: { ratePerSecond: 100 }, duration: 1s, mix: { put: 1 } }
+checks: [linearizable]
+`);
+after(() => place.remove());
+
+test("a full store fails liveness, with the reason before any metric", async (t) => {
+  const [clientPort] = (await freePorts(t, 1)) as [number];
+  const server = new ServerProcess(t, { clientPort, flags: ["--quota-backend-bytes=1000"] });
+  server.start();
+  await server.ready();
+  const { code, stdout } = await place.run("--target", `endpoints=127.0.0.1:${clientPort}`).ended;
+  assert.equal(code, 1, stdout);
+  const [title = "", reason = "", , check = ""] = stdout.split("\n");
+  assert.match(title, /^VERDICT FAIL {2}Liveness failure: 100 % of put requests failed .*database space exceeded$/);
+  assert.match(
+    reason,
+    /^ {2}Nothing was answered in phase "only": 0 of \d+ requests; most: .*database space exceeded$/,
+  );
+  assert.match(
+    check,
+    /^ {2}INCONCLUSIVE {2}Not decided \(linearizable\): No linearizable operation of the load was answered/,
+  );
+  const page = readFileSync(join(place.runs()[0] as string, "report.html"), "utf8");
+  assert.ok(page.indexOf("database space exceeded") < page.indexOf('class="tiles"'));
+});

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { summaryText } from "../../../src/commands/run/summary.ts";
+import { readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
+
+const EXAMPLE = "reports/example";
+
+test("each check's line names the check, also where its summary only has a similar word", () => {
+  const text = summaryText(readSamples(EXAMPLE), readVerdict(EXAMPLE), null, "report.html");
+  assert.match(text, /^ {2}PASS {2}watch: \d+ watchers/m);
+});
+
+test("a run's end has a column for each kind of request that there was, and no other", () => {
+  const samples = readSamples(EXAMPLE);
+  const { stretches = [] } = samples;
+  const headOf = (shown: typeof stretches): string | undefined =>
+    summaryText({ ...samples, stretches: shown }, readVerdict(EXAMPLE), null, "report.html")
+      .split("\n")
+      .find((line) => /^ +(\w|$)/.test(line) && !/PASS /.test(line));
+  assert.match(headOf(stretches) ?? "", /^ +linearizable get +serializable get +put +watch delivery$/);
+  const nothing = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
+  const written = stretches.map((stretch) => ({
+    ...stretch,
+    watchDelivery: nothing,
+    classes: stretch.classes.filter((summary) => summary.class === "put"),
+  }));
+  assert.match(headOf(written) ?? "", /^ +put$/);
+});

@@ -1,0 +1,78 @@
+/** However a command ends, the files and annotations that it was asked for agree with its exit code. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, type TestContext, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { FAULTLINE, faultline, Workplace } from "../../support/faultline.ts";
+
+const place = new Workplace();
+after(() => place.remove());
+let made = 0;
+
+function outputs() {
+  const folder = join(place.folder, `outputs-${made++}`, "missing");
+  const [junit, markdown] = [join(folder, "junit.xml"), join(folder, "summary.md")];
+  const options = ["--out", place.reports, "--junit", junit, `--markdown=${markdown}`, "--github", "--json"];
+  const read = (file: string) => () => readFileSync(file, "utf8");
+  return { options, junit: read(junit), markdown: read(markdown), isWritten: () => existsSync(markdown) };
+}
+
+for (const [title, exitCode, cause, ...args] of [
+  ["a failed launch", 69, /nonexistent/, "run", "short", "--target", "etcd=/nonexistent"],
+  ["a failed launch of --repeat", 69, /nonexistent/, "run", "short", "--target", "etcd=/nonexistent", "--repeat", "2"],
+  ["a hunt without its target", 69, /nonexistent/, "hunt", "--target", "etcd=/nonexistent"],
+  ["a refused option", 64, /(?<!error: )option .{1,6}-seed/, "run", "short", "--seed", "x"],
+  ["a missing suite", 64, /nowhere/, "suite", "nowhere.yaml"],
+  ["a refused option of a subcommand", 64, /members/, "bench", "read-modes", "--members", "x"],
+] as const)
+  test(`${title} leaves JUnit, Markdown, JSON and annotations that say so`, async () => {
+    const { options, junit, markdown } = outputs();
+    const { code, stdout, stderr } = await faultline(...args, ...options);
+    const { outcome } = JSON.parse(stdout);
+    assert.deepEqual([code, outcome.exitCode, outcome.status], [exitCode, exitCode, "INCONCLUSIVE"], stderr);
+    assert.match(/<error message="([^"]*)"/.exec(junit())?.[1] ?? "", cause);
+    assert.match(/^### ❔ INCONCLUSIVE: .*/.exec(markdown())?.[0] ?? "", cause);
+    assert.match(/^::error .*/m.exec(stderr)?.[0] ?? "", cause);
+  });
+
+/** `faultline run -` waits for its plan on standard input, so it has started and owns no process yet. */
+async function waitingForPlan(t: TestContext, nodeArgs: readonly string[] = []) {
+  const { options, junit, isWritten } = outputs();
+  const child = spawn(process.execPath, [...nodeArgs, FAULTLINE, "run", "-", ...options]);
+  t.after(() => child.kill("SIGKILL"));
+  const ended = once(child, "close");
+  while (!isWritten() && child.exitCode === null) await delay(10);
+  return { child, ended, junit };
+}
+
+test("a killed command leaves files that say it did not finish", async (t) => {
+  const { child, ended, junit } = await waitingForPlan(t);
+  child.kill("SIGKILL");
+  await ended;
+  assert.match(junit(), /<error message="faultline did not finish"/);
+});
+
+test("an unhandled rejection is published as a bug", async (t) => {
+  const preload = join(place.folder, "throw.cjs");
+  writeFileSync(preload, 'process.on("SIGUSR2", () => void Promise.reject(new Error("planted")));');
+  const { child, ended, junit } = await waitingForPlan(t, ["--require", preload]);
+  child.kill("SIGUSR2");
+  assert.equal((await ended)[0], 70);
+  assert.match(junit(), /<error message="faultline has a bug: Error: planted"/);
+});
+
+test("an output that cannot be written is refused before anything starts", async () => {
+  const { code, stderr } = await faultline(
+    "run",
+    "short",
+    "--out",
+    place.reports,
+    "--junit",
+    join(place.plan, "x.xml"),
+  );
+  assert.equal(code, 64);
+  assert.match(stderr, /^\S+x\.xml cannot be written: [^\n]+\n$/);
+});

@@ -1,0 +1,105 @@
+import assert from "node:assert/strict";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { CommandError } from "../../../src/commands/shared/exit.ts";
+import { loadPlan } from "../../../src/commands/shared/plan-file.ts";
+import type { Plan } from "../../../src/harness/model/plan.ts";
+import type { Scale } from "../../../src/harness/plan/scale.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "faultline-plans-"));
+after(() => rmSync(folder, { recursive: true, force: true }));
+const AS_IT_IS = { target: null, seed: null };
+
+test("a plan that ships is found by its name, also one for a known bug, and the command line wins over it", async () => {
+  assert.equal((await loadPlan("quickstart", { target: null, seed: 1 })).name, "quickstart");
+  const bug = await loadPlan("bugs/etcd-15247", {
+    target: { kind: "etcd", source: { kind: "version", version: "3.7.3" } },
+    runtime: "docker",
+    seed: 5,
+  });
+  assert.deepEqual([bug.name, bug.runtime, bug.seed, bug.checks], ["etcd-15247", "docker", 5, ["lease"]]);
+  assert.deepEqual(bug.target, { kind: "etcd", source: { kind: "version", version: "3.7.3" } });
+});
+
+test("rate and duration scale the open phases with their faults, and what does not fit any more is said", async () => {
+  const asked = (scale: Scale, plan = "quickstart"): Promise<Plan> => loadPlan(plan, { ...AS_IT_IS, scale });
+  const { phases, faults } = await asked({ ratePerSecond: 1000, durationMs: 13_000 });
+  const loop = { kind: "open", ratePerSecond: 1000, arrivals: "poisson" };
+  assert.deepEqual([phases[3]?.loop, phases[3]?.durationMs, phases[1]?.durationMs], [loop, 13_000, 2000]);
+  assert.deepEqual([faults[0]?.atMs, faults[0]?.durationMs], [5500, 2500]);
+  const apart = await asked({ ratePerSecond: 700, durationMs: 10_001 }, "latency");
+  const whole = apart.faults.map(({ phase, durationMs }) => [phase, durationMs]);
+  assert.deepEqual(
+    whole,
+    apart.phases.slice(2).map(({ name, durationMs }) => [name, durationMs]),
+  );
+  assert.equal((await asked({ members: 5 })).members, 5);
+  await assert.rejects(
+    asked({ members: 1 }),
+    /quickstart\.yaml, as asked for: members: the fault .* at least 3 members/,
+  );
+  const closed = join(folder, "closed.yaml");
+  writeFileSync(
+    closed,
+    "name: c\nkeys: { prefix: c/, count: 1, valueBytes: 16 }\nclients: { connectionsPerMember: 1, deadline: 1s }\nphases: [{ name: a, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }]\nchecks: [linearizable]\n",
+  );
+  await assert.rejects(asked({ ratePerSecond: 5 }, closed), /--rate and --duration change open phases/);
+});
+
+test("a name leads nowhere but to the plans that ship", async () => {
+  for (const name of ["bugs/absent", "../package", "bugs/../quickstart", "/etc/passwd", ""])
+    await assert.rejects(loadPlan(name, { target: null, seed: 1 }), CommandError, name);
+});
+
+test("a run's folder, its plan.json and any copy of them are that run's plan", async () => {
+  const run = join(folder, "copied run");
+  cpSync("reports/example", run, { recursive: true });
+  const plan = await loadPlan(run, AS_IT_IS);
+  assert.deepEqual([plan.name, plan.seed, plan.members], ["short", 7, 3]);
+  assert.deepEqual(await loadPlan(join(run, "plan.json"), AS_IT_IS), plan);
+  const packed = join(folder, "plan");
+  writeFileSync(packed, gzipSync(readFileSync(join(run, "plan.json"))));
+  assert.deepEqual(await loadPlan(packed, AS_IT_IS), plan);
+});
+
+async function refusal(argument: string): Promise<readonly string[]> {
+  try {
+    await loadPlan(argument, AS_IT_IS);
+  } catch (error) {
+    assert.ok(error instanceof CommandError, String(error));
+    return error.message.split("\n");
+  }
+  return assert.fail(`${argument} was found`);
+}
+
+test("who mistypes a plan is told which there are, and the nearest", async () => {
+  const mine = join(folder, "my-plan.yaml");
+  writeFileSync(mine, "");
+  for (const [typed, meant] of [
+    ["quikstart", "quickstart"],
+    ["quickstart.yaml", "quickstart"],
+    ["workload/quickstrat.yaml", "quickstart"],
+    ["etcd-15274", "bugs/etcd-15247"],
+    [join(folder, "my_plan.yml"), mine],
+  ] as const) {
+    const [first, ...rest] = await refusal(typed);
+    assert.equal(first, `${typed}: there is no such plan; did you mean ${meant}?`);
+    assert.ok(
+      rest.some((line) => /^ {2}quickstart +Reads in both modes, /.test(line)),
+      rest.join("\n"),
+    );
+  }
+  assert.equal((await refusal("zookeeper"))[0], "zookeeper: there is no such plan");
+  assert.equal((await refusal(folder))[0], `${folder}: there is no such plan`);
+});
+
+test("what is no text is named with its file", async () => {
+  const file = join(folder, "latin.yaml");
+  writeFileSync(file, Buffer.from("name: x\nkeys: { prefix: schlüssel/ }\n", "latin1"));
+  assert.match((await refusal(file))[0] ?? "", /latin\.yaml:2: byte 0xFC \("ü" in Windows-1252\) is not UTF-8/);
+  writeFileSync(file, gzipSync(Buffer.alloc(10_000_000)));
+  assert.deepEqual(await refusal(file), [`${file}: more than 256 KiB`]);
+});

@@ -1,0 +1,66 @@
+/** `faultline suite` as a nightly job runs it: real runs, and what the job's other programs read of them. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { faultlineVersion } from "../../../src/commands/shared/package.ts";
+import type { Night } from "../../../src/harness/model/suite-run.ts";
+import { faultline, Workplace } from "../../support/faultline.ts";
+
+const PLAN = `
+name: tiny
+members: 1
+phases: [{ name: steady, open: { ratePerSecond: 100 }, duration: 1s, mix: { put: 1 } }]
+checks: [watch]
+`;
+const SUITE = `
+name: own
+budget: 10m
+mustFail: null
+plans: [tiny.yaml]
+figures: [put.steady.p50]
+`;
+
+const place = new Workplace(PLAN);
+after(() => place.remove());
+
+test("a threshold of the command line is missed in every output, and the exit code is the gate's", async () => {
+  const [suite, thresholds] = [join(place.folder, "own.yaml"), join(place.folder, "thresholds.yaml")];
+  writeFileSync(join(place.folder, "tiny.yaml"), PLAN);
+  writeFileSync(suite, SUITE);
+  writeFileSync(thresholds, "- put.steady.p50 < 1us\n");
+  const [junit, markdown] = [join(place.folder, "night.xml"), join(place.folder, "night.md")];
+  const outputs = ["--junit", junit, "--markdown", markdown, "--github", "--json", "--thresholds", thresholds];
+  outputs.push("--label", "rc1");
+  const { code, stdout, stderr } = await faultline("suite", suite, "--out", place.reports, ...outputs);
+  assert.equal(code, 1, stderr + stdout);
+
+  const { runs, exitCode, outcome, label } = JSON.parse(stdout) as Night;
+  assert.deepEqual([exitCode, outcome?.status, label], [1, "FAIL", "rc1"]);
+  assert.equal(runs[0]?.build?.version, faultlineVersion());
+  assert.deepEqual(
+    runs.map(({ plan, target, outcome, times, headline }) => [plan, target, outcome, times, headline]),
+    [["tiny.yaml", "ts", "failed", 3, "put.steady.p50 < 1us: missed in 3 of 3 runs"]],
+  );
+  assert.deepEqual(
+    runs[0]?.figures.map(({ name, value }) => [name, value > 1_000]),
+    [["put.steady.p50", true]],
+  );
+  const command = runs[0]?.command ?? "";
+  assert.match(command, /--threshold 'put\.steady\.p50 < 1us' --label rc1 --seed \d+$/);
+
+  assert.match(
+    stderr,
+    /^::error title=faultline tiny\.yaml on ts::tiny\.yaml on ts: put\.steady\.p50 < 1us: missed in 3 of 3 runs/m,
+  );
+  const xml = readFileSync(junit, "utf8");
+  assert.match(xml, /<testsuite name="faultline own" tests="1" failures="1" errors="0" skipped="0" /);
+  assert.match(
+    xml,
+    /name="tiny\.yaml on ts" time="[1-9][\d.]+"><failure message="tiny\.yaml on ts: put\.steady\.p50 &lt; 1us: missed in 3 of 3 runs">/,
+  );
+  const text = readFileSync(markdown, "utf8");
+  assert.match(text, /^### ❌ FAIL: tiny\.yaml on ts: put\.steady\.p50 .*; 0 of 1 passed, 1 failed/);
+  assert.match(text, /\| tiny\.yaml: put\.steady\.p50 \| [\d.,]+ [µm]s \|/);
+  assert.ok(text.includes(`repeat: ${command}\n\`\`\``), text);
+});

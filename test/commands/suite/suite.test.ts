@@ -1,0 +1,100 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { CommandError } from "../../../src/commands/shared/exit.ts";
+import { shippedSuites } from "../../../src/commands/shared/shipped-plans.ts";
+import { loadSuite, type SuiteAsked } from "../../../src/commands/suite/file.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "faultline-suites-"));
+after(() => rmSync(folder, { recursive: true, force: true }));
+
+async function refusal(text: string, asked: SuiteAsked = {}): Promise<string> {
+  const file = join(folder, "own.yaml");
+  writeFileSync(file, text);
+  try {
+    await loadSuite(file, asked);
+  } catch (error) {
+    assert.ok(error instanceof CommandError, String(error));
+    return error.message.replaceAll(`${file}:`, "");
+  }
+  return assert.fail("it was taken");
+}
+
+test("every suite that ships can be run as it is", async () => {
+  const suites = await Promise.all(
+    shippedSuites().map(({ name }) => loadSuite(name, name === "release" ? { against: "ts" } : {})),
+  );
+  assert.deepEqual(suites.map(({ name }) => name).sort(), ["nightly", "release"]);
+});
+
+test("what cannot run, or would judge nothing, is refused with its place before the night begins", async () => {
+  const head = "name: own\nbudget: 5m\n";
+  assert.equal(await refusal(head), "1:1 suite: nothing to run: name plans under `plans` or `search`");
+  assert.equal(await refusal(`${head}plan: [steady]\n`), "3:1 plan: unknown setting; did you mean plans?");
+  assert.match(
+    await refusal(`${head}plans: [stedy]\n`),
+    /^3:9 plans\.0: stedy: there is no such plan; did you mean steady/,
+  );
+  assert.match(await refusal(`${head}plans: [steady, steady]\n`), /^3:17 plans\.1: steady stands here twice/);
+  assert.match(
+    await refusal(`${head}plans: [{ plan: steady, targets: [etc] }]\n`),
+    /^3:\d+ plans\.0\.targets\.0: .*target/,
+  );
+  assert.match(
+    await refusal(`${head}plans: [steady]\nthresholds: [put.stedy.p99 < 5ms]\n`),
+    /^4:14 thresholds\.0: no figure of these plans .* did you mean put\.steady\.p99/,
+  );
+  assert.match(
+    await refusal(`${head}plans: [steady]\nfigures: [put.stedy.p99]\n`),
+    /^4:11 figures\.0: .* did you mean put\.steady\.p99/,
+  );
+  assert.match(
+    await refusal(`${head}plans: [steady]\nknown: [{ target: ts, plan: steady, check: lease }]\n`),
+    /^4:\d+ known\.0\.check: "lease" is no check of that plan/,
+  );
+  assert.match(await refusal(`${head}upgrades: [upgrade]\n`), /^3:1 upgrades: needs the build before/);
+  assert.match(await refusal(`${head}plans: [steady]\n`, { against: "ts" }), /nothing to do with --against/);
+  assert.match(await refusal(`${head}upgrades: [steady]\n`, { against: "ts" }), /no upgrade among its faults/);
+  assert.match(await refusal(`${head}reference: ts\nplans: [steady]\n`), /^3:1 reference: a build that stays the same/);
+});
+
+test("known failures, accepted regressions and thresholds on the baseline that can match nothing are refused", async () => {
+  const head = "name: own\nbudget: 5m\nplans: [steady]\n";
+  const known = (fields: string): string => `known: [{ target: ts, plan: steady, ${fields} }]`;
+  for (const [line, message] of [
+    [known("issue: 1"), /known\.0: name either the `check` that fails or a `crash` signature/],
+    [known("check: watch, crash: panic"), /name either/],
+    [known("crash: ' '"), /known\.0\.crash/],
+    [known("check: watch, rule: reliable"), /"reliable" is no rule of the check watch; did you mean Reliable/],
+    [known("check: linearizable, rule: Reliable"), /is no rule of the check linearizable/],
+    ["accepted: [{ since: 18.12.2026 }]", /accepted\.0\.since: "18\.12\.2026" is not a time/],
+    ["accepted: [{ since: 2026-12-18T02:00:00 }]", /is not a time/],
+    ["accepted: [{ since: 2026-12-18, plan: stedy }]", /did you mean steady/],
+    ["accepted: [{ since: 2026-12-18, metric: put.stedy.p99 }]", /did you mean put\.steady\.p99/],
+    ["thresholds: [put.steady.p99 < baseline + 10]", /write, for example, put\.steady\.p99 < baseline \+ 10%/],
+    ["thresholds: [put.steady.p99 > baseline - 100%]", /is not a threshold/],
+    ["thresholds: [put.stedy.p99 < baseline + 10%]", /did you mean put\.steady\.p99/],
+    ["search: [{ plan: short, thresholds: [put.steady.p99 < baseline] }]", /a search has no baseline/],
+  ] as const)
+    assert.match(await refusal(`${head}${line}\n`), message);
+});
+
+test("the time of an accepted regression may be written as YAML and `date` write it", async () => {
+  const times = ["2026-12-18T02:00:00Z", "2026-12-18 02:00:00Z", "2026-12-18 07:30:00 +0530"];
+  const file = join(folder, "times.yaml");
+  const accepted = times.map((since) => `  - since: ${since}\n`).join("");
+  writeFileSync(file, `name: own\nbudget: 5m\nplans: [steady]\naccepted:\n${accepted}`);
+  const read = (await loadSuite(file, {})).accepted.map(({ since }) => Date.parse(since));
+  assert.deepEqual(read, new Array(3).fill(Date.UTC(2026, 11, 18, 2)));
+});
+
+test("at most 30 figures are kept, those of all plans together", async () => {
+  const plans = ["steady", "reads", "short", "quickstart"].map((plan) => `  - ${plan}\n`).join("");
+  const figures = ["put", "get-linearizable", "get-serializable"].flatMap((one) =>
+    ["p50", "p99", "rate"].map((measure) => `${one}.steady.${measure}`),
+  );
+  const text = `name: own\nbudget: 5m\nplans:\n${plans}figures: [${figures.join(", ")}]\n`;
+  assert.match(await refusal(text), /figures: 36 with those of each plan, and at most 30 are kept/);
+});

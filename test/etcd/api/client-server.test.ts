@@ -1,0 +1,150 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { Method } from "../../../src/base/codec.ts";
+import { MemoryStream } from "../../../src/env/memory-stream.ts";
+import { nodeClock } from "../../../src/env/node/clock.ts";
+import { SILENT } from "../../../src/env/trace.ts";
+import type { ServedCallers } from "../../../src/etcd/api/backend-interfaces.ts";
+import { ClientServer } from "../../../src/etcd/api/client-server.ts";
+import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
+import { GrpcConnection } from "../../../src/grpc/connection.ts";
+import {
+  LeaseKeepAliveRequest,
+  MemberListRequest,
+  MemberListResponse,
+  PutRequest,
+  PutResponse,
+  RangeRequest,
+  RangeResponse,
+  SnapshotRequest,
+  SnapshotResponse,
+  StatusRequest,
+  StatusResponse,
+  WatchRequest,
+  WatchResponse,
+} from "../../../src/proto/gen/etcdserverpb.ts";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
+import { EVERYBODY } from "../../support/callers.ts";
+
+const REFUSED = "etcdserver: rpc not supported for learner";
+const NO_LEADER = "etcdserver: no leader";
+
+interface Called {
+  readonly state: { isLearner: boolean; hasLeader: boolean };
+  /** How a call ended; null: well. */
+  call<Request>(
+    method: Method<Request, unknown>,
+    request: Request,
+    metadata?: Readonly<Record<string, string>>,
+  ): Promise<string | null>;
+}
+
+/** Services that answer everything at once, but for keepalives: those streams stay open. */
+function serve(context: TestContext, callers: ServedCallers = EVERYBODY): Called {
+  const state = { isLearner: false, hasLeader: true };
+  const server = new ClientServer({
+    trace: SILENT,
+    clock: nodeClock,
+    isLearner: () => state.isLearner,
+    hasLeader: () => state.hasLeader,
+    electionMs: 10,
+    callers,
+  });
+  server.unary(KV.Range, () => RangeResponse.create());
+  server.unary(KV.Put, () => PutResponse.create());
+  server.unary(KV.Compact, () => ({ header: null }));
+  server.unary(Auth.UserDelete, () => ({ header: null }));
+  server.unary(Maintenance.Defragment, () => ({ header: null }));
+  server.unary(Cluster.MemberList, () => MemberListResponse.create());
+  server.unary(Maintenance.Status, () => StatusResponse.create());
+  server.streaming(Maintenance.Snapshot, (stream) => {
+    stream.send(SnapshotResponse.create());
+    stream.end();
+  });
+  server.streaming(Watch.Watch, (stream) => {
+    stream.send(WatchResponse.create());
+    stream.end();
+  });
+  server.streaming(Lease.LeaseKeepAlive, (stream) => {
+    stream.receive({
+      message: () => {
+        state.hasLeader = false;
+      },
+      ended() {},
+      cancelled() {},
+    });
+  });
+  const [client, accepted] = MemoryStream.pair();
+  server.accept(accepted);
+  const connection = new GrpcConnection(client, { clock: nodeClock });
+  context.after(async () => {
+    connection.close();
+    await server.close(0);
+  });
+  return {
+    state,
+    call: (method, request, said = {}) =>
+      new Promise((resolve) => {
+        const metadata = new Map(Object.entries(said));
+        if (method.responseStream) {
+          const closed = (error: Error | null): void => resolve(error?.message ?? null);
+          const stream = connection.stream(method, { metadata }, { message: () => {}, closed });
+          stream.send(request);
+          stream.end();
+        } else connection.unary(method, request, { metadata }, (error) => resolve(error?.message ?? null));
+      }),
+  };
+}
+
+test("a learner serves its status, serializable ranges and snapshots, and everything once it votes", async (context) => {
+  const { state, call } = serve(context);
+  const outcomes = async (): Promise<readonly (string | null)[]> => [
+    await call(Maintenance.Status, StatusRequest.create()),
+    await call(KV.Range, RangeRequest.create({ serializable: true })),
+    await call(Maintenance.Snapshot, SnapshotRequest.create()),
+    await call(KV.Range, RangeRequest.create()),
+    await call(KV.Put, PutRequest.create()),
+    await call(Cluster.MemberList, MemberListRequest.create()),
+    await call(Watch.Watch, WatchRequest.create()),
+  ];
+  state.isLearner = true;
+  assert.deepEqual(await outcomes(), [null, null, null, REFUSED, REFUSED, REFUSED, REFUSED]);
+  state.isLearner = false;
+  assert.ok((await outcomes()).every((outcome) => outcome === null));
+});
+
+test("a call whose client wants a leader is refused where there is none, whatever it asks for; no other call is", async (context) => {
+  const { state, call } = serve(context);
+  const outcomes = async (metadata: Readonly<Record<string, string>>): Promise<readonly (string | null)[]> => [
+    await call(Maintenance.Status, StatusRequest.create(), metadata),
+    await call(KV.Range, RangeRequest.create({ serializable: true }), metadata),
+    await call(Maintenance.Snapshot, SnapshotRequest.create(), metadata),
+    await call(Watch.Watch, WatchRequest.create(), metadata),
+  ];
+  const fine = [null, null, null, null];
+  assert.deepEqual(await outcomes({ hasleader: "true" }), fine);
+  state.hasLeader = false;
+  assert.deepEqual(await outcomes({}), fine);
+  assert.deepEqual(await outcomes({ hasleader: "true" }), [NO_LEADER, NO_LEADER, NO_LEADER, NO_LEADER]);
+});
+
+test("a stream of any kind ends when the leader that its client wants stays away", async (context) => {
+  const { call } = serve(context);
+  const request = LeaseKeepAliveRequest.create();
+  assert.equal(await call(Lease.LeaseKeepAlive, request, { hasleader: "true" }), NO_LEADER);
+});
+
+test("calls that act on the caller's rank and need a quorum check it after a read barrier, and no others", async (context) => {
+  const ended = ETCD_ERRORS.invalidAuthToken;
+  // A lagging member, which learns of the token's end only from a barrier.
+  const { call } = serve(context, {
+    ...EVERYBODY,
+    refusal: (_call, _rank, isLinearizable) => (isLinearizable ? Promise.resolve(ended) : null),
+  });
+  assert.equal(await call(KV.Compact, { revision: 2, physical: false }), ended.message);
+  assert.equal(await call(Auth.UserDelete, { name: "user" }), ended.message);
+  assert.equal(await call(Cluster.MemberList, { linearizable: true }), ended.message);
+  assert.equal(await call(Cluster.MemberList, { linearizable: false }), null);
+  assert.equal(await call(Maintenance.Defragment, {}), null);
+  assert.equal(await call(KV.Put, PutRequest.create()), null);
+});

@@ -1,0 +1,77 @@
+/** An exception in a streaming service's asynchronous work fails that call, and is no unhandled rejection. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { AssertionError } from "../../../src/base/assert.ts";
+import type { Method } from "../../../src/base/codec.ts";
+import { MemoryStream } from "../../../src/env/memory-stream.ts";
+import type { ServedMember, ServedRequests } from "../../../src/etcd/api/backend-interfaces.ts";
+import { serveElection } from "../../../src/etcd/api/election.ts";
+import { serveKv } from "../../../src/etcd/api/kv.ts";
+import { LeaseService, type ServedLeases } from "../../../src/etcd/api/lease.ts";
+import { SnapshotStreams } from "../../../src/etcd/api/snapshot.ts";
+import type { LineOptions } from "../../../src/etcd/api/wait-queue.ts";
+import { WatchService } from "../../../src/etcd/api/watch.ts";
+import { GrpcConnection } from "../../../src/grpc/connection.ts";
+import { GrpcServer } from "../../../src/grpc/server.ts";
+import { type GrpcError, StatusCode } from "../../../src/grpc/status.ts";
+import { Election, KV, Lease, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
+import { errorTrace } from "../../grpc/direct.ts";
+import { EVERYBODY } from "../../support/callers.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+const fail = (): Promise<never> => Promise.reject(new AssertionError("a bug", {}));
+
+async function failsAlone<Request, Response>(
+  context: TestContext,
+  method: Method<Request, Response>,
+  serve: (server: GrpcServer) => unknown,
+): Promise<void> {
+  const { trace, errors } = errorTrace();
+  const clock = new ManualClock();
+  const server = new GrpcServer({ trace, clock, survivesAssertions: true });
+  serve(server);
+  const [near, far] = MemoryStream.pair();
+  server.accept(far);
+  const connection = new GrpcConnection(near, { clock });
+  context.after(() => connection.close());
+  const error = await new Promise<GrpcError | null>((closed) =>
+    connection.stream(method, {}, { message() {}, closed }).send(method.request.decode(new Uint8Array(0))),
+  );
+  assert.deepEqual([error?.code, error?.message], [StatusCode.INTERNAL, "internal error"]);
+  assert.match(errors.join("\n"), /^a handler failed: .*a bug[^\n]*$/);
+}
+
+test("LeaseKeepAlive", (context) =>
+  failsAlone(
+    context,
+    Lease.LeaseKeepAlive,
+    (server) => new LeaseService(server, { keepAlive: fail } as unknown as ServedLeases, EVERYBODY),
+  ));
+
+test("Watch", (context) =>
+  failsAlone(
+    context,
+    Watch.Watch,
+    (server) => new WatchService(server, { whenServing: fail } as unknown as ServedMember, EVERYBODY),
+  ));
+
+test("RangeStream, at its start and between chunks; its read is closed", async (context) => {
+  let closed = 0;
+  for (const rangeStream of [fail, async () => ({ turn: fail, close: () => closed++ })])
+    await failsAlone(context, KV.RangeStream, (server) =>
+      serveKv(server, { rangeStream } as unknown as ServedRequests, EVERYBODY),
+    );
+  assert.equal(closed, 1);
+});
+
+test("Snapshot", (context) => {
+  const streams = new SnapshotStreams({ snapshot: fail } as unknown as ServedRequests, EVERYBODY, new ManualClock());
+  return failsAlone(context, Maintenance.Snapshot, (server) =>
+    server.streaming(Maintenance.Snapshot, (stream) => streams.accept(stream)),
+  );
+});
+
+test("Observe", (context) =>
+  failsAlone(context, Election.Observe, (server) =>
+    serveElection(server, { requests: { txn: fail }, callers: EVERYBODY } as unknown as LineOptions),
+  ));

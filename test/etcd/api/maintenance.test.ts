@@ -1,0 +1,270 @@
+/** Defragment, Hash and Snapshot over a real gRPC connection in memory; what the member does is each test's. */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { type TestContext, test } from "node:test";
+import type { Method } from "../../../src/base/codec.ts";
+import type { Clock } from "../../../src/env/clock.ts";
+import { MemoryStream } from "../../../src/env/memory-stream.ts";
+import { nodeClock } from "../../../src/env/node/clock.ts";
+import { SILENT } from "../../../src/env/trace.ts";
+import type { ServedFile, ServedMember, ServedRequests } from "../../../src/etcd/api/backend-interfaces.ts";
+import { serveMaintenance } from "../../../src/etcd/api/maintenance.ts";
+import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
+import { type ClientStream, GrpcConnection } from "../../../src/grpc/connection.ts";
+import { GrpcServer } from "../../../src/grpc/server.ts";
+import { GrpcError } from "../../../src/grpc/status.ts";
+import {
+  DefragmentRequest,
+  HashRequest,
+  SnapshotRequest,
+  type SnapshotResponse,
+} from "../../../src/proto/gen/etcdserverpb.ts";
+import { Maintenance } from "../../../src/proto/gen/rpc.ts";
+import { EVERYBODY } from "../../support/callers.ts";
+import { eventually } from "../../support/etcd-server.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+const CHUNK_BYTES = 64 * 1024;
+
+function connect(
+  context: TestContext,
+  requests: Partial<ServedRequests>,
+  clock: Clock = new ManualClock(),
+): GrpcConnection {
+  const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
+  serveMaintenance(server, {} as ServedMember, requests as ServedRequests, EVERYBODY, { quotaBytes: null, clock });
+  const [end, accepted] = MemoryStream.pair();
+  server.accept(accepted);
+  const connection = new GrpcConnection(end, { clock: nodeClock });
+  context.after(async () => {
+    connection.close();
+    await server.close(0);
+  });
+  return connection;
+}
+
+function call<Request, Response>(
+  connection: GrpcConnection,
+  method: Method<Request, Response>,
+  request: Request,
+): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    connection.unary(method, request, { timeoutMs: 10_000 }, (error, response) =>
+      error === null ? resolve(response as Response) : reject(error),
+    );
+  });
+}
+
+interface Taken {
+  readonly messages: SnapshotResponse[];
+  stream: ClientStream<SnapshotRequest>;
+  /** Undefined while it goes on. */
+  end: GrpcError | null | undefined;
+}
+
+function take(connection: GrpcConnection, each: () => void = () => {}): Taken {
+  const taken = { messages: [], end: undefined } as unknown as Taken;
+  taken.stream = connection.stream(
+    Maintenance.Snapshot,
+    {},
+    {
+      message: (message) => {
+        taken.messages.push(message);
+        each();
+      },
+      closed: (error) => {
+        taken.end = error;
+      },
+    },
+  );
+  taken.stream.send(SnapshotRequest.create());
+  taken.stream.end();
+  return taken;
+}
+
+/** How often it was closed. */
+type Closable = ServedFile & { closed: number };
+
+function fileOf(bytes: number, read: ServedFile["read"]): Closable {
+  return {
+    bytes,
+    version: "3.7.0",
+    read,
+    closed: 0,
+    close() {
+      this.closed++;
+    },
+  };
+}
+
+const CHUNKS = 100;
+const FILE = Uint8Array.from({ length: (CHUNKS - 1) * CHUNK_BYTES + 777 }, (_, i) => (i * 31) ^ (i >> 8));
+/** In pieces of many sizes. */
+async function* readFile(): AsyncGenerator<Uint8Array> {
+  for (let at = 0, length = 1; at < FILE.length; at += length, length = (length * 3) % 100_003)
+    yield FILE.subarray(at, at + length);
+}
+
+test("a defragmentation is answered when it is done, and why it is not", async (context) => {
+  let answer: EtcdError | null = null;
+  let error: Error | null = null;
+  const connection = connect(context, {
+    defragment: async () => {
+      if (error !== null) throw error;
+      return answer ?? { header: null };
+    },
+  });
+  assert.deepEqual(await call(connection, Maintenance.Defragment, DefragmentRequest.create()), { header: null });
+  answer = ETCD_ERRORS.stopped;
+  await assert.rejects(
+    call(connection, Maintenance.Defragment, DefragmentRequest.create()),
+    new GrpcError(answer.code, answer.message),
+  );
+  error = new Error("no space left on device: for a copy");
+  await assert.rejects(
+    call(connection, Maintenance.Defragment, DefragmentRequest.create()),
+    new GrpcError(2, error.message),
+  );
+});
+
+test("a hash is answered with the revision it is of", async (context) => {
+  const header = { clusterId: 1n, memberId: 2n, revision: 3, raftTerm: 4 } as never;
+  const connection = connect(context, { hash: async () => ({ header, hash: 4_000_000_000 }) });
+  assert.deepEqual(await call(connection, Maintenance.Hash, HashRequest.create()), { header, hash: 4_000_000_000 });
+});
+
+test("a snapshot comes in chunks that count down, then its SHA-256, and the file is closed", async (context) => {
+  const source = fileOf(FILE.length, readFile);
+  const taken = take(connect(context, { snapshot: async () => source }));
+  await eventually(() => taken.end !== undefined, "the stream ends");
+  assert.equal(taken.end, null);
+  const chunks = taken.messages.slice(0, -1);
+  const file = Buffer.concat(chunks.map(({ blob }) => blob));
+  assert.ok(file.equals(FILE));
+  assert.deepEqual(taken.messages.at(-1)?.blob, new Uint8Array(createHash("sha256").update(FILE).digest()));
+  let left = FILE.length;
+  for (const { blob, remainingBytes, header, version } of chunks) {
+    assert.ok(blob.length <= CHUNK_BYTES);
+    left -= blob.length;
+    assert.deepEqual([remainingBytes, header, version], [left, null, "3.7.0"]);
+  }
+  assert.equal(source.closed, 1);
+});
+
+test("a client that does not take more is not sent more, and one that leaves closes the file", async (context) => {
+  let reads = 0;
+  const source = fileOf(FILE.length, async function* () {
+    for (; reads < CHUNKS; reads++) yield FILE.subarray(reads * CHUNK_BYTES, (reads + 1) * CHUNK_BYTES);
+  });
+  const taken = take(connect(context, { snapshot: async () => source }), () => taken.stream.pause());
+  await eventually(() => taken.messages.length > 0, "the first chunk");
+  let before = -1;
+  await eventually(() => {
+    const isStill = reads === before;
+    before = reads;
+    return isStill;
+  }, "nothing more is read");
+  assert.ok(reads < CHUNKS - 20, `${reads} of ${CHUNKS} chunks were read for a client that takes no more`);
+  taken.stream.cancel();
+  await eventually(() => source.closed === 1, "the file is closed");
+});
+
+test("a client that takes nothing for a minute is given up, with the reason for when it reads again", async (context) => {
+  const clock = new ManualClock();
+  const pieces = 32;
+  const source = fileOf(pieces * 1024 ** 2, async function* () {
+    for (let i = 0; i < pieces; i++) yield new Uint8Array(1024 ** 2);
+  });
+  let isSlow = true;
+  const taken = take(connect(context, { snapshot: async () => source }, clock), () => isSlow && taken.stream.pause());
+  const passes = async (ms: number): Promise<void> => {
+    await eventually(() => clock.hasTimers, "the server waits for the client");
+    clock.advance(ms);
+  };
+  // It takes some now and then, and that is enough.
+  for (let times = 0; times < 3; times++) {
+    await passes(59_000);
+    const { length } = taken.messages;
+    taken.stream.resume();
+    await eventually(() => taken.messages.length > length, "it takes some more");
+  }
+  assert.equal(source.closed, 0);
+  await passes(80_000);
+  await eventually(() => source.closed === 1, "the file is closed");
+  isSlow = false;
+  taken.stream.resume();
+  await eventually(() => taken.end !== undefined, "the stream ends");
+  assert.deepEqual(
+    [taken.end?.code, taken.end?.message],
+    [10, "etcdserver: the snapshot was given up: the client took nothing of it for 60 s"],
+  );
+});
+
+test("beyond four streams the next is refused, until one has ended or its client has left", async (context) => {
+  const sources: Closable[] = [];
+  const connection = connect(context, {
+    snapshot: async () => {
+      const source = fileOf(FILE.length, readFile);
+      sources.push(source);
+      return source;
+    },
+  });
+  const begin = (): Taken => {
+    const taken = take(connection, () => taken.stream.pause());
+    return taken;
+  };
+  const open = [begin(), begin(), begin(), begin()];
+  await eventually(() => open.every(({ messages }) => messages.length > 0), "four are sent");
+  const refused = begin();
+  await eventually(() => refused.end !== undefined, "the fifth ends");
+  assert.deepEqual([refused.end?.code, refused.messages.length, sources.length], [8, 0, 4]);
+  assert.match(refused.end?.message ?? "", /^etcdserver: 4 snapshots are being read from this member: try again when/);
+  open[0]?.stream.cancel();
+  await eventually(() => sources[0]?.closed === 1, "the file is closed");
+  const next = begin();
+  await eventually(() => next.messages.length > 0, "the next is sent");
+});
+
+test("who makes a snapshot hears that its client has left, and the client's place is free when that has stopped", async (context) => {
+  let stop = (): void => {};
+  const making: (() => boolean)[] = [];
+  const connection = connect(context, {
+    snapshot: (isWanted) => {
+      making.push(isWanted);
+      return new Promise((_, reject) => {
+        stop = () => reject(new Error("not wanted"));
+      });
+    },
+  });
+  const takers = Array.from({ length: 4 }, () => take(connection));
+  await eventually(() => making.length === 4, "four are being made");
+  takers[3]?.stream.cancel();
+  await eventually(() => making[3]?.() === false, "the maker hears of it");
+  assert.deepEqual(
+    making.map((isWanted) => isWanted()),
+    [true, true, true, false],
+  );
+  const refused = take(connection);
+  await eventually(() => refused.end !== undefined, "a fifth is refused");
+  stop();
+  const next = take(connection);
+  await eventually(() => making.length === 5 || next.end !== undefined, "the next has its place");
+  assert.equal(next.end, undefined);
+});
+
+test("a file that cannot be read to its end, and one that cannot be had, end the stream with the reason", async (context) => {
+  const failing = fileOf(FILE.length, async function* () {
+    yield FILE.subarray(0, 2 * CHUNK_BYTES);
+    throw new Error("the store was closed");
+  });
+  const cases: readonly (readonly [ServedFile | EtcdError, string])[] = [
+    [failing, "the store was closed"],
+    [ETCD_ERRORS.tooManyRequests, ETCD_ERRORS.tooManyRequests.message],
+  ];
+  for (const [source, message] of cases) {
+    const taken = take(connect(context, { snapshot: async () => source }));
+    await eventually(() => taken.end !== undefined, "the stream ends");
+    assert.equal(taken.end?.message, message);
+  }
+  assert.equal(failing.closed, 1);
+});

@@ -1,0 +1,209 @@
+/** The services over a real gRPC connection in memory, and their HTTP pages; the member behind them is a puppet that each test sets up. */
+import type { TestContext } from "node:test";
+import type { Method } from "../../../src/base/codec.ts";
+import type { ClusterId, LogIndex, MemberId, Revision, Term } from "../../../src/base/ids.ts";
+import { MemoryStream } from "../../../src/env/memory-stream.ts";
+import { nodeClock } from "../../../src/env/node/clock.ts";
+import { SILENT } from "../../../src/env/trace.ts";
+import type { ServedMember, ServedRequests } from "../../../src/etcd/api/backend-interfaces.ts";
+import { serveCluster } from "../../../src/etcd/api/cluster.ts";
+import { Durations } from "../../../src/etcd/api/durations.ts";
+import { serveHealth } from "../../../src/etcd/api/health.ts";
+import { clientPages, monitoringPages, servePages } from "../../../src/etcd/api/http.ts";
+import { serveKv } from "../../../src/etcd/api/kv.ts";
+import { serveMaintenance } from "../../../src/etcd/api/maintenance.ts";
+import { Metrics, type ServedProcess } from "../../../src/etcd/api/metrics.ts";
+import { WatchService } from "../../../src/etcd/api/watch.ts";
+import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
+import type { MemberStatus } from "../../../src/etcd/model.ts";
+import { GrpcConnection } from "../../../src/grpc/connection.ts";
+import { GrpcServer } from "../../../src/grpc/server.ts";
+import {
+  AlarmResponse,
+  CompactionResponse,
+  DefragmentResponse,
+  DeleteRangeResponse,
+  HashKVResponse,
+  HashResponse,
+  PutResponse,
+  RangeResponse,
+  TxnResponse,
+  WatchResponse,
+} from "../../../src/proto/gen/etcdserverpb.ts";
+import { EVERYBODY } from "../../support/callers.ts";
+
+/** What the member says of itself until a test says otherwise. */
+export const STATUS: MemberStatus = {
+  identity: { cluster: 0xc1n as ClusterId, member: 7n as MemberId },
+  role: "leader",
+  term: 3 as Term,
+  leader: 7n as MemberId,
+  commitIndex: 12 as LogIndex,
+  appliedIndex: 11 as LogIndex,
+  revision: 9 as Revision,
+  compactedRevision: -1 as Revision,
+  sizeBytes: 4096,
+  sizeInUseBytes: 1024,
+  alarms: [],
+  downgradeTarget: null,
+  leaderChangesTotal: 2,
+  proposalsPending: 5,
+  proposalsFailedTotal: 1,
+};
+
+export const PROCESS: ServedProcess = { startedSeconds: 1, commandLine: ["etcd-ts"], openFiles: 5, filesMax: 1024 };
+
+export interface Puppet {
+  requests: ServedRequests;
+  status: MemberStatus;
+  isServing: boolean;
+  isLearner: boolean;
+  whenServing: () => EtcdError | null | Promise<EtcdError | null>;
+  moveLeader: ServedMember["moveLeader"];
+  watchCalls: string[];
+  /** Sends a response on the watch stream that was opened last. */
+  tell: () => void;
+}
+
+function puppet(): Puppet {
+  return {
+    requests: {
+      range: () => RangeResponse.create({ count: 1 }),
+      put: async () => PutResponse.create(),
+      deleteRange: () => DeleteRangeResponse.create(),
+      txn: () => TxnResponse.create(),
+      rangeStream: async () => ETCD_ERRORS.stopped,
+      compact: async () => CompactionResponse.create(),
+      alarm: async () => AlarmResponse.create(),
+      hashKv: async () => HashKVResponse.create(),
+      hash: async () => HashResponse.create(),
+      defragment: async () => DefragmentResponse.create(),
+      snapshot: async () => ETCD_ERRORS.stopped,
+      setDowngrade: async () => null,
+      members: async () => [{ id: 7n as MemberId, name: "n", peerUrls: ["p"], clientUrls: ["c"], isLearner: false }],
+    },
+    status: STATUS,
+    isServing: true,
+    isLearner: false,
+    whenServing: () => null,
+    moveLeader: async () => null,
+    watchCalls: [],
+    tell() {},
+  };
+}
+
+function memberOf(puppet: Puppet): ServedMember {
+  return {
+    get status() {
+      return puppet.status;
+    },
+    get isServing() {
+      return puppet.isServing;
+    },
+    get isLearner() {
+      return puppet.isLearner;
+    },
+    makeHeader: (revision) => ({ clusterId: 0xc1n, memberId: 7n, revision, raftTerm: 3 }),
+    whenServing: () => puppet.whenServing(),
+    moveLeader: (target) => puppet.moveLeader(target),
+    watches: {
+      streamCount: 0,
+      watcherCount: 0,
+      openStream: (sink) => {
+        const shared = WatchResponse.encode(WatchResponse.create({ created: true }));
+        puppet.tell = () => sink.send({ own: new Uint8Array(0), shared });
+        return {
+          blocked: false,
+          create: ({ key }) => {
+            puppet.watchCalls.push(`create ${new TextDecoder().decode(key)}`);
+            puppet.tell();
+          },
+          cancel: (id) => puppet.watchCalls.push(`cancel ${id}`),
+          refuse: (reason) => puppet.watchCalls.push(`refuse ${reason}`),
+          progress: () => puppet.watchCalls.push("progress"),
+          drained() {},
+          close: () => puppet.watchCalls.push("close"),
+        };
+      },
+    },
+  };
+}
+
+export interface Served {
+  readonly puppet: Puppet;
+  readonly connection: GrpcConnection;
+  readonly watchService: WatchService;
+  call<Request, Response>(method: Method<Request, Response>, request: Request): Promise<Response>;
+  http(request: string): Promise<string>;
+}
+
+export function serve(context: TestContext): Served {
+  const made = puppet();
+  const requests: ServedRequests = {
+    range: (...asked) => made.requests.range(...asked),
+    put: (...asked) => made.requests.put(...asked),
+    deleteRange: (...asked) => made.requests.deleteRange(...asked),
+    txn: (...asked) => made.requests.txn(...asked),
+    rangeStream: (...asked) => made.requests.rangeStream(...asked),
+    compact: (request) => made.requests.compact(request),
+    alarm: (request) => made.requests.alarm(request),
+    hashKv: (request) => made.requests.hashKv(request),
+    hash: () => made.requests.hash(),
+    defragment: () => made.requests.defragment(),
+    snapshot: (isWanted) => made.requests.snapshot(isWanted),
+    members: (options) => made.requests.members(options),
+    setDowngrade: (target) => made.requests.setDowngrade(target),
+  };
+  const member = memberOf(made);
+  const durations = new Durations(true);
+  const server = new GrpcServer({
+    trace: SILENT,
+    clock: nodeClock,
+    ...(durations.callEnded && { callEnded: durations.callEnded }),
+  });
+  serveKv(server, requests, EVERYBODY);
+  serveCluster(server, member, requests, {
+    add: async () => ETCD_ERRORS.invalidMemberUrls,
+    remove: async () => ETCD_ERRORS.memberNotFound,
+    update: async () => ETCD_ERRORS.memberNotFound,
+    promote: async () => ETCD_ERRORS.memberNotLearner,
+  });
+  serveMaintenance(server, member, requests, EVERYBODY, { quotaBytes: 1_000_000, clock: nodeClock });
+  serveHealth(server);
+  const metrics = new Metrics({ member, quotaBytes: 1_000_000, durations, process: PROCESS });
+  metrics.calls(() => server.calls);
+  server.http1(servePages(clientPages(monitoringPages(member, requests, metrics), member, PROCESS)));
+  const watchService = new WatchService(server, member, EVERYBODY);
+  durations.served(server.calls.map(({ method }) => method));
+  const [client, accepted] = MemoryStream.pair();
+  server.accept(accepted);
+  const connection = new GrpcConnection(client, { clock: nodeClock });
+  context.after(async () => {
+    connection.close();
+    await server.close(0);
+  });
+  return {
+    puppet: made,
+    connection,
+    watchService,
+    call: (method, request) =>
+      new Promise((resolve, reject) =>
+        connection.unary(method, request, { timeoutMs: 10_000 }, (error, response) =>
+          error === null && response !== null ? resolve(response) : reject(error),
+        ),
+      ),
+    http: (request) =>
+      new Promise((resolve) => {
+        const [end, other] = MemoryStream.pair();
+        server.accept(other);
+        let text = "";
+        end.handle({
+          data: (bytes) => {
+            text += new TextDecoder().decode(bytes);
+          },
+          closed: () => resolve(text),
+        });
+        end.write(new TextEncoder().encode(`${request} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n`));
+      }),
+  };
+}

@@ -1,0 +1,257 @@
+/** The API's rules said as plainly as possible, above the slow twin of the store. Keys and values are strings here. */
+import {
+  type CompactionRequest,
+  type Compare,
+  CompareResult,
+  CompareTarget,
+  type DeleteRangeRequest,
+  type LeaseCheckpointRequest,
+  type LeaseGrantRequest,
+  type LeaseRevokeRequest,
+  type PutRequest,
+  type RangeRequest,
+  type RequestOp,
+  SortOrder,
+  SortTarget,
+  type TxnRequest,
+} from "../../../src/proto/gen/etcdserverpb.ts";
+import { StoreTwin, type TwinChange } from "../../support/reference-store.ts";
+
+export interface TwinKeyValue {
+  readonly key: string;
+  readonly value: string;
+  readonly create: number;
+  readonly mod: number;
+  readonly version: number;
+  readonly lease: bigint;
+}
+
+export interface TwinEvent {
+  readonly kind: "put" | "delete";
+  readonly key: string;
+  readonly value: string;
+  readonly mod: number;
+  readonly previous: TwinKeyValue | null;
+}
+
+/** With what the command under way has changed. */
+const NOW = Number.POSITIVE_INFINITY;
+
+export const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
+
+const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+const FUTURE = "etcdserver: mvcc: required revision is a future revision";
+
+export class ApiTwin {
+  readonly #store = new StoreTwin();
+  /** events[r]: what made revision r. */
+  readonly events: TwinEvent[][] = [[], []];
+  /** Seconds granted and seconds left at the last checkpoint, by id. */
+  readonly leases: Map<bigint, { readonly ttl: number; readonly left: number | null }> = new Map();
+  #openEvents: TwinEvent[] = [];
+
+  get revision(): number {
+    return this.#store.revision;
+  }
+
+  get compacted(): number {
+    return this.#store.compacted;
+  }
+
+  /** Runs one command as one revision; a refusal is its text. */
+  command<Answer>(run: () => Answer): Answer {
+    this.#openEvents = [];
+    const answer = run();
+    this.#store.commit();
+    if (this.#openEvents.length > 0) this.events.push(this.#openEvents);
+    return answer;
+  }
+
+  put(request: PutRequest): unknown {
+    return this.#refusesPut(request) ?? this.#runPut(request);
+  }
+
+  #runPut(request: PutRequest): unknown {
+    const key = text(request.key);
+    const previous = this.#get(key, NOW);
+    const value = request.ignoreValue ? (previous?.value ?? "") : text(request.value);
+    const mod = this.revision + 1;
+    const lease = request.ignoreLease ? (previous?.lease ?? 0n) : request.lease;
+    this.#store.put(key, value, lease);
+    this.#openEvents.push({ kind: "put", key, value, mod, previous });
+    return { revision: mod, previous: request.prevKv ? previous : null };
+  }
+
+  deleteRange(request: DeleteRangeRequest): unknown {
+    const doomed = this.#select(request, NOW);
+    this.#delete(doomed.map(({ key }) => key));
+    return { revision: this.#seen(), deleted: doomed.length, previous: request.prevKv ? doomed : [] };
+  }
+
+  compact({ revision }: CompactionRequest): unknown {
+    const refusal = this.#store.compact(revision);
+    if (refusal !== null) return refusal === "compacted" ? COMPACTED : FUTURE;
+    return { revision: this.revision };
+  }
+
+  leaseGrant({ id, ttl }: LeaseGrantRequest): unknown {
+    if (ttl > 9_000_000_000) return "etcdserver: too large lease TTL";
+    if (this.leases.has(id)) return "etcdserver: lease already exists";
+    this.leases.set(id, { ttl, left: null });
+    return { revision: this.revision, id, ttl };
+  }
+
+  leaseRevoke({ id }: LeaseRevokeRequest): unknown {
+    if (!this.leases.delete(id)) return "etcdserver: requested lease not found";
+    this.#delete(this.keysOf(id));
+    return { revision: this.#seen() };
+  }
+
+  leaseCheckpoint({ checkpoints }: LeaseCheckpointRequest): unknown {
+    for (const { id, remainingTtl } of checkpoints) {
+      const lease = this.leases.get(id);
+      if (lease !== undefined) this.leases.set(id, { ...lease, left: remainingTtl || null });
+    }
+    return null;
+  }
+
+  /** The keys whose newest version names this lease. */
+  keysOf(id: bigint): readonly string[] {
+    const all = this.#store.range("", null, NOW);
+    return all.filter(({ lease }) => lease === id).map(({ key }) => key);
+  }
+
+  #delete(keys: readonly string[]): void {
+    const mod = this.revision + 1;
+    for (const key of keys) {
+      this.#store.delete(key);
+      // As watchers are told: of the revision before, not of this transaction.
+      this.#openEvents.push({ kind: "delete", key, value: "", mod, previous: this.#get(key, this.revision) });
+    }
+  }
+
+  txn(request: TxnRequest): unknown {
+    const refusal = this.#refusesTxn(request);
+    if (refusal !== null) return refusal;
+    const answer = this.#runTxn(request);
+    return { revision: this.#seen(), ...answer };
+  }
+
+  range(request: RangeRequest): unknown {
+    if (request.revision > this.#seen()) return FUTURE;
+    if (request.revision > 0 && request.revision < this.compacted) return COMPACTED;
+    const found = this.#select(request, request.revision > 0 ? request.revision : NOW);
+    const filtered = found.filter(
+      (kv) =>
+        (!request.minModRevision || kv.mod >= request.minModRevision) &&
+        (!request.maxModRevision || kv.mod <= request.maxModRevision) &&
+        (!request.minCreateRevision || kv.create >= request.minCreateRevision) &&
+        (!request.maxCreateRevision || kv.create <= request.maxCreateRevision),
+    );
+    const hasFilter =
+      request.minModRevision + request.maxModRevision + request.minCreateRevision + request.maxCreateRevision;
+    const cutFirst = request.sortOrder === SortOrder.NONE && !hasFilter && request.limit > 0;
+    const kvs = sorted(cutFirst ? filtered.slice(0, request.limit + 1) : filtered, request);
+    const more = !request.countOnly && request.limit > 0 && kvs.length > request.limit;
+    const limited = request.countOnly ? [] : more ? kvs.slice(0, request.limit) : kvs;
+    // From the index alone, which knows no leases; to sort by value the values are read.
+    const lease = request.sortTarget === SortTarget.VALUE ? {} : { lease: 0n };
+    const answered = request.keysOnly ? limited.map((kv) => ({ ...kv, value: "", ...lease })) : limited;
+    return { revision: this.#seen(), kvs: answered, more, count: found.length };
+  }
+
+  #get(key: string, at: number): TwinKeyValue | null {
+    const found = this.#store.get(key, at);
+    return found && keyValue(found);
+  }
+
+  #select({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">, at: number): readonly TwinKeyValue[] {
+    const [from, end] = [text(key), text(rangeEnd)];
+    const to = end === "" ? `${from}\0` : end === "\0" ? null : end;
+    return this.#store.range(from, to, at).map(keyValue);
+  }
+
+  #seen(): number {
+    return this.revision + (this.#openEvents.length > 0 ? 1 : 0);
+  }
+
+  #refusesPut(request: PutRequest): string | null {
+    if (request.lease !== 0n && !this.leases.has(request.lease)) return "etcdserver: requested lease not found";
+    const missing =
+      (request.ignoreValue || request.ignoreLease) && this.#get(text(request.key), this.revision) === null;
+    return missing ? "etcdserver: key not found" : null;
+  }
+
+  /** Before anything of the transaction ran. */
+  #holds({ compare }: TxnRequest): boolean {
+    return compare.every((each) => holds(each, this.#select(each, this.revision)));
+  }
+
+  #chosen(request: TxnRequest): readonly RequestOp[] {
+    return this.#holds(request) ? request.success : request.failure;
+  }
+
+  #refusesTxn(request: TxnRequest): string | null {
+    for (const { request: operation } of this.#chosen(request)) {
+      let refusal: string | null = null;
+      if (operation?.kind === "requestPut") refusal = this.#refusesPut(operation.value);
+      if (operation?.kind === "requestTxn") refusal = this.#refusesTxn(operation.value);
+      if (operation?.kind === "requestRange") {
+        const { revision } = operation.value;
+        if (revision > this.revision) refusal = FUTURE;
+        else if (revision !== 0 && revision < this.compacted) refusal = COMPACTED;
+      }
+      if (refusal !== null) return refusal;
+    }
+    return null;
+  }
+
+  #runTxn(request: TxnRequest): object {
+    const responses = this.#chosen(request).map(({ request: operation }) => {
+      if (operation?.kind === "requestPut") return this.#runPut(operation.value);
+      if (operation?.kind === "requestDeleteRange") return this.deleteRange(operation.value);
+      if (operation?.kind === "requestRange") return this.range(operation.value);
+      if (operation?.kind === "requestTxn") return { revision: 0, ...this.#runTxn(operation.value) };
+      return null;
+    });
+    return { succeeded: this.#holds(request), responses };
+  }
+}
+
+function keyValue({ key, value, created, main, version, lease }: TwinChange): TwinKeyValue {
+  return { key, value, create: created, mod: main, version, lease };
+}
+
+function sorted(kvs: readonly TwinKeyValue[], { sortOrder, sortTarget }: RangeRequest): readonly TwinKeyValue[] {
+  const field = (kv: TwinKeyValue): string | number => {
+    if (sortTarget === SortTarget.VERSION) return kv.version;
+    if (sortTarget === SortTarget.CREATE) return kv.create;
+    if (sortTarget === SortTarget.MOD) return kv.mod;
+    return sortTarget === SortTarget.VALUE ? kv.value : kv.key;
+  };
+  const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
+  return kvs.toSorted((a, b) => (field(a) < field(b) ? -sign : field(a) > field(b) ? sign : 0));
+}
+
+/** `found`: what the comparison is about. */
+function holds(compare: Compare, found: readonly TwinKeyValue[]): boolean {
+  if (found.length === 0 && compare.target === CompareTarget.VALUE) return false;
+  const candidates = found.length === 0 ? [{ key: "", value: "", create: 0, mod: 0, version: 0, lease: 0n }] : found;
+  return candidates.every((kv) => {
+    const given = compare.targetUnion?.value ?? 0;
+    let ours: number | string | bigint = 0n;
+    let theirs: number | string | bigint = given as number;
+    if (compare.target === CompareTarget.VERSION) ours = kv.version;
+    if (compare.target === CompareTarget.CREATE) ours = kv.create;
+    if (compare.target === CompareTarget.MOD) ours = kv.mod;
+    if (compare.target === CompareTarget.LEASE) ours = kv.lease;
+    if (compare.target === CompareTarget.VALUE) {
+      ours = kv.value;
+      theirs = given instanceof Uint8Array ? text(given) : "";
+    }
+    if (compare.result === CompareResult.EQUAL) return ours === theirs || (ours <= theirs && ours >= theirs);
+    if (compare.result === CompareResult.GREATER) return ours > theirs;
+    if (compare.result === CompareResult.LESS) return ours < theirs;
+    return ours < theirs || ours > theirs;
+  });
+}

@@ -1,0 +1,206 @@
+/** Users, roles and what they may do, by etcd's rules; and that a restart finds them as they were. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { KeyRanges } from "../../../src/etcd/auth/key-ranges.ts";
+import { type Permission, Users } from "../../../src/etcd/auth/users.ts";
+import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
+import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
+import { keyRange } from "../../../src/etcd/mvcc/key.ts";
+import { PermissionType, Role, User } from "../../../src/proto/gen/authpb.ts";
+import fc from "../../support/fast-check.ts";
+
+const bytes = (text: string): Uint8Array => Buffer.from(text);
+const HASH = bytes("$2a$10$hash");
+
+function permission(permType: PermissionType, key: string, rangeEnd = ""): Permission {
+  return { permType, key: bytes(key), rangeEnd: bytes(rangeEnd) };
+}
+
+/** Enabled, with `root` and with `user`, who has the role `role`. */
+function guarded(...permissions: readonly Permission[]): Users {
+  const users = new Users(new MemoryBuckets());
+  const steps = [
+    users.addUser("root", HASH),
+    users.grantRole("root", "root"),
+    users.addUser("user", HASH),
+    users.addRole("role"),
+    users.grantRole("user", "role"),
+    ...permissions.map((each) => users.grantPermission("role", each)),
+    users.enable(),
+  ];
+  assert.deepEqual(new Set(steps), new Set([null]));
+  return users;
+}
+
+function asked(users: Users, name: string, access: "read" | "write", key: string, end = ""): EtcdError | null {
+  return users.check({ username: name, authRevision: users.revision }, access, keyRange(bytes(key), bytes(end)));
+}
+
+test("authentication is enabled once there is a root who may do everything, and root stays until it is disabled", () => {
+  const users = new Users(new MemoryBuckets());
+  assert.equal(users.enable(), ETCD_ERRORS.rootUserMissing);
+  users.addUser("root", HASH);
+  assert.equal(users.enable(), ETCD_ERRORS.rootRoleMissing);
+  assert.equal(users.grantRole("root", "root"), null, "the role root need not exist");
+  const { revision } = users;
+  assert.equal(users.enable(), null);
+  assert.equal(users.enable(), null, "again");
+  assert.equal(users.revision, revision, "enabling changes nobody's rights");
+  users.addRole("root");
+  for (const refused of [users.deleteUser("root"), users.deleteRole("root"), users.revokeRole("root", "root")])
+    assert.equal(refused, ETCD_ERRORS.invalidAuthManagement);
+  const before = users.revision;
+  users.disable();
+  users.disable();
+  assert.equal(users.revision, before + 1);
+  assert.equal(users.deleteUser("root"), null);
+});
+
+test("what cannot be changed is refused in etcd's words, and changes no revision", () => {
+  const users = guarded();
+  const { revision } = users;
+  const read = permission(PermissionType.READ, "a");
+  const refusals: readonly (readonly [EtcdError | null, EtcdError])[] = [
+    [users.addUser("", HASH), ETCD_ERRORS.userEmpty],
+    [users.addUser("user", HASH), ETCD_ERRORS.userExists],
+    [users.addUser("u".repeat(1001), HASH), ETCD_ERRORS.requestTooLarge],
+    [users.deleteUser("nobody"), ETCD_ERRORS.userNotFound],
+    [users.changePassword("nobody", HASH), ETCD_ERRORS.userNotFound],
+    [users.grantRole("nobody", "role"), ETCD_ERRORS.userNotFound],
+    [users.grantRole("user", "none"), ETCD_ERRORS.roleNotFound],
+    [users.revokeRole("nobody", "role"), ETCD_ERRORS.userNotFound],
+    [users.revokeRole("user", "none"), ETCD_ERRORS.roleNotGranted],
+    [users.addRole(""), ETCD_ERRORS.roleEmpty],
+    [users.addRole("role"), ETCD_ERRORS.roleExists],
+    [users.deleteRole("none"), ETCD_ERRORS.roleNotFound],
+    [users.grantPermission("role", null), ETCD_ERRORS.permissionNotGiven],
+    [users.grantPermission("none", read), ETCD_ERRORS.roleNotFound],
+    [users.grantPermission("role", permission(PermissionType.READ, "")), ETCD_ERRORS.invalidAuthManagement],
+    [users.grantPermission("role", permission(PermissionType.READ, "b", "a")), ETCD_ERRORS.invalidAuthManagement],
+    [users.revokePermission("none", read), ETCD_ERRORS.roleNotFound],
+    [users.revokePermission("role", read), ETCD_ERRORS.permissionNotGranted],
+  ];
+  for (const [refusal, expected] of refusals) assert.equal(refusal, expected);
+  assert.equal(users.revision, revision);
+});
+
+test("a user may do what his roles allow together, and no more", () => {
+  const users = guarded(
+    permission(PermissionType.READ, "a", "c"),
+    permission(PermissionType.READWRITE, "c", "e"),
+    permission(PermissionType.WRITE, "x", "\0"),
+  );
+  for (const [access, key, end] of [
+    ["read", "a", "e"],
+    ["read", "b", ""],
+    ["write", "c", "e"],
+    ["write", "x", "\0"],
+    ["write", "z", ""],
+  ] as const)
+    assert.equal(asked(users, "user", access, key, end), null, `${access} ${key} ${end}`);
+  for (const [access, key, end] of [
+    ["read", "a", "f"],
+    ["read", "x", ""],
+    ["write", "b", ""],
+    ["write", "c", "\0"],
+    ["read", "\0", "\0"],
+  ] as const)
+    assert.equal(asked(users, "user", access, key, end), ETCD_ERRORS.permissionDenied, `${access} ${key} ${end}`);
+  assert.equal(asked(users, "root", "write", "\0", "\0"), null);
+  assert.equal(asked(users, "nobody", "read", "a"), ETCD_ERRORS.permissionDenied);
+  // The same keys again: it is replaced.
+  users.grantPermission("role", permission(PermissionType.WRITE, "a", "c"));
+  assert.equal(asked(users, "user", "read", "b"), ETCD_ERRORS.permissionDenied);
+  users.deleteRole("role");
+  assert.equal(asked(users, "user", "write", "c"), ETCD_ERRORS.permissionDenied);
+  assert.deepEqual(users.user("user")?.roles, []);
+});
+
+test("who has not logged in is told so, and who did before rights changed must be looked at again", () => {
+  const users = guarded(permission(PermissionType.READ, "a"));
+  const a = keyRange(bytes("a"), bytes(""));
+  const before = { username: "user", authRevision: users.revision };
+  assert.equal(users.check({ username: "", authRevision: 0 }, "read", a), ETCD_ERRORS.userEmpty);
+  assert.equal(users.check(before, "read", a), null);
+  users.addRole("other");
+  assert.equal(users.check(before, "read", a), ETCD_ERRORS.authOldRevision);
+  users.disable();
+  assert.equal(users.check({ username: "", authRevision: 0 }, "write", a), null, "nobody is asked any more");
+});
+
+test("logins end with the password, the user and authentication", () => {
+  const users = guarded();
+  const told: unknown[] = [];
+  users.watch({ loggedIn: (...login) => told.push(login), loggedOut: (name) => told.push(name) });
+  users.addUser("certified", null);
+  assert.equal(users.logIn("certified", "t"), ETCD_ERRORS.authFailed);
+  assert.equal(users.logIn("nobody", "t"), ETCD_ERRORS.authFailed);
+  users.logIn("user", "token.5");
+  users.changePassword("user", HASH);
+  users.deleteUser("user");
+  users.disable();
+  assert.equal(users.logIn("root", "t"), ETCD_ERRORS.authNotEnabled);
+  assert.deepEqual(told, [["user", "token.5"], "user", "user", null]);
+});
+
+const name = fc.constantFrom("root", "a", "é", "\u{1F600}", "b");
+const key = fc.constantFrom("a", "b", "bb", "c", "\0");
+const change = fc.oneof(
+  fc.tuple(fc.constant("addUser" as const), name, fc.constantFrom(HASH, null)),
+  fc.tuple(fc.constantFrom("addRole", "deleteUser", "deleteRole", "enable", "disable"), name, fc.constant(null)),
+  fc.tuple(fc.constantFrom("grantRole", "revokeRole"), name, name),
+  fc.tuple(
+    fc.constantFrom("grantPermission", "revokePermission"),
+    name,
+    fc.tuple(fc.constantFrom(PermissionType.READ, PermissionType.WRITE, PermissionType.READWRITE), key, key),
+  ),
+);
+
+test("a restart finds users, roles and the revision as they were", () => {
+  fc.assert(
+    fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
+      const buckets = new MemoryBuckets();
+      const users = new Users(buckets);
+      for (const [what, who, detail] of changes) {
+        const given = Array.isArray(detail) ? permission(...(detail as [PermissionType, string, string])) : detail;
+        (users[what as "grantRole"] as (...given: unknown[]) => unknown)(who, given);
+      }
+      const again = new Users(null);
+      again.addUser("forgotten", null);
+      again.load(buckets);
+      assert.deepEqual(contents(again), contents(users));
+    }),
+  );
+});
+
+function contents(users: Users): unknown {
+  return {
+    enabled: users.isEnabled,
+    revision: users.revision,
+    users: users.userNames.map((each) => Buffer.from(User.encode(users.user(each) ?? User.create({}))).toString("hex")),
+    roles: users.roleNames.map((name) => {
+      const role = Role.create({ name: bytes(name), keyPermission: users.permissionsOf(name) ?? [] });
+      return Buffer.from(Role.encode(role)).toString("hex");
+    }),
+  };
+}
+
+test("ranges cover together what is covered key by key", () => {
+  const edge = fc.integer({ min: 0, max: 8 });
+  const range = fc.record({ from: edge, to: fc.option(edge) });
+  const named = ({ from, to }: { from: number; to: number | null }): { from: string; to: string | null } => ({
+    from: String(from),
+    to: to === null ? null : String(to),
+  });
+  fc.assert(
+    fc.property(fc.array(range, { maxLength: 6 }), range, (ranges, wanted) => {
+      fc.pre(wanted.to === null || wanted.from < wanted.to);
+      // Keys above all edges stand for everything that follows.
+      const has = ({ from, to }: typeof wanted, at: number): boolean => from <= at && (to === null || at < to);
+      const keys = Array.from({ length: 10 }, (_, at) => at).filter((at) => has(wanted, at));
+      const expected = keys.every((at) => ranges.some((each) => has(each, at)));
+      assert.equal(new KeyRanges(ranges.map(named)).cover(named(wanted)), expected);
+    }),
+    { numRuns: 1_000 },
+  );
+});

@@ -1,0 +1,55 @@
+/** A real member whose store is damaged stops with one line that says what to do, whichever way the damage is reached. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { EtcdClient } from "../../../src/client/client.ts";
+import { clientOf } from "../../client/member.ts";
+import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
+import { damageAt, flipBit } from "./damage.ts";
+import { unpackFixture } from "./fixtures.ts";
+
+const KEY = Buffer.from("leased");
+const LAST_LINE = /^etcd-ts: .*snap\/db: damaged: .*checksum mismatch.*replace this member .* restore a backup$/;
+
+test("at the start", async (context) => {
+  const { server, path } = await memberOf(context);
+  damageAt(path, KEY, flipBit);
+  server.start();
+  await assertStopped(server);
+});
+
+const WAYS: Readonly<Record<string, (client: EtcdClient, url: string) => Promise<unknown>>> = {
+  "by a range": (client) => client.kv.range({ key: Buffer.from("k"), rangeEnd: Buffer.from("m") }),
+  "while an entry is applied, which gets no result": (client) => client.kv.put({ key: KEY, prevKv: true }),
+  "by HashKV": (client) => client.maintenance.hashKv(),
+  "by defragmenting": (client) => client.maintenance.defragment(),
+  "by a backup": (client) => client.maintenance.snapshot(async () => {}),
+  "by a watcher that catches up": async (_, url) => {
+    const body = JSON.stringify({ create_request: { key: KEY.toString("base64"), start_revision: 45 } });
+    return (await fetch(`${url}/v3/watch`, { method: "POST", body })).text();
+  },
+};
+
+for (const [way, ask] of Object.entries(WAYS))
+  test(way, async (context) => {
+    const { server, path } = await memberOf(context);
+    const client = clientOf([server.endpoint]);
+    context.after(() => client.close());
+    server.start();
+    await server.ready();
+    damageAt(path, KEY, flipBit);
+    const refused = assert.rejects(ask(client, server.clientUrl));
+    await assertStopped(server);
+    client.close();
+    await refused;
+  });
+
+async function memberOf(context: TestContext): Promise<{ server: ServerProcess; path: string }> {
+  const [clientPort = 0] = await freePorts(context, 1);
+  const server = new ServerProcess(context, { clientPort });
+  return { server, path: unpackFixture("format-2", server.dataDirectory) };
+}
+
+async function assertStopped(server: ServerProcess): Promise<void> {
+  assert.equal(await server.exited(), 69, server.log);
+  assert.match(server.log.trimEnd().split("\n").at(-1) ?? "", LAST_LINE);
+}

@@ -1,0 +1,104 @@
+/**
+ * Every format of the data directory opens whole. The fixtures are one directory at three moments: written by release 2d1094b
+ * (format-1), then by the first build of format 2 (format-2), then by 2d1094b again (format-2-rolled-back). Each added its format to
+ * the key `writers`.
+ */
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { open } from "lmdb";
+import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
+import { clientOf } from "../../client/member.ts";
+import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
+import { removedWithUs } from "../../support/resources.ts";
+import { damageAt, flipBit, PAGE_BYTES } from "./damage.ts";
+import { unpackFixture } from "./fixtures.ts";
+
+for (const [fixture, writers, revision, migrations] of [
+  ["format-1", "1", 46, 1],
+  ["format-2", "1,2", 47, 0],
+  ["format-2-rolled-back", "1,2,1", 48, 1],
+] as const) {
+  test(`${fixture}: a member serves all its keys, leases and users`, async (context) => {
+    const [clientPort = 0] = await freePorts(context, 1);
+    const server = new ServerProcess(context, { clientPort });
+    unpackFixture(fixture, server.dataDirectory);
+    const client = clientOf([server.endpoint], { timeoutMs: 60_000 });
+    context.after(() => client.close());
+    server.start();
+    await server.ready();
+    const { kvs, header } = await client.kv.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
+    assert.equal(header?.revision, revision);
+    assert.deepEqual(
+      kvs.map(({ key, value }) => `${Buffer.from(key)}=${Buffer.from(value)}`),
+      [
+        ...Array.from({ length: 40 }, (_, n) => `k/${n + 10}=value-${n + 10}-${"v".repeat(200)}`),
+        `large=${"L".repeat(10_000)}`,
+        "leased=x",
+        `writers=${writers}`,
+      ],
+    );
+    const { leases } = await client.lease.list();
+    assert.deepEqual(leases, [{ id: kvs.at(-2)?.lease }]);
+    assert.deepEqual((await client.auth.user("alice")).roles, ["reader"]);
+    await assert.rejects(client.kv.range({ key: Buffer.from("gone"), revision: 43 }), /has been compacted/);
+    assert.equal(server.log.split("added checksums").length - 1, migrations);
+  });
+
+  test(`${fixture}: it is migrated at most once, no record changes, and from then on damage is found`, async (context) => {
+    const path = unpackFixture(fixture, folderOf(context));
+    const records = await recordsOf(path);
+    assert.equal((await migrationsOf(path)) + (await migrationsOf(path)), migrations);
+    // Earlier releases, which may get it as a snapshot, read everything but the manifest.
+    assert.deepEqual(await recordsOf(path), records);
+    damageAt(path, "value-30-", flipBit);
+    await assert.rejects(openLmdbBackend(path), /damaged: checksum mismatch in bucket key$/);
+  });
+}
+
+test("a migration that crashed before its meta page was written is done again", async (context) => {
+  const path = unpackFixture("format-1", folderOf(context));
+  const [before, records] = [readFileSync(path), await recordsOf(path)];
+  await migrationsOf(path);
+  writeFileSync(path, Buffer.concat([before.subarray(0, 2 * PAGE_BYTES), readFileSync(path).subarray(2 * PAGE_BYTES)]));
+  assert.deepEqual([await migrationsOf(path), await recordsOf(path)], [1, records]);
+});
+
+test("format 1 has no checksums, but a damaged page is refused and not migrated", async (context) => {
+  const path = unpackFixture("format-1", folderOf(context));
+  damageAt(path, "value-30-", (file, at) => file.fill(0, at - (at % PAGE_BYTES), at - (at % PAGE_BYTES) + PAGE_BYTES));
+  await assert.rejects(openLmdbBackend(path), /damaged: page \d+ has a wrong header$/);
+});
+
+function folderOf(context: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-formats-"));
+  context.after(removedWithUs(folder));
+  return folder;
+}
+
+async function migrationsOf(path: string): Promise<number> {
+  let count = 0;
+  await (await openLmdbBackend(path, { migrated: () => count++ })).close();
+  return count;
+}
+
+/** As LMDB itself reads them, without the manifest. */
+async function recordsOf(path: string): Promise<readonly string[]> {
+  const database = open<Buffer, Buffer>({
+    path,
+    noSubdir: true,
+    readOnly: true,
+    keyEncoding: "binary",
+    encoding: "binary",
+  });
+  const records = [
+    ...database
+      .getRange({ start: Buffer.of(0) })
+      .map(({ key, value }) => `${key.toString("latin1")}=${value.toString("hex")}`),
+  ];
+  await database.close();
+  assert.ok(records.length > 40);
+  return records.filter((record) => !record.startsWith("\0\0manifest="));
+}

@@ -1,0 +1,43 @@
+/**
+ * A data directory that a member of release 0.1.0 (commit f09421d) left: 300 keys, each written twice, compacted and defragmented at
+ * once. There the member ended by a signal, and so did each later one, when it opened the directory. It opens whole.
+ */
+import assert from "node:assert/strict";
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { Prng } from "../../../src/base/prng.ts";
+import { EtcdClient } from "../../../src/client/client.ts";
+import { nodeClock } from "../../../src/env/node/clock.ts";
+import { nodeStreams } from "../../../src/env/node/streams.ts";
+import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
+import { removedWithUs } from "../../support/resources.ts";
+import { unpackFixture } from "./fixtures.ts";
+
+test("a data directory that no member of the release could open any more has all its keys", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
+  context.after(removedWithUs(folder));
+  unpackFixture("format-1-defragmented", folder);
+  const [clientPort = 0] = await freePorts(context, 1);
+  const server = new ServerProcess(context, { clientPort, flags: [`--data-dir=${folder}`] });
+  const options = { network: nodeStreams, clock: nodeClock, prng: new Prng(1), timeoutMs: 60_000 };
+  const client = new EtcdClient({ ...options, endpoints: [server.endpoint] });
+  context.after(() => client.close());
+  const [key, rangeEnd] = ["k/", "k0"].map((text) => Buffer.from(text)) as [Buffer, Buffer];
+  for (const start of ["first", "second"]) {
+    server.start();
+    await server.ready();
+    const { kvs, header } = await client.kv.range({ key, rangeEnd });
+    assert.equal(header?.revision, 7, start);
+    assert.deepEqual(
+      kvs.map((kv) => [kv.version, Buffer.from(kv.value).equals(Buffer.alloc(3000, 1))]),
+      Array.from({ length: 300 }, () => [2, true]),
+    );
+    // What the release could not do.
+    await client.kv.compact({ revision: 7, physical: true }).catch((error: Error) => {
+      assert.match(error.message, /required revision has been compacted/);
+    });
+    await server.kill("SIGTERM");
+  }
+});

@@ -1,0 +1,272 @@
+/** Backups in one process: what goes into etcd's buckets and comes back from them, and what is refused with nothing left behind. */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
+import type { Change } from "../../../src/etcd/backend/backend.ts";
+import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
+import { readBackup, summaryOfFile } from "../../../src/etcd/backup/file.ts";
+import { backupOf } from "../../../src/etcd/backup/save.ts";
+import { boltFileOf } from "../../../src/etcd/bolt/write.ts";
+import { EnvironmentError } from "../../../src/etcd/boot/environment.ts";
+import { ConfigError } from "../../../src/etcd/config/flags.ts";
+import type { LogBase } from "../../../src/etcd/model.ts";
+import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
+import { type Restored, restore } from "../../../src/etcd/restore/restore.ts";
+import { AlarmMember, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
+import { Lease } from "../../../src/proto/gen/leasepb.ts";
+import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
+import { removedWithUs } from "../../support/resources.ts";
+import { smallDisk, whyNoSmallDisk } from "../../support/small-disk.ts";
+
+type Rows = Readonly<Record<string, readonly (readonly [key: string | Uint8Array, value: string | Uint8Array])[]>>;
+
+function folderOf(context: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-backup-"));
+  context.after(removedWithUs(folder));
+  return folder;
+}
+
+function put(revision: number, key: string, value = "v"): readonly [Uint8Array, Uint8Array] {
+  const change = { key: Buffer.from(key), createRevision: revision, modRevision: revision, version: 1 };
+  return [
+    revisionKey(revision, 0, false),
+    KeyValue.encode({ ...change, value: Buffer.from(value), lease: 0n } as never),
+  ];
+}
+
+/** As `snapshot save` leaves it, with what etcd's buckets hold. */
+async function write(path: string, rows: Rows): Promise<void> {
+  const buckets = Object.entries(rows).map(([name, all]) => ({
+    name,
+    async *rows() {
+      yield all.map(([key, value]) => ({ key: Buffer.from(key), value: Buffer.from(value) }));
+    },
+  }));
+  const file = await boltFileOf(buckets);
+  await writeWithSum(path, file.read());
+}
+
+async function writeWithSum(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+  const all: Uint8Array[] = [];
+  for await (const piece of pieces) all.push(piece);
+  const bytes = Buffer.concat(all);
+  writeFileSync(path, Buffer.concat([bytes, createHash("sha256").update(bytes).digest()]));
+}
+
+async function read(path: string): Promise<Rows> {
+  return readBackup(path, "there", async ({ contents }) => {
+    const rows: Record<string, [string, string][]> = {};
+    for (const bucket of await contents.buckets()) {
+      rows[bucket] = [];
+      for await (const slice of contents.rows(bucket))
+        for (const { key, value } of slice) rows[bucket]?.push([latin(key), latin(value)]);
+    }
+    return rows;
+  });
+}
+
+const latin = (bytes: string | Uint8Array): string => Buffer.from(bytes).toString("latin1");
+/** As `read` has them. */
+const inLatin = (rows: Rows[string]): Rows[string] => rows.map(([key, value]) => [latin(key), latin(value)]);
+
+async function saveStore(dataDir: string, path: string): Promise<void> {
+  const backend = await openLmdbBackend(join(dataDir, "member", "snap", "db"));
+  const backup = await backupOf(backend.view(), async () => {});
+  await writeWithSum(path, backup.read());
+  backup.close();
+  await backend.close();
+}
+
+interface Options {
+  readonly flags?: Readonly<Record<string, string>>;
+  readonly skipHashCheck?: boolean;
+  readonly bumpRevision?: number;
+}
+
+function restoreTo(dataDir: string, path: string, options: Options = {}): Promise<Restored> {
+  const { flags, skipHashCheck = false, bumpRevision = 0 } = options;
+  const all = Object.entries({ "data-dir": dataDir, ...flags }).map(([flag, value]) => [flag, [value]] as const);
+  return restore(path, { flags: new Map(all), skipHashCheck, bumpRevision });
+}
+
+/** Of a cluster that was restored itself, with its revision raised to 1000, and has written nothing since. */
+const RAISED = {
+  alarm: [[AlarmMember.encode({ memberId: 7n, alarm: AlarmType.NOSPACE }), ""]],
+  auth: [
+    ["authEnabled", Uint8Array.of(1)],
+    ["authRevision", Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 5)],
+  ],
+  authRoles: [["root", "r"]],
+  authUsers: [
+    ["alice", "a"],
+    ["root", "b"],
+  ],
+  cluster: [["clusterVersion", "3.5.0"]],
+  key: [put(2, "a"), put(3, "b"), [revisionKey(1000, 0, false), ""]],
+  lease: [[Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 9), Lease.encode({ id: 9n, ttl: 60, remainingTtl: 5 })]],
+  members: [["8e9e05c52164694d", "{}"]],
+  meta: [
+    ["finishedCompactRev", revisionKey(2, 0, false)],
+    ["scheduledCompactRev", revisionKey(1000, 0, false)],
+    ["term", Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 4)],
+  ],
+  what_comes_later: [["x", "y"]],
+} satisfies Rows;
+
+test("what a new cluster takes over comes back from a backup of it; the rest is its own", async (context) => {
+  const folder = folderOf(context);
+  const [first, second, dataDir] = ["first", "second", "data"].map((name) => join(folder, name)) as [
+    string,
+    string,
+    string,
+  ];
+  await write(first, RAISED);
+  assert.deepEqual(await restoreTo(dataDir, first), { dataDir, revision: 1000 });
+  await saveStore(dataDir, second);
+  const { cluster, meta, members, members_removed, ...rows } = await read(second);
+  for (const [bucket, kept] of Object.entries(rows))
+    assert.deepEqual(kept, inLatin(RAISED[bucket as keyof typeof RAISED]), bucket);
+  assert.deepEqual(Object.keys(rows), ["alarm", "auth", "authRoles", "authUsers", "key", "lease"]);
+  assert.deepEqual(
+    [cluster, members, members_removed, meta?.map(([name]) => name)],
+    [
+      [["clusterVersion", "3.7.0"]],
+      [],
+      [],
+      ["consistent_index", "finishedCompactRev", "scheduledCompactRev", "storageVersion", "term"],
+    ],
+  );
+  assert.deepEqual(meta?.slice(1, 3), inLatin(RAISED.meta.slice(0, 2)));
+});
+
+test("a revision is raised above the newest that there is, each time", async (context) => {
+  const folder = folderOf(context);
+  const path = join(folder, "snap");
+  await write(path, RAISED);
+  for (const [name, revision] of [
+    ["a", 1500],
+    ["b", 2000],
+  ] as const) {
+    assert.equal((await restoreTo(join(folder, name), path, { bumpRevision: 500 })).revision, revision);
+    await saveStore(join(folder, name), path);
+    const { key = [], meta } = await read(path);
+    assert.deepEqual([key.length, key.at(-1)], [3, [latin(revisionKey(revision, 0, false)), ""]]);
+    assert.equal(meta?.[2]?.[1], latin(revisionKey(revision, 0, false)));
+    assert.deepEqual((await summaryOfFile(path)).revision, revision);
+  }
+});
+
+test("what cannot be restored says why, and nothing is left of it", async (context) => {
+  const folder = folderOf(context);
+  const path = join(folder, "snap");
+  const dataDir = join(folder, "data");
+  await write(path, RAISED);
+  const whole = readFileSync(path);
+  const refuses = async (reason: RegExp, bytes: Uint8Array = whole, options: Options = {}): Promise<void> => {
+    writeFileSync(path, bytes);
+    await assert.rejects(restoreTo(dataDir, path, options), (error: Error) => {
+      assert.match(error.message, reason);
+      return error instanceof EnvironmentError || error instanceof ConfigError;
+    });
+    assert.deepEqual(readdirSync(folder), ["snap"]);
+  };
+  const asItIs = { skipHashCheck: true };
+  const [damaged, sum] = [Buffer.from(whole), whole.subarray(-32)];
+  damaged.writeUInt8(1, 5000);
+  await refuses(/snap: damaged: its sha256 is not that of its bytes$/, damaged);
+  await refuses(/snap: no SHA-256 is behind it: .* --skip-hash-check takes it as it is$/, whole.subarray(0, -32));
+  await refuses(/snap: cut off: \d+ bytes are wanted, and there are \d+$/, whole.subarray(0, -4128), asItIs);
+  await refuses(/snap: empty$/, Buffer.alloc(0), asItIs);
+  await refuses(/snap: damaged: not an LMDB database \(meta page 0\)$/, sum, asItIs);
+  await refuses(/^--wal-dir: the log lies in --data-dir: leave it out$/, whole, { flags: { "wal-dir": "x" } });
+  await refuses(/^--initial-cluster has no entry for --name n2/, whole, {
+    flags: { name: "n2", "initial-cluster": "n1=http://127.0.0.1:1" },
+  });
+  const refusesRows = async (reason: RegExp, rows: Rows): Promise<void> => {
+    await write(path, { ...RAISED, ...rows });
+    await refuses(reason, readFileSync(path));
+  };
+  await refusesRows(/snap: a name in the bucket auth is longer than 1000 bytes$/, {
+    authUsers: [["a".repeat(1001), ""]],
+  });
+  for (const row of [[put(2, "a")[0], "no message"], put(2, ""), ["short", put(2, "a")[1]]] as const)
+    await refusesRows(/snap: damaged: [0-9a-f]+ in the bucket key is no change of a key$/, { key: [row] });
+  await assert.rejects(restoreTo(dataDir, join(folder, "absent")), /ENOENT/);
+  await assert.rejects(restoreTo(dataDir, folder), /: a folder: in a data directory the database is member\/snap\/db$/);
+  assert.deepEqual(readdirSync(folder), ["snap"]);
+});
+
+test("a folder that holds anything is left as it is; an empty one is taken, and stays when nothing comes of it", async (context) => {
+  const folder = folderOf(context);
+  const [path, dataDir] = [join(folder, "snap"), join(folder, "data")];
+  await write(path, RAISED);
+  mkdirSync(dataDir);
+  await assert.rejects(restoreTo(dataDir, path, { skipHashCheck: false, flags: { name: "=" } }));
+  await assert.rejects(restoreTo(dataDir, join(folder, "absent")));
+  assert.deepEqual(readdirSync(dataDir), []);
+  await restoreTo(dataDir, path);
+  assert.deepEqual(readdirSync(dataDir), ["member"]);
+  writeFileSync(join(folder, "file"), "");
+  for (const taken of ["data", "file"])
+    await assert.rejects(restoreTo(join(folder, taken), path), /is not empty, and is left as it is|ENOTDIR/);
+  assert.deepEqual([readdirSync(dataDir), readFileSync(join(folder, "file"), "utf8")], [["member"], ""]);
+});
+
+test("a disk that is too small is named, and gets back what was taken", { skip: whyNoSmallDisk }, async (context) => {
+  const path = join(folderOf(context), "snap");
+  await write(path, { key: Array.from({ length: 40 }, (_, i) => put(i + 2, `k${i}`, "v".repeat(1024 ** 2))) });
+  const disk = smallDisk(24);
+  context.after(() => disk.end());
+  const dataDir = join(disk.folder, "data");
+  for (const full of [false, true]) {
+    if (full) disk.resize(1);
+    await assert.rejects(
+      restoreTo(dataDir, path),
+      new EnvironmentError(`no space is left on the disk of ${dataDir}: nothing was restored`),
+    );
+    assert.deepEqual(readdirSync(disk.folder), []);
+  }
+});
+
+test("a backup is of one moment, whatever is committed, defragmented and read slowly beside it", async (context) => {
+  const folder = folderOf(context);
+  const backend = await openLmdbBackend(join(folder, "db"));
+  let revision = 1;
+  const commit = async (count: number): Promise<void> => {
+    const changes: Change[] = [];
+    for (let i = 0; i < count; i++) {
+      const [key, value] = put(++revision, `k${revision}`, "v".repeat(revision % 900));
+      changes.push({ bucket: "key", key, value });
+      if (i % 3 === 0 && revision > count)
+        changes.push({ bucket: "key", key: revisionKey(revision - count, 0, false), value: null });
+    }
+    await backend.commit(changes, baseOf(revision)).visible;
+  };
+  await commit(1000);
+  await commit(1000);
+  const rows = backend.range("key", {}).map(({ key, value }) => [latin(key), latin(value)]);
+  let turns = 0;
+  const backup = await backupOf(backend.view(), async () => {
+    turns++;
+    if (turns % 5 === 0) await backend.defragment();
+    await commit(100);
+  });
+  const path = join(folder, "snap");
+  await writeWithSum(path, backup.read());
+  assert.ok(turns > 10, `${turns} turns`);
+  assert.deepEqual((await read(path))["key"], rows);
+  assert.equal(statSync(path).size, backup.bytes + 32);
+  backup.close();
+  const unread = await backupOf(backend.view(), async () => {});
+  await backend.close();
+  await assert.rejects(writeWithSum(path, unread.read()), /^BackendError: the store was closed/);
+  unread.close();
+});
+
+function baseOf(index: number): LogBase {
+  return { index: index as LogIndex, term: 1 as Term, configuration: { voters: [1n as MemberId], learners: [] } };
+}

@@ -1,0 +1,42 @@
+/** bbolt files in memory, written from rows and read back. */
+import assert from "node:assert/strict";
+import { BoltReader } from "../../../src/etcd/bolt/read.ts";
+import { type BoltRow, boltFileOf } from "../../../src/etcd/bolt/write.ts";
+
+export type Contents = Readonly<Record<string, readonly BoltRow[]>>;
+
+export async function fileOf(contents: Contents, sliceRows = 7): Promise<Buffer> {
+  const buckets = Object.entries(contents).map(([name, rows]) => ({
+    name,
+    async *rows(sizesOnly: boolean) {
+      for (let i = 0; i < rows.length; i += sliceRows) {
+        const slice = rows.slice(i, i + sliceRows);
+        yield sizesOnly ? slice.map(({ key, value }) => ({ key, value: new Uint8Array(value.length) })) : slice;
+      }
+    },
+  }));
+  const file = await boltFileOf(buckets);
+  const pages: Uint8Array[] = [];
+  for await (const page of file.read()) pages.push(page);
+  const bytes = Buffer.concat(pages);
+  assert.equal(bytes.length, file.bytes);
+  return bytes;
+}
+
+export function open(bytes: Buffer): Promise<BoltReader | null> {
+  const read = async (offset: number, length: number) => bytes.subarray(offset, offset + length);
+  return BoltReader.open({ bytes: bytes.length, read });
+}
+
+export async function contentsOf(bytes: Buffer): Promise<Contents> {
+  const reader = await open(bytes);
+  assert.ok(reader !== null);
+  const contents: Record<string, BoltRow[]> = {};
+  for (const name of await reader.buckets()) {
+    const rows: BoltRow[] = [];
+    for await (const elements of reader.rows(name))
+      for (const { key, value } of elements) rows.push({ key: Uint8Array.from(key), value: Uint8Array.from(value) });
+    contents[name] = rows;
+  }
+  return contents;
+}

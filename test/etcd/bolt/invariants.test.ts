@@ -1,0 +1,78 @@
+/** Written trees against what bbolt's consistency check and its rebalancing require, at the sizes where a level splits. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PAGE_BYTES, PageSequence, TreeWriter } from "../../../src/etcd/bolt/tree.ts";
+import fc from "../../support/fast-check.ts";
+
+const BRANCH = 1;
+const LEAF = 2;
+
+/** Keys of the given lengths, ascending. */
+function keysOf(lengths: readonly number[]): Buffer[] {
+  return lengths.map((length, i) => {
+    const key = Buffer.alloc(length);
+    key.writeUInt32BE(i);
+    return key;
+  });
+}
+
+/** Writes a tree with one leaf per key, walks it independently of the product's reader, and returns its height. */
+function checkedHeight(keys: readonly Buffer[]): number {
+  const unreached = new Map<number, Buffer>();
+  let next = 2;
+  const tree = new TreeWriter(
+    new PageSequence((bytes) => {
+      unreached.set(next, bytes as Buffer);
+      next += bytes.length / PAGE_BYTES;
+    }),
+  );
+  const value = new Uint8Array(PAGE_BYTES / 2);
+  for (const key of keys) tree.add(key, value);
+  let seen = 0;
+  const walk = (number: number): number => {
+    const page = unreached.get(number);
+    assert.ok(page !== undefined && unreached.delete(number), "each page is referenced once");
+    assert.equal(page.readUInt32LE(0), number);
+    assert.equal((1 + page.readUInt32LE(12)) * PAGE_BYTES, page.length);
+    const [kind, count] = [page.readUInt16LE(8), page.readUInt16LE(10)];
+    assert.ok(kind === BRANCH || kind === LEAF);
+    if (count < (kind === BRANCH ? 2 : Math.min(1, keys.length)))
+      assert.fail(`${keys.length} leaves: page ${number} of kind ${kind} has ${count} elements`);
+    const heights = new Set<number>();
+    for (let at = 16; at < 16 + 16 * count; at += 16) {
+      const field = kind === BRANCH ? at : at + 4;
+      const start = at + page.readUInt32LE(field);
+      const key = page.subarray(start, start + page.readUInt32LE(field + 4));
+      assert.ok(keys[seen]?.equals(key), "keys ascend, and a branch lists each child under its first key");
+      if (kind === BRANCH) heights.add(walk(page.readUInt32LE(at + 8)));
+      else seen++;
+    }
+    assert.ok(heights.size <= 1, "all leaves are at one depth");
+    return 1 + Math.max(0, ...heights);
+  };
+  const height = walk(tree.finish());
+  assert.deepEqual([seen, unreached.size], [keys.length, 0], "every row and page is reachable");
+  return height;
+}
+
+function heightsFor(from: number, to: number, keyBytes: number): number[] {
+  const keys = keysOf(Array(to).fill(keyBytes));
+  const heights = new Set<number>();
+  for (let count = from; count <= to; count++) heights.add(checkedHeight(keys.slice(0, count)));
+  return [...heights];
+}
+
+test("every size up to six levels, with four children per branch", () => {
+  assert.deepEqual(heightsFor(0, 125, 1000), [1, 2, 3, 4, 5, 6]);
+});
+
+test("revision keys, 123 per branch: every size around the splits of the second and third level", () => {
+  assert.deepEqual(heightsFor(120, 127, 17), [2, 3]);
+  assert.deepEqual(heightsFor(243, 249, 17), [3]);
+  assert.deepEqual(heightsFor(122 * 123, 122 * 123 + 3, 17), [3, 4]);
+});
+
+test("keys of any length, also too long for two to share a page", () => {
+  const length = fc.oneof(fc.integer({ min: 4, max: 1500 }), fc.constantFrom(2023, 2024, 2025, 4064, 4065, 9000));
+  fc.assert(fc.property(fc.array(length, { maxLength: 60 }), (lengths) => void checkedHeight(keysOf(lengths))));
+});

@@ -1,0 +1,58 @@
+/** A log that lies elsewhere is never taken for one that is yet to begin: a member without its log forgets what it has promised. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { lockDataDirectory } from "../../../src/etcd/boot/data-directory.ts";
+import { hasLog, otherLogDirectory, whyLogIsElsewhere } from "../../../src/etcd/boot/log-directory.ts";
+import { type Config, parseConfig } from "../../../src/etcd/config/config.ts";
+import { removedWithUs } from "../../support/resources.ts";
+
+function folderOf(context: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-log-directory-"));
+  context.after(removedWithUs(folder));
+  return folder;
+}
+
+function configOf(folder: string, walDir?: string): Config {
+  const flags = walDir === undefined ? [] : [`--wal-dir=${walDir}`];
+  const parsed = parseConfig([`--data-dir=${folder}/data`, ...flags], {});
+  assert.ok(parsed.kind === "config");
+  return parsed.config;
+}
+
+test("data whose log is not where the start looks for it are left alone", async (context) => {
+  const folder = folderOf(context);
+  const [usual, moved] = [configOf(folder), configOf(folder, `${folder}/logs`)];
+  const reasons = (): readonly (string | null)[] => [usual, moved].map(whyLogIsElsewhere);
+  assert.deepEqual(reasons(), [null, null], "nothing is there");
+  mkdirSync(`${folder}/logs/wal`, { recursive: true });
+  mkdirSync(`${folder}/data/member/snap`, { recursive: true });
+  writeFileSync(`${folder}/data/member/snap/db`, "");
+  assert.deepEqual([usual, moved].map(hasLog), [false, true]);
+  assert.match(String(reasons()[0]), /is not there: start with the --wal-dir that it had$/);
+  assert.match(String(whyLogIsElsewhere(configOf(folder, `${folder}/other`))), /is not in \S+\/other: start with/);
+  assert.equal(reasons()[1], null);
+  await assert.rejects(lockDataDirectory(usual), /start with the --wal-dir that it had$/);
+  assert.deepEqual(readdirSync(`${folder}/data/member`), ["snap"]);
+  mkdirSync(`${folder}/data/member/wal`);
+  assert.match(String(reasons()[1]), /there are two logs, \S+\/data\/member\/wal and \S+\/logs\/wal: move/);
+  renameSync(`${folder}/logs/wal`, `${folder}/away`);
+  assert.match(String(reasons()[1]), /the log is in \S+\/data\/member\/wal: leave the flag out, or move it/);
+  assert.equal(reasons()[0], null);
+});
+
+test("--wal-dir may name the usual place", (context) => {
+  const folder = folderOf(context);
+  for (const usual of [`${folder}/data/member/wal/`, `${folder}/data/member`])
+    assert.equal(otherLogDirectory(configOf(folder, usual)), null);
+  assert.equal(otherLogDirectory(configOf(folder, `${folder}/logs`)), `${folder}/logs`);
+});
+
+test("a directory that cannot be had is told by its own flag", async (context) => {
+  const folder = folderOf(context);
+  writeFileSync(`${folder}/file`, "");
+  const reason = /^EnvironmentError: --wal-dir \S+\/file\/logs cannot be used: ENOTDIR/;
+  await assert.rejects(lockDataDirectory(configOf(folder, `${folder}/file/logs`)), reason);
+});

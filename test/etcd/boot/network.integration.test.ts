@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { SILENT } from "../../../src/env/trace.ts";
+import { EnvironmentError } from "../../../src/etcd/boot/environment.ts";
+import { networkOf } from "../../../src/etcd/boot/network.ts";
+import { parseConfig } from "../../../src/etcd/config/config.ts";
+import { pemFile } from "../../support/tls.ts";
+
+test("certificates that are replaced on the disk are taken, and half of a change is none", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-certificates-"));
+  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const put = (name: string): void => copyFileSync(pemFile(name), join(folder, name.endsWith("-key") ? "key" : "cert"));
+  const url = "https://127.0.0.1:1";
+  const flags = [`--listen-peer-urls=${url}`, `--peer-trusted-ca-file=${pemFile("ca")}`];
+  const files = [`--peer-cert-file=${folder}/cert`, `--peer-key-file=${folder}/key`];
+  const parsed = parseConfig([...flags, ...files], {});
+  assert.ok(parsed.kind === "config");
+  const { peerTls } = parsed.config;
+  assert.throws(() => networkOf(peerTls, SILENT), EnvironmentError, "there are none");
+  put("stranger");
+  put("server-key");
+  assert.throws(() => networkOf(peerTls, SILENT), EnvironmentError, "they do not belong together");
+  put("stranger-key");
+  const network = networkOf(peerTls, SILENT);
+  const address = { host: "127.0.0.1", port: 0, secure: true };
+  const listener = await network.listen(address, (stream) => stream.destroy());
+  context.after(() => listener.close());
+  /** Whether this member's own network believes what it shows itself: its authority has not signed the first certificate. */
+  const isBelieved = (): Promise<boolean> =>
+    new Promise((resolve) => {
+      const stream = network.connect({ ...address, port: listener.address.port });
+      let isConnected = false;
+      stream.handle({
+        connected: () => {
+          isConnected = true;
+        },
+        data() {},
+        closed: () => resolve(isConnected),
+      });
+    });
+  assert.equal(await isBelieved(), false);
+  put("server");
+  assert.equal(await isBelieved(), false, "the key is still the other's");
+  put("server-key");
+  assert.equal(await isBelieved(), true);
+  writeFileSync(join(folder, "cert"), "nonsense");
+  assert.equal(await isBelieved(), true, "the ones before are still good");
+});
+
+test("members that make their own certificates believe each other, and the log says that nobody vouches for them", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-auto-tls-"));
+  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const warnings: string[] = [];
+  const trace = { ...SILENT, warn: (message: string) => warnings.push(message) };
+  const networks = ["a", "b"].map((name) => {
+    const parsed = parseConfig(
+      ["--listen-peer-urls=https://127.0.0.1:1", "--peer-auto-tls", `--data-dir=${folder}/${name}`],
+      {},
+    );
+    assert.ok(parsed.kind === "config");
+    return networkOf(parsed.config.peerTls, trace);
+  });
+  const [a, b] = networks as [ReturnType<typeof networkOf>, ReturnType<typeof networkOf>];
+  const listener = await a.listen({ host: "127.0.0.1", port: 0, secure: true }, (stream) => {
+    stream.handle({ data: (bytes) => stream.write(bytes), closed() {} });
+  });
+  context.after(() => listener.close());
+  const answer = await new Promise((resolve, reject) => {
+    const stream = b.connect({ ...listener.address, secure: true });
+    stream.handle({ data: (bytes) => resolve(Buffer.from(bytes).toString()), closed: reject });
+    stream.write(Buffer.from("hello"));
+    context.after(() => stream.destroy());
+  });
+  assert.equal(answer, "hello");
+  assert.match(warnings.join("\n"), /nobody vouches for this member's certificate/);
+});
+
+test("suites are named as in Go; what Node does not have is refused by its name", () => {
+  const start = (suites: string): unknown => {
+    const secure = ["--listen-peer-urls=https://127.0.0.1:1", `--cipher-suites=${suites}`];
+    const files = [`--peer-cert-file=${pemFile("server")}`, `--peer-key-file=${pemFile("server-key")}`];
+    const parsed = parseConfig([...secure, ...files], {});
+    assert.ok(parsed.kind === "config");
+    return networkOf(parsed.config.peerTls, SILENT);
+  };
+  start(
+    "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_RSA_WITH_AES_128_CBC_SHA,TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256",
+  );
+  assert.throws(
+    () => start("TLS_ECDHE_RSA_WITH_RC4_128_SHA"),
+    /--cipher-suites: Node has no suite ECDHE-RSA-RC4-128-SHA/,
+  );
+});

@@ -1,0 +1,98 @@
+/** Random and extreme flags and configuration files end in a configuration or in one line of error, never in a crash. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { test } from "node:test";
+import { type ConfigResult, parseConfig } from "../../../src/etcd/config/config.ts";
+import { parseConfigFile } from "../../../src/etcd/config/file.ts";
+import { variableOf } from "../../../src/etcd/config/flags.ts";
+import { SECTIONS, TABLE } from "../../../src/etcd/config/table.ts";
+import fc from "../../support/fast-check.ts";
+
+const MAIN = join(import.meta.dirname, "../../../src/etcd/main.js");
+const WORDS =
+  `0 1 -1 1e400 99999999999999999999999 true no 1h 1.5s , = : * % \n \0 " ' é __proto__ constructor jwt, simple
+  sign-method=HS256 ttl= http:// https:// unix: 127.0.0.1 localhost [::1] [ ] :2380 :0 default= TLS1.3 TLS_ WITH_ AllBeta
+  { } {"maxsize": null revision existing`.split(/ +/);
+const text = fc.array(fc.constantFrom(...WORDS), { maxLength: 4 }).map((words) => words.join(""));
+const flag = fc.constantFrom(...Object.keys(TABLE));
+
+function assertClear(result: ConfigResult): void {
+  if (result.kind === "error") assert.match(result.message, /^[^\n\r]+$/);
+}
+
+test("any flags and environment", () => {
+  const settings = fc.array(fc.tuple(flag, text), { maxLength: 3 });
+  const secure = [
+    "--listen-peer-urls=https://127.0.0.1:1",
+    "--peer-auto-tls",
+    "--enable-log-rotation",
+    "--log-outputs=f",
+  ];
+  fc.assert(
+    fc.property(settings, settings, fc.subarray(secure), (onLine, inEnvironment, more) => {
+      const environment = Object.fromEntries(inEnvironment.map(([name, value]) => [variableOf(name), value]));
+      assertClear(parseConfig([...more, ...onLine.map(([name, value]) => `--${name}=${value}`)], environment));
+    }),
+    { numRuns: 2_000 },
+  );
+});
+
+test("any configuration file", () => {
+  const sectionKeys = [...SECTIONS].flatMap(([heading, keys]) => [heading, ...[...keys.keys()].join(".").split(".")]);
+  const key = fc.oneof(
+    flag,
+    fc.constantFrom("<<", "? ", "*a ", "__proto__", "---\n", "%YAML 1.1\n---\n", ...sectionKeys),
+  );
+  const syntax = fc.constantFrom(
+    "",
+    "",
+    "&a ",
+    "*a",
+    "&a [*a]",
+    "- ",
+    "|\n",
+    "!!binary ",
+    "!!set ",
+    "!!omap ",
+    "!x ",
+    "\t",
+  );
+  const line = fc.tuple(fc.constantFrom("", "", "  "), key, fc.constant(": "), syntax, text);
+  fc.assert(
+    fc.property(fc.array(line, { maxLength: 4 }), (lines) => {
+      assertClear(parseConfigFile(lines.map((parts) => parts.join("")).join("\n"), "f"));
+    }),
+    { numRuns: 2_000 },
+  );
+});
+
+test("alias bombs, cycles and deep nesting are refused at a limit", () => {
+  const levels = Array.from({ length: 7 }, (_, i) => `a${i + 1}: &a${i + 1} [${`*a${i},`.repeat(20)}]`);
+  const cases: readonly (readonly [string, RegExp])[] = [
+    [`a0: &a0 x\n${levels.join("\n")}`, /more than 100 aliases/],
+    [`a: &a ${"x".repeat(100_000)}\nname: [${"*a,".repeat(50)}]`, /too large with its aliases expanded/],
+    ["name: &a [*a]", /nested more than 16 levels/],
+    ["cors: *", /at line 1/],
+    ["cors: *.example.test", /alias without an anchor: quote the value/],
+    ["name: {{ name }}", /template placeholder/],
+    ...["[", "{", "- ", "? "].map((opening) => [opening.repeat(100_000), /nested more than 16 levels/] as const),
+  ];
+  for (const [file, message] of cases) {
+    const result = parseConfigFile(file, "f");
+    assert.match(result.kind === "error" ? result.message : result.kind, message);
+  }
+});
+
+test("a file above the size limit is refused before it is read whole", () => {
+  const { status, stderr } = spawnSync(process.execPath, [MAIN, "--config-file=/dev/zero"], { encoding: "utf8" });
+  assert.deepEqual([status, stderr], [64, "etcd-ts: --config-file /dev/zero: more than 256 KiB\n"]);
+});
+
+test("repeated flags and URLs take linear time", () => {
+  // Copying the list at each repetition took minutes here.
+  const repeated = Array.from({ length: 300_000 }, () => "--name=a");
+  const urls = Array.from({ length: 100_000 }, (_, i) => `a=http://h${i}:1`).join();
+  const result = parseConfig([...repeated, `--initial-cluster=${urls}`], {});
+  assert.equal(result.kind === "config" && result.config.initialCluster.get("a")?.length, 100_000);
+});

@@ -1,0 +1,348 @@
+/** Users, logins and permissions in a cluster: each member decides alike, from the log alone, and what is asked is asked there. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { MemberId } from "../../../src/base/ids.ts";
+import type { TraceFields } from "../../../src/env/trace.ts";
+import { AuditLog } from "../../../src/etcd/auth/audit.ts";
+import { SimpleTokens } from "../../../src/etcd/auth/tokens.ts";
+import { encodeMember } from "../../../src/etcd/cluster/member-codec.ts";
+import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../../src/etcd/errors.ts";
+import { type Caller, NOBODY, THE_SERVER } from "../../../src/etcd/model.ts";
+import { type AuthChange, AuthRequests } from "../../../src/etcd/service/auth.ts";
+import { Callers, type Credentials } from "../../../src/etcd/service/auth-info.ts";
+import type { Soon } from "../../../src/etcd/service/kv.ts";
+import { LeaseRequests } from "../../../src/etcd/service/lease.ts";
+import { PermissionType } from "../../../src/proto/gen/authpb.ts";
+import {
+  AuthenticateRequest,
+  AuthUserAddRequest,
+  AuthUserChangePasswordRequest,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  TxnRequest,
+  WatchCreateRequest,
+} from "../../../src/proto/gen/etcdserverpb.ts";
+import { TestCall } from "../../support/callers.ts";
+import { ELECTION_MS, MemberCluster, memberOf, type TestNode } from "../../support/members.ts";
+
+const CALL = new TestCall();
+const bytes = (text: string): Uint8Array => Buffer.from(text);
+const put = (key: string, more: Partial<PutRequest> = {}): PutRequest =>
+  PutRequest.create({ key: bytes(key), ...more });
+const range = (key: string, rangeEnd = ""): RangeRequest =>
+  RangeRequest.create({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
+
+interface Guarded {
+  readonly node: TestNode;
+  readonly auth: AuthRequests;
+  readonly callers: Callers;
+  readonly log: (readonly [string, TraceFields | undefined])[];
+}
+
+/** Three members whose users are "root" and "user", who may read and write what begins with "a" and read what begins with "b". */
+class World {
+  readonly cluster: MemberCluster = new MemberCluster(3);
+  readonly leases: readonly LeaseRequests[];
+  members: readonly Guarded[] = [];
+
+  constructor() {
+    const options = { clock: this.cluster.clock, electionMs: ELECTION_MS, spaceRefusal: () => null };
+    this.leases = this.cluster.nodes.map(({ member }) => new LeaseRequests(member, options));
+  }
+
+  static async start(): Promise<World> {
+    const world = new World();
+    const { cluster } = world;
+    await cluster.serving();
+    world.members = cluster.nodes.map((node) => world.guard(node));
+    const [{ auth }] = world.members as [Guarded];
+    for (const name of ["root", "user"])
+      await world.done(auth.addUser(AuthUserAddRequest.create({ name, password: `${name}'s` }), NOBODY, CALL));
+    const changes: readonly AuthChange[] = [
+      { authRoleAdd: { name: "role" } },
+      { authUserGrantRole: { user: "root", role: "root" } },
+      { authUserGrantRole: { user: "user", role: "role" } },
+      { authRoleGrantPermission: { name: "role", perm: { permType: PermissionType.READWRITE, ...keys("a", "b") } } },
+      { authRoleGrantPermission: { name: "role", perm: { permType: PermissionType.READ, ...keys("b", "c") } } },
+      { authEnable: {} },
+    ];
+    for (const change of changes) await world.done(auth.change(change, NOBODY, CALL));
+    return world;
+  }
+
+  guard(node: TestNode): Guarded {
+    const { member } = node;
+    const tokens = new SimpleTokens(this.cluster.clock, 300_000, () => member.users.revision);
+    member.users.watch(tokens);
+    let logins = 0;
+    const log: Guarded["log"] = [];
+    const write = (message: string, fields?: TraceFields): void => void log.push([message, fields]);
+    const auth = new AuthRequests(member, {
+      audit: new AuditLog({ debug: write, info: write, warn: write, error: write }, this.cluster.clock),
+      // Whoever hashes for real takes time that no clock here knows.
+      passwords: {
+        hash: async (password) => `hash of ${password}`,
+        matches: async (password, hashed) => Buffer.from(hashed).toString() === `hash of ${password}`,
+      },
+      newToken: () => `login${logins++}at${node.id}`,
+    });
+    return { node, auth, callers: new Callers(member, tokens, true), log };
+  }
+
+  async answer<Response extends object>(asked: Soon<Response>): Promise<Response | EtcdError> {
+    const answer = await this.cluster.answerTo<unknown>(asked);
+    return (typeof answer === "function" ? answer() : answer) as Response | EtcdError;
+  }
+
+  async done<Response extends object>(asked: Soon<Response>): Promise<Response> {
+    const answer = await this.answer(asked);
+    if (isEtcdError(answer)) assert.fail(answer.message);
+    return answer;
+  }
+
+  async logIn({ auth }: Pick<Guarded, "auth">, name: string, password = `${name}'s`): Promise<Credentials> {
+    const { token } = await this.done(auth.authenticate(AuthenticateRequest.create({ name, password }), CALL));
+    return { metadata: new Map([["token", token]]), commonName: null };
+  }
+}
+
+const keys = (key: string, rangeEnd: string): { key: Uint8Array; rangeEnd: Uint8Array } => ({
+  key: bytes(key),
+  rangeEnd: bytes(rangeEnd),
+});
+
+test("who logged in at one member is known at all, and each lets him do what he may", async () => {
+  const world = await World.start();
+  const [first, ...others] = world.members as [Guarded, ...Guarded[]];
+  const login = await world.logIn(first, "user");
+  for (const { node, callers } of [first, ...others]) {
+    assert.equal(
+      await world.answer((async () => (await callers.refusal(login, "user")) ?? {})()).then(isEtcdError),
+      false,
+    );
+    const caller = callers.of(login);
+    const { requests } = node;
+    await world.done(requests.put(put("a1"), caller));
+    await world.done(requests.range(range("a", "c"), caller));
+    for (const refused of [
+      requests.put(put("b1"), caller),
+      requests.range(range("a", "d"), caller),
+      requests.deleteRange(DeleteRangeRequest.create(keys("a", "c")), caller),
+      requests.txn(txn({ compare: "x" }), caller),
+      requests.txn(txn({ success: "b1" }), caller),
+      requests.txn(txn({ failure: "b1" }), caller),
+      requests.txn(txn({ nested: "b1" }), caller),
+    ])
+      assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
+    for (const unknown of [requests.put(put("a1")), requests.range(range("a"))])
+      assert.equal(await world.answer<object>(unknown), ETCD_ERRORS.userEmpty);
+  }
+  await world.cluster.stop();
+});
+
+/** Touches keys that begin with "a", but for those that it is told. */
+function txn(other: { compare?: string; success?: string; failure?: string; nested?: string }): TxnRequest {
+  const puts = (key: string): TxnRequest["success"] => [{ request: { kind: "requestPut", value: put(key) } }];
+  const nested = TxnRequest.create({ failure: puts(other.nested ?? "a2") });
+  return TxnRequest.create({
+    compare: [{ key: bytes(other.compare ?? "a1"), result: 0, target: 0, targetUnion: null, rangeEnd: bytes("") }],
+    success: [...puts(other.success ?? "a1"), { request: { kind: "requestTxn", value: nested } }],
+    failure: puts(other.failure ?? "a1"),
+  });
+}
+
+test("a permission that ended counts for what was asked before and is applied after", async () => {
+  const world = await World.start();
+  const [first] = world.members as [Guarded];
+  const caller = { ...first.callers.of(await world.logIn(first, "user")) };
+  const root = first.callers.of(await world.logIn(first, "root"));
+  const revoked = first.auth.change({ authRoleRevokePermission: { role: "role", ...keys("a", "b") } }, root, CALL);
+  const late = first.node.requests.put(put("a1"), caller);
+  await world.done(revoked);
+  assert.equal(await world.answer(late), ETCD_ERRORS.authOldRevision);
+  const now = first.callers.of(await world.logIn(first, "user"));
+  assert.equal(await world.answer(first.node.requests.put(put("a1"), now)), ETCD_ERRORS.permissionDenied);
+  await world.cluster.stop();
+});
+
+test("a lease is ended, and joined, by who may write what hangs on it", async () => {
+  const world = await World.start();
+  const [leases] = world.leases as [LeaseRequests];
+  const [first] = world.members as [Guarded];
+  const { requests } = first.node;
+  const caller = first.callers.of(await world.logIn(first, "user"));
+  const { id } = await world.done(leases.grant({ id: 5n, ttl: 10 }));
+  await world.done(requests.put(put("b1", { lease: id }), THE_SERVER));
+  for (const refused of [
+    leases.revoke({ id }, caller),
+    leases.keepAlive({ id }, caller),
+    requests.put(put("a1", { lease: id }), caller),
+  ])
+    assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
+  assert.equal((await world.done(leases.timeToLive({ id, keys: true }, caller))).keys.length, 1, "he may read it");
+  await world.done(requests.put(put("c", { lease: id }), THE_SERVER));
+  assert.equal(typeof (await leases.list(caller)), "function", "the list is made when the client has room for it");
+  for (const refused of [leases.timeToLive({ id, keys: true }, caller), leases.list(caller)])
+    assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
+  await world.done(leases.timeToLive({ id, keys: false }, caller));
+  // When its time is over, nobody is asked.
+  const store = first.node.member.store;
+  const before = store.revision;
+  await world.cluster.until(() => store.revision > before, "the lease ends");
+  await world.cluster.stop();
+});
+
+test("who is refused hears why, before and after he logs in", async () => {
+  const world = await World.start();
+  const [{ auth, callers }] = world.members as [Guarded];
+  const refusal = (name: string, password: string): Promise<unknown> =>
+    world.answer(auth.authenticate(AuthenticateRequest.create({ name, password }), CALL));
+  assert.equal(await refusal("user", "root's"), ETCD_ERRORS.authFailed);
+  assert.equal(await refusal("nobody", ""), ETCD_ERRORS.authFailed);
+  const login = await world.logIn({ auth }, "user");
+  const watched = (key: string, end = ""): EtcdError | null =>
+    callers.watchRefusal(login, WatchCreateRequest.create(keys(key, end)));
+  assert.deepEqual([watched("a", "c"), watched("a", "\0")], [null, ETCD_ERRORS.permissionDenied]);
+  const stranger: Credentials = { metadata: new Map([["authorization", "Bearer x.1"]]), commonName: null };
+  assert.equal(callers.refusal(stranger, null), ETCD_ERRORS.invalidAuthToken);
+  assert.equal(callers.refusal({ metadata: new Map(), commonName: null }, "user"), ETCD_ERRORS.userEmpty);
+  assert.equal(callers.refusal(login, "root"), ETCD_ERRORS.permissionDenied);
+  const certified: Credentials = { metadata: new Map(), commonName: "root" };
+  assert.equal(callers.refusal(certified, "root"), null);
+  const asUser = callers.of(login);
+  assert.deepEqual((await world.done(auth.user("user", asUser))).roles, ["role"]);
+  assert.equal((await world.done(auth.role("role", asUser))).perm.length, 2);
+  for (const refused of [
+    auth.user("root", asUser),
+    auth.role("root", asUser),
+    auth.users(asUser),
+    auth.roles(asUser),
+    auth.change({ authDisable: {} }, asUser, CALL),
+    auth.addUser(AuthUserAddRequest.create({ name: "x", password: "x" }), asUser, CALL),
+  ])
+    assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
+  const root: Caller = callers.of(certified);
+  await world.done(
+    auth.changePassword(AuthUserChangePasswordRequest.create({ name: "user", password: "new" }), root, CALL),
+  );
+  assert.equal(callers.refusal(login, null), ETCD_ERRORS.invalidAuthToken, "the old login is over");
+  assert.equal(await refusal("user", "user's"), ETCD_ERRORS.authFailed);
+  await world.logIn({ auth }, "user", "new");
+  await world.cluster.stop();
+});
+
+test("a restarted member knows users and permissions, and asks everybody to log in again", async () => {
+  const world = await World.start();
+  const [first] = world.members as [Guarded];
+  const login = await world.logIn(first, "user");
+  world.cluster.restart(first.node);
+  await world.cluster.serving();
+  const { callers, node } = world.guard(first.node);
+  assert.deepEqual([node.member.users.isEnabled, node.member.users.userNames], [true, ["root", "user"]]);
+  assert.equal(
+    await world.answer((async () => (await callers.refusal(login, null)) ?? {})()),
+    ETCD_ERRORS.invalidAuthToken,
+  );
+  await world.cluster.stop();
+});
+
+/** The leader, and a follower that is cut off once it knows the logins of "root" and "user". */
+async function withLagging(world: World) {
+  const leading = world.members.find(({ node }) => node === world.cluster.leader()) as Guarded;
+  const index = world.members.findIndex((each) => each !== leading);
+  const [root, user] = [await world.logIn(leading, "root"), await world.logIn(leading, "user")];
+  const lagging = world.members[index] as Guarded;
+  await world.cluster.until(() => lagging.callers.refusal(user, null) === null, "the follower knows the logins");
+  world.cluster.isolate(lagging.node);
+  return { leading, lagging, leases: world.leases[index] as LeaseRequests, root, user };
+}
+
+test("a token that a password change has ended reads and changes nothing at a lagging member", async () => {
+  const world = await World.start();
+  const { leading, lagging, leases, root, user } = await withLagging(world);
+  for (const name of ["user", "root"]) {
+    const request = AuthUserChangePasswordRequest.create({ name, password: "new" });
+    await world.done(leading.auth.changePassword(request, leading.callers.of(root), CALL));
+  }
+  const { node, auth, callers } = lagging;
+  assert.equal(callers.refusal(user, null), null, "the follower has not heard of the change");
+  const [asUser, asRoot] = [callers.of(user), callers.of(root)];
+  const calls = {
+    range: node.requests.range(range("a"), asUser),
+    sorted: node.requests.rangeStream({ ...range("a", "b"), sortTarget: 2 }, asUser),
+    stream: node.requests.rangeStream(range("a", "b"), asUser),
+    txn: node.requests.txn(
+      TxnRequest.create({ success: [{ request: { kind: "requestRange", value: range("a") } }] }),
+      asUser,
+    ),
+    lease: leases.timeToLive({ id: 5n, keys: true }, asUser),
+    user: auth.user("user", asUser),
+    role: auth.role("role", asUser),
+    users: auth.users(asRoot),
+    admin: Promise.resolve(callers.refusal(root, "root", true)).then((refusal) => refusal ?? {}),
+  };
+  world.cluster.heal();
+  for (const [name, call] of Object.entries(calls))
+    assert.equal(await world.answer<object>(call), ETCD_ERRORS.invalidAuthToken, name);
+  await world.cluster.stop();
+});
+
+test("a member that does not have the cluster's users yet admits no caller", async () => {
+  const world = await World.start();
+  const { member } = world.cluster.join(4);
+  const refusal = new Callers(member).refusal({ metadata: new Map(), commonName: null }, "root");
+  assert.equal(member.users.isEnabled, false);
+  const context = encodeMember(memberOf(4n as MemberId));
+  const added = world.cluster.leader()?.member.changeMembers({ kind: "add-voter", member: 4n as MemberId }, context);
+  assert.equal(await world.cluster.answerTo(added), null);
+  assert.equal(await world.cluster.answerTo(refusal), ETCD_ERRORS.userEmpty);
+  await world.cluster.stop();
+});
+
+test("every member logs each change, and the member that was called logs failures, without secrets", async () => {
+  const world = await World.start();
+  const [first, second] = world.members as [Guarded, Guarded];
+  const root = first.callers.of(await world.logIn(first, "root"));
+  const change = AuthUserChangePasswordRequest.create({ name: "user", password: "secret" });
+  await world.done(first.auth.changePassword(change, root, CALL));
+  await world.cluster.until(() => second.log.length === 9, "the other member applies the change");
+  assert.deepEqual(second.log, first.log);
+  assert.deepEqual(second.log.slice(-3), [
+    [
+      "granted/updated a permission to a user",
+      { "role-name": "role", "permission-name": "READ", key: "b", "range-end": "c", "requested-by": "" },
+    ],
+    ["enabled authentication", { "requested-by": "" }],
+    ["changed a password of a user", { "user-name": "user", "requested-by": "root" }],
+  ]);
+  const logIn = (name: string): Promise<unknown> => first.auth.authenticate({ name, password: "secret?" }, CALL);
+  await world.cluster.answerTo(Promise.all(Array.from({ length: 100 }, () => logIn("x".repeat(10_000)))));
+  await world.answer(first.auth.changePassword(change, NOBODY, CALL));
+  await world.cluster.advance(1_000);
+  await world.cluster.answerTo(logIn("user"));
+  const failures = first.log.slice(9);
+  assert.equal(failures.length, 10 + 2);
+  assert.equal(failures[0]?.[1]?.["user"], `${"x".repeat(256)}...`);
+  assert.equal(failures[10]?.[1]?.["error"], ETCD_ERRORS.userEmpty.message);
+  assert.deepEqual(failures[11], [
+    "invalid authentication was requested",
+    { user: "user", "remote-addr": CALL.remote, error: ETCD_ERRORS.authFailed.message, "left out before": 90 },
+  ]);
+  assert.doesNotMatch(JSON.stringify(first.log), /secret|aGFzaC|login\d/);
+  await world.cluster.stop();
+});
+
+test("a password hash that is not base64 is refused, and the old password stays", async () => {
+  const world = await World.start();
+  const [first] = world.members as [Guarded];
+  const root = first.callers.of(await world.logIn(first, "root"));
+  const set = (name: string, hashedPassword: string): Promise<object> =>
+    world.answer(first.auth.changePassword({ name, password: "", hashedPassword }, root, CALL));
+  assert.equal(await set("user", "$2a$04$abcde"), ETCD_ERRORS.noPasswordUser);
+  assert.equal(await set("other", "abc"), ETCD_ERRORS.userNotFound);
+  await world.logIn(first, "user");
+  await set("user", `${Buffer.from("hash of new").toString("base64")}\n`);
+  await world.logIn(first, "user", "new");
+  await world.cluster.stop();
+});

@@ -1,0 +1,61 @@
+/** Who is believed when members hold different things, and when they are compared. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type MemberId, NO_MEMBER } from "../../../src/base/ids.ts";
+import { SILENT } from "../../../src/env/trace.ts";
+import { isEtcdError } from "../../../src/etcd/errors.ts";
+import { CorruptionCheck, dissenters } from "../../../src/etcd/service/corruption-check.ts";
+import { AlarmType, CompactionRequest, PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
+import { MemberCluster } from "../../support/members.ts";
+
+const LOOK_MS = 1_000;
+
+test("a majority is right, whoever leads; without one nobody is", () => {
+  const of = (members: number, ...hashes: number[]): readonly MemberId[] =>
+    dissenters(new Map(hashes.map((hash, i) => [BigInt(i + 1) as MemberId, hash])), members);
+  assert.deepEqual(of(3, 7, 7, 7), []);
+  assert.deepEqual(of(3, 7), [], "nobody else answered");
+  assert.deepEqual(of(3, 7, 7, 8), [3n]);
+  assert.deepEqual(of(3, 7, 8, 8), [1n]);
+  assert.deepEqual(of(5, 7, 8, 8, 8, 9), [1n, 5n]);
+  assert.deepEqual(of(2, 7, 8), [NO_MEMBER]);
+  assert.deepEqual(of(5, 7, 7, 8), [NO_MEMBER], "two of five are no majority");
+});
+
+test("after compactions alone: once for each, and by nobody but the leader", async () => {
+  const cluster = new MemberCluster(3);
+  const asked: bigint[] = [];
+  let spoiled: MemberId = NO_MEMBER;
+  const checks = cluster.nodes.map(({ member, requests, id: self }) => {
+    const check = new CorruptionCheck({
+      ...{ member, requests, clock: cluster.clock, trace: SILENT },
+      ask: async ({ id }, revision) => {
+        asked.push(self);
+        const found = await cluster.nodes[Number(id) - 1]?.requests.hashOwn(revision);
+        assert.ok(found !== undefined && !isEtcdError(found));
+        return id === spoiled ? { ...found, hash: found.hash + 1 } : found;
+      },
+    });
+    check.watch(LOOK_MS, true);
+    return check;
+  });
+  const leader = await cluster.serving();
+  const compact = async (): Promise<void> => {
+    const put = await cluster.answerTo(leader.requests.put(PutRequest.create({ key: new Uint8Array(1) })));
+    assert.ok("header" in put);
+    await cluster.answerTo(leader.requests.compact(CompactionRequest.create({ revision: put.header?.revision ?? 0 })));
+  };
+  await cluster.advance(3 * LOOK_MS);
+  assert.deepEqual(asked, []);
+  await compact();
+  await cluster.advance(3 * LOOK_MS);
+  assert.deepEqual(asked, [leader.id, leader.id], "each of the others once");
+  assert.deepEqual(leader.member.alarms.raised, []);
+  spoiled = leader.id === 3n ? (2n as MemberId) : (3n as MemberId);
+  await compact();
+  await cluster.advance(3 * LOOK_MS);
+  assert.deepEqual(leader.member.alarms.raised, [{ memberId: spoiled, alarm: AlarmType.CORRUPT }]);
+  for (const check of checks) check.stop();
+  await cluster.stop();
+  assert.ok(!cluster.clock.runNext(Number.POSITIVE_INFINITY), "no timer is left");
+});

@@ -1,0 +1,295 @@
+/** Liveness on made-up runs: which errors fail a run, which are excused, and which leave it inconclusive. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkConverged } from "../../../../src/harness/checks/converged.ts";
+import { checkLiveness, type LivenessOptions } from "../../../../src/harness/checks/liveness/liveness.ts";
+import { judge } from "../../../../src/harness/checks/run-checks.ts";
+import { Operations } from "../../../../src/harness/history/operations.ts";
+import { measuredStretches } from "../../../../src/harness/metrics/intervals.ts";
+import { readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../../../../src/harness/model/history.ts";
+import type { Phase } from "../../../../src/harness/model/plan.ts";
+
+const S = 1e9;
+const MEMBERS = ["n1", "n2", "n3"];
+const HEADER = {
+  type: "history",
+  version: 1,
+  run: "r",
+  members: MEMBERS,
+  initialRevision: 1,
+  watchers: 0,
+  watchEventsLost: 0,
+} as const;
+const STEADY: Phase = {
+  name: "steady",
+  loop: { kind: "open", ratePerSecond: 30, arrivals: "even" },
+  durationMs: 40_000,
+  mix: { put: 1, "look-back": 1 },
+  measured: true,
+};
+const INTERNAL = "internal: boom";
+const NO_LEADER = "unavailable: etcdserver: no leader";
+const END = {
+  atNs: 62 * S,
+  kind: "converged",
+  converged: true,
+  revisions: {},
+  unserved: {},
+  waitedNs: 20 * S,
+} as const;
+
+interface Scene extends Partial<Omit<LivenessOptions, "thresholds">> {
+  /** For the put at this second: the reason of its error, or the seconds that it takes to succeed. Default: 0.001. */
+  readonly put?: (second: number, member: string, i: number) => string | number | false;
+  readonly form?: "look-back";
+  readonly phase?: Partial<Phase>;
+  readonly events?: readonly RunEvent[];
+  readonly end?: Partial<Extract<RunEvent, { kind: "converged" }>> | null;
+  readonly thresholds?: readonly string[];
+}
+
+/** 1,200 puts in 40 s, through three members in turn, with a deadline of 2 s. */
+function runOf({ put = () => false, form, phase, events = [], end, thresholds = [], ...options }: Scene) {
+  let revision = 1;
+  const records = Array.from({ length: 1200 }, (_, id): OperationRecord => {
+    const [startNs, member] = [Math.round((id * S) / 30), MEMBERS[id % 3] as string];
+    const result = put(id / 30, member, id) || 0.001;
+    const seconds = typeof result === "number" ? result : result === DEADLINE_REASON ? 2 : 0.001;
+    return {
+      type: "operation",
+      id,
+      client: id % 3,
+      member,
+      phase: "steady",
+      request: { kind: "put", key: "k", value: `v${id}`, ...(form === undefined ? {} : { form, at: 1 }) },
+      intendedNs: startNs,
+      startNs,
+      endNs: startNs + seconds * S,
+      outcome:
+        typeof result === "number"
+          ? { kind: "ok", response: { kind: "put", revision: ++revision } }
+          : { kind: "unknown", reason: result },
+    };
+  });
+  const all: RunEvent[] = [
+    { atNs: 0, kind: "phase-started", phase: "steady" },
+    { atNs: 40 * S, kind: "phase-ended", phase: "steady" },
+    ...events,
+    ...(end === null ? [] : [{ ...END, ...end }]),
+  ];
+  all.sort((a, b) => a.atNs - b.atNs);
+  const phases = [{ ...STEADY, ...phase }];
+  const liveness: LivenessOptions = {
+    stretches: measuredStretches(phases, all, 62 * S),
+    faults: [],
+    thresholds: readThresholds({ phases, faults: [], thresholds }).thresholds,
+    electionTimeoutMs: 1000,
+    deadlineMs: 2000,
+    hasQuota: false,
+    starvation: [],
+    ...options,
+  };
+  return { records, events: all, liveness };
+}
+
+function evidenceOf(scene: Scene) {
+  const { records, events, liveness } = runOf(scene);
+  return checkLiveness({ header: HEADER, operations: Operations.of(records), events }, liveness);
+}
+
+const kindOf = (scene: Scene): string =>
+  evidenceOf(scene)
+    .map(({ kind }) => kind)
+    .join();
+const between = (from: number, to: number, reason: string) => (second: number) =>
+  second >= from && second < to && reason;
+const fault = (from: number, to: number): RunEvent[] => [
+  { atNs: from * S, kind: "fault-injected", fault: "cut", members: ["n1"], description: "" },
+  { atNs: to * S, kind: "fault-healed", fault: "cut" },
+];
+const starved = (from: number, to: number) => [{ startNs: from * S, endNs: to * S, resource: "cpu" } as const];
+const refused = (member: string, second: number): RunEvent => ({ atNs: second * S, kind: "member-refused", member });
+
+test("a failure is exit code 1 and names class, interval, rate, count and the most frequent error", () => {
+  const { records, events, liveness } = runOf({ put: (_, __, i) => i % 20 > 0 && (i < 100 ? NO_LEADER : INTERNAL) });
+  const { exitCode, headline } = judge(
+    { header: HEADER, operations: records, events, watchEvents: [], watchers: [], leases: [] },
+    { checks: [], windows: [], interruptedBy: null, nowMs: () => 0, liveness },
+  );
+  assert.equal(exitCode, 1);
+  assert.equal(
+    headline,
+    "Liveness failure: 95 % of put requests failed in steady (0.0 s to 40.0 s) with no fault active (1,140 of 1,200, limit 5 %); most frequent error: internal: boom",
+  );
+});
+
+test("the limit is more than 5 % and at least 10 errors", () => {
+  assert.equal(kindOf({ put: (_, __, i) => i < 60 && INTERNAL }), "pass");
+  assert.equal(kindOf({ put: (_, __, i) => i < 61 && INTERNAL }), "liveness");
+  // Only the first second is free of faults: 30 requests.
+  assert.equal(kindOf({ put: (_, __, i) => i < 9 && INTERNAL, events: fault(1, 40) }), "pass");
+  assert.equal(kindOf({ put: (_, __, i) => i < 10 && INTERNAL, events: fault(1, 40) }), "liveness");
+});
+
+test("a class whose few fault-free requests mostly fail is inconclusive, not a pass", () => {
+  // Only the last 9 requests follow the fault's recovery time.
+  const events = fault(0, 29.69);
+  const failing = (count: number) => (_: number, __: string, i: number) => i >= 1200 - count && DEADLINE_REASON;
+  assert.deepEqual(
+    evidenceOf({ events, put: failing(8) }).map(({ kind, summary }) => `${kind}: ${summary}`),
+    [
+      `inconclusive: Liveness is not decided: 8 of 9 put requests failed with no fault active, but fewer than 10 in any interval; most frequent error: ${DEADLINE_REASON}`,
+    ],
+  );
+  assert.equal(kindOf({ events, put: failing(5) }), "inconclusive");
+  assert.equal(kindOf({ events, put: failing(4) }), "pass");
+  assert.equal(kindOf({ events, put: failing(8), thresholds: ["put.run.errors <= 100%"] }), "pass");
+  // A kill is recorded after it took effect.
+  assert.equal(kindOf({ events: fault(0.1, 35), put: between(0, 3, "not connected") }), "pass");
+});
+
+test("a class that mostly fails while faults excuse nearly all of its requests gets a warning", () => {
+  const put = between(1, 39, INTERNAL);
+  const [pass, warning] = evidenceOf({ events: fault(0.1, 35), put });
+  assert.deepEqual([pass?.kind, warning?.kind], ["pass", "warning"]);
+  assert.equal(
+    warning?.summary,
+    "The error rate of put was not checked: 95 % of its requests failed, but only 3 requests fell outside faults and their recovery time",
+  );
+  assert.equal(kindOf({ events: fault(1, 35), put }), "pass");
+});
+
+test("a fault excuses what is in flight at its start, and ten election timeouts after its end", () => {
+  const events = fault(5, 10);
+  assert.equal(kindOf({ events, put: between(3, 20, DEADLINE_REASON) }), "pass");
+  assert.equal(kindOf({ events, put: between(3, 20, INTERNAL) }), "liveness");
+  assert.equal(kindOf({ events, put: between(5, 22, DEADLINE_REASON) }), "liveness");
+  assert.equal(kindOf({ events, put: between(5, 22, DEADLINE_REASON), electionTimeoutMs: 1200 }), "pass");
+  assert.equal(kindOf({ events: events.slice(0, 1), put: between(5, 40, INTERNAL) }), "pass");
+});
+
+test("an injection that failed halfway, and a kill from outside, excuse like faults", () => {
+  const put = between(5, 20, NO_LEADER);
+  const faults = [{ name: "cut", fault: { kind: "kill" }, phase: "steady", atMs: 5000, durationMs: 5000 }];
+  const unproven = { atNs: 10 * S, kind: "fault-unproven", fault: "cut", reason: "" } as const;
+  assert.equal(kindOf({ put, faults, events: [unproven] }), "pass");
+  const events: RunEvent[] = [
+    { atNs: 5 * S, kind: "member-exited", member: "n1", code: null, signal: "SIGKILL", planned: false, crashed: false },
+    { atNs: 10 * S, kind: "member-started", member: "n1", pid: 1 },
+  ];
+  assert.equal(kindOf({ put, events }), "pass");
+  assert.equal(kindOf({ put: between(5, 25, NO_LEADER), events }), "liveness");
+});
+
+test("a threshold on errors sets the plan's own limit, for the requests that it covers", () => {
+  const put = between(0, 8, INTERNAL);
+  for (const own of ["put.steady.errors < 30%", "request.run.unanswered <= 20%"])
+    assert.equal(kindOf({ put, thresholds: [own] }), "pass", own);
+  for (const other of ["put.steady.errors < 10%", "look-back.steady.errors < 30%", "put.steady.errors > 30%"])
+    assert.equal(kindOf({ put, thresholds: [other] }), "liveness", other);
+  assert.equal(kindOf({ put, phase: { measured: false } }), "pass");
+});
+
+test("an error is expected only where the plan provokes it", () => {
+  const compacted = between(0, 30, "out of range: etcdserver: mvcc: required revision has been compacted");
+  assert.equal(kindOf({ put: compacted, form: "look-back" }), "pass");
+  assert.equal(kindOf({ put: compacted }), "liveness");
+  const full = between(10, 40, "resource exhausted: etcdserver: mvcc: database space exceeded");
+  assert.equal(kindOf({ put: full, hasQuota: true }), "pass");
+  assert.equal(kindOf({ put: full }), "liveness");
+});
+
+test("queueing and backpressure are deliberate overload in a search for capacity; a hang is not", () => {
+  const queue = (second: number) => (second < 20 ? 0.001 + second / 10.1 : DEADLINE_REASON);
+  const backpressure = between(20, 40, "unknown: etcdserver: too many requests");
+  const loops: Phase["loop"][] = [
+    { kind: "closed", concurrency: 1000 },
+    { kind: "open", ratePerSecond: 30, to: 9000, arrivals: "even" },
+  ];
+  for (const loop of loops) {
+    for (const put of [queue, backpressure]) assert.equal(kindOf({ put, phase: { loop } }), "pass");
+    assert.equal(kindOf({ put: between(20, 40, DEADLINE_REASON), phase: { loop } }), "liveness");
+  }
+  for (const put of [queue, backpressure]) assert.equal(kindOf({ put }), "liveness");
+});
+
+test("a starved host makes the timeouts that it can explain inconclusive, and nothing else", () => {
+  const put = between(10, 16, DEADLINE_REASON);
+  const [doubt] = evidenceOf({ put, starvation: starved(11, 14) });
+  assert.equal(doubt?.kind, "inconclusive");
+  assert.match(doubt?.summary ?? "", /^The host starved the run \(short of CPU for 3\.0 s\).* 15 % of put requests/);
+  assert.equal(kindOf({ starvation: starved(0, 62) }), "pass");
+  assert.equal(kindOf({ put, starvation: starved(30, 35) }), "liveness");
+  assert.equal(kindOf({ put: between(10, 40, DEADLINE_REASON), starvation: starved(10, 11) }), "liveness");
+  assert.equal(kindOf({ put: between(10, 16, INTERNAL), starvation: starved(0, 62) }), "liveness");
+});
+
+test("requests that later ones overtook were lost by the store, however slow the host, unless an election explains it", () => {
+  const scene: Scene = {
+    put: (second, _, i) => second >= 10 && second < 14 && i % 20 > 0 && DEADLINE_REASON,
+    starvation: starved(0, 62),
+    events: fault(25, 40),
+  };
+  assert.equal(kindOf(scene), "liveness");
+  const leaders = [0, 12].map((at, term): RunEvent => ({ atNs: at * S, kind: "leader", member: "n1", term }));
+  assert.equal(kindOf({ ...scene, events: [...fault(25, 40), ...leaders] }), "inconclusive");
+});
+
+test("a member that never serves again fails the run, unless something else explains it", () => {
+  const end = { unserved: { n1: "reads", n3: "writes" } } as const;
+  assert.deepEqual(
+    evidenceOf({ end }).map(({ kind, summary }) => `${kind}: ${summary}`),
+    ["liveness: Liveness failure: n1 served no reads, and n3 served no writes within 20.0 s after the load"],
+  );
+  assert.equal(kindOf({ end, starvation: starved(0, 50) }), "liveness");
+  assert.equal(kindOf({ end, starvation: starved(45, 62) }), "inconclusive");
+  assert.equal(kindOf({ end, events: fault(5, 10).slice(0, 1) }), "inconclusive");
+  assert.equal(kindOf({ end: { ...end, progressing: true } }), "inconclusive");
+  assert.equal(kindOf({ end, events: [{ atNs: S, kind: "harness-broke", reason: "" }] }), "inconclusive");
+  assert.equal(kindOf({ end: null }), "inconclusive");
+});
+
+test("a member that refused to start is exempt, and so is a cluster that loses its quorum that way", () => {
+  const put = (second: number, member: string) => second >= 5 && member === "n2" && "not connected";
+  const end = { unserved: { n2: "reads" } } as const;
+  assert.equal(kindOf({ put, end }), "liveness,liveness");
+  assert.equal(kindOf({ put, end, events: [refused("n2", 5)] }), "pass");
+  const all = { put: between(5, 40, NO_LEADER), end: { unserved: { n1: "reads" } } } as const;
+  assert.equal(kindOf({ ...all, events: [refused("n2", 5)] }), "liveness,liveness");
+  assert.equal(kindOf({ ...all, events: [refused("n2", 5), refused("n3", 6)] }), "pass");
+  const exit = {
+    atNs: 5 * S,
+    kind: "member-exited",
+    member: "n2",
+    code: 1,
+    signal: null,
+    planned: true,
+    crashed: false,
+  } as const;
+  assert.equal(kindOf({ put: between(20, 40, NO_LEADER), events: [exit, refused("n2", 5)] }), "liveness");
+});
+
+test("convergence is not required of a member that refused to start, nor of a fence written afterwards", () => {
+  const verdictOf = (revisions: Record<string, number>, ...more: RunEvent[]): string => {
+    const { records, events } = runOf({ end: { revisions }, events: more });
+    const [fence, last] = [records[1199] as OperationRecord, 1201];
+    const kv = { value: "v1199", createRevision: 2, modRevision: last, version: 1200 };
+    const read: OperationRecord = {
+      ...fence,
+      id: 1200,
+      phase: FINAL_PHASE,
+      request: { kind: "get", key: "k", serializable: false },
+      startNs: 70 * S,
+      endNs: 71 * S,
+      outcome: { kind: "ok", response: { kind: "get", revision: last, kv } },
+    };
+    const all = [...records.slice(0, -1), { ...fence, phase: FINAL_PHASE }, read];
+    return checkConverged(all, events, { initialRevision: 1, members: MEMBERS, exclusive: false }).verdict;
+  };
+  assert.equal(verdictOf({ n1: 1200, n2: -1, n3: 1200 }), "unknown");
+  assert.equal(verdictOf({ n1: 1200, n2: -1, n3: 1200 }, refused("n2", 5)), "valid");
+  assert.equal(verdictOf({ n1: 1200, n2: -1, n3: 1199 }, refused("n2", 5)), "invalid");
+  assert.equal(verdictOf({ n1: 900, n2: -1, n3: -1 }, refused("n2", 5), refused("n3", 6)), "valid");
+});

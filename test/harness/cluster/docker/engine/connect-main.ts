@@ -1,0 +1,9 @@
+/** Finds the engine as a run does, and prints what it has found: a process knows one engine. */
+import { connectEngine } from "../../../../../src/harness/cluster/docker/engine/engine.ts";
+
+const before = JSON.stringify(process.env);
+const { url, address, dockerode, environment } = await connectEngine(process.env);
+const { Version: version } = await dockerode.version();
+const changed = before !== JSON.stringify(process.env);
+console.log(JSON.stringify({ url, address, version, changed, client: environment["DOCKER_HOST"] }));
+process.exit();

@@ -1,0 +1,100 @@
+/** Finding another etcd-ts than this package's own, among folders that hold all kinds of things. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { type Program, programLabel, TargetError } from "../../../../src/harness/cluster/targets/command-line.ts";
+import { findProgram, identifyProgram } from "../../../../src/harness/cluster/targets/resolve.ts";
+import { temporaryDirectory } from "../support.ts";
+
+const timeout = 30_000;
+
+const options = { environment: process.env, say: () => undefined, signal: new AbortController().signal };
+
+function find(directory: string): Promise<Program> {
+  return findProgram({ kind: "ts", directory }, options);
+}
+
+function write(folder: string, files: Readonly<Record<string, string>>): string {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
+  return folder;
+}
+
+const about = JSON.stringify({ name: "faultline", version: "9.8.7", type: "module" });
+const MAIN = "dist/src/etcd/main.js";
+
+test("this checkout is a build like any other, and says its version", { timeout }, async () => {
+  assert.match(programLabel(await find(".")), /^etcd-ts \d+\.\d+\.\d+( \([0-9a-f]+(-dirty)?\))?$/);
+});
+
+test("a package that was built without a stamp has a version and no commit", { timeout }, async (t) => {
+  const folder = write(temporaryDirectory(t), { "package.json": about, [MAIN]: "" });
+  assert.equal(programLabel(await find(folder)), "etcd-ts 9.8.7");
+});
+
+test("a checkout, the package built from it and one built from its archive name the commit", { timeout }, async (t) => {
+  const [checkout, archive] = [temporaryDirectory(t), temporaryDirectory(t)];
+  const stamper = "dist/src/harness/cluster/targets/stamp-main.js";
+  write(checkout, { "package.json": about, [MAIN]: "", ".gitattributes": `${stamper} export-subst\n` });
+  for (const file of [stamper, "dist/src/harness/cluster/targets/package-identity.js", "dist/src/harness/host/exec.js"])
+    cpSync(file, join(checkout, file));
+  const git = (...words: string[]): Buffer =>
+    execFileSync("git", ["-C", checkout, "-c", "user.name=t", "-c", "user.email=t@localhost", ...words]);
+  git("init", "-q");
+  git("add", "-f", ".");
+  git("commit", "-q", "--no-gpg-sign", "-m", "first");
+  const clean = { version: "9.8.7", commit: git("rev-parse", "HEAD").toString().trim(), dirty: false };
+  const identify = async (folder: string) => await identifyProgram(await find(folder), options);
+  assert.deepEqual(await identify(checkout), clean);
+
+  execFileSync("tar", ["-x", "-C", archive], { input: git("archive", "HEAD") });
+  execFileSync(process.execPath, [join(archive, stamper)]);
+  assert.deepEqual(await identify(archive), clean);
+
+  write(checkout, { [MAIN]: "// changed" });
+  execFileSync(process.execPath, [join(checkout, stamper)]);
+  // The surrounding repository has moved on, as a user's project does.
+  git("commit", "-q", "--no-gpg-sign", "-a", "-m", "second");
+  const installed = write(join(checkout, "node_modules", "faultline"), { "package.json": about });
+  cpSync(join(checkout, "dist"), join(installed, "dist"), { recursive: true });
+  assert.deepEqual(await identify(installed), { ...clean, dirty: true });
+  assert.equal(programLabel(await find(installed)), `etcd-ts 9.8.7 (${clean.commit.slice(0, 7)}-dirty)`);
+});
+
+test("Go etcd's Git SHA is its commit, unless it was built without one", { timeout }, async (t) => {
+  const commitOf = async (sha: string): Promise<string | null> => {
+    const binary = join(temporaryDirectory(t), "etcd");
+    writeFileSync(binary, `#!/bin/sh\necho 'etcd Version: 3.6.4\nGit SHA: ${sha}'\n`, { mode: 0o755 });
+    const program = await findProgram({ kind: "etcd", source: { kind: "binary", binary } }, options);
+    return (await identifyProgram(program, options)).commit;
+  };
+  assert.equal(await commitOf("5400cdc"), "5400cdc");
+  assert.equal(await commitOf("5400cdc-FAILPOINTS"), "5400cdc");
+  assert.equal(await commitOf("Not provided (use ./build instead of go build)"), null);
+});
+
+test("what holds no server that starts is named in one line, with what to do", { timeout }, async (t) => {
+  const fails = async (files: Readonly<Record<string, string>>, wanted: RegExp): Promise<void> => {
+    await assert.rejects(find(write(temporaryDirectory(t), files)), (error) => {
+      assert.ok(error instanceof TargetError, String(error));
+      assert.match(error.message, wanted);
+      assert.ok(!error.message.includes("\n"), error.message);
+      return true;
+    });
+  };
+  await assert.rejects(find("/no/such/folder"), /^TargetError: \/no\/such\/folder does not exist: a folder is wanted/);
+  await fails({}, / has no package\.json: a folder is wanted that holds faultline/);
+  await fails({ "node_modules/faultline/package.json": about }, / has no package\.json: write ts=\S+\/faultline$/);
+  await fails({ "package.json": "null" }, / holds no package, not faultline: /);
+  await fails({ "package.json": '{"name":"other"}' }, / holds other, not faultline: /);
+  await fails({ "package.json": "{" }, /JSON/);
+  await fails({ "package.json": about }, / is not built: run npm ci && npm run build there$/);
+  await fails(
+    { "package.json": about, [MAIN]: 'import "no-such-package";' },
+    / does not start: .*Cannot find package 'no-such-package'.*; run npm ci && npm run build there$/,
+  );
+});

@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import net from "node:net";
+import { test } from "node:test";
+import { clientProxy, peerProxy } from "../../../../src/harness/cluster/proxies.ts";
+import { begin, fakeCluster } from "../support.ts";
+
+interface Talk {
+  readonly sent: Promise<unknown>;
+  /** "answered", "ended" without an answer, or the error that ended it. */
+  readonly outcome: Promise<string>;
+}
+
+/** A connection that sends a byte to something that echoes. */
+function talk(address: string | undefined): Talk {
+  const [host, port] = (address ?? "").split(":");
+  const socket = net.connect(Number(port), host);
+  const sent = once(socket, "connect").then(() => new Promise((resolve) => socket.write("x", resolve)));
+  const outcome = Promise.race([
+    once(socket, "data").then(() => "answered"),
+    once(socket, "close").then(() => "ended"),
+  ]).catch((error: NodeJS.ErrnoException) => error.code ?? "error");
+  sent.catch(() => undefined);
+  return { sent, outcome: outcome.finally(() => socket.destroy()) };
+}
+
+for (const [as, becomes] of [
+  // Healing ends what hung.
+  ["silence", "ended"],
+  ["refusal", "ECONNREFUSED"],
+  ["reset", "ECONNRESET"],
+] as const)
+  test(`clients are cut off by ${as}, peers are not, and afterwards nobody is`, async (t) => {
+    const { cluster, listen } = await fakeCluster(t);
+    const fault = begin({ kind: "cut-clients", member: "leader", as }, cluster);
+    assert.deepEqual((await fault.effect).members, ["n2"]);
+    assert.equal(await talk(listen.get(peerProxy("n2", "n1"))).outcome, "answered");
+    assert.equal(await talk(listen.get(clientProxy("n1"))).outcome, "answered");
+    const { sent, outcome } = talk(listen.get(clientProxy("n2")));
+    if (as === "silence") await sent;
+    else assert.equal(await outcome, becomes);
+    await fault.heal();
+    assert.equal(await outcome, becomes);
+    assert.equal(await talk(listen.get(clientProxy("n2"))).outcome, "answered");
+  });

@@ -1,0 +1,109 @@
+/** Disks that are full, slow or forgetful, of a real member: it may end, and comes back with all that it has acknowledged. */
+import assert from "node:assert/strict";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import { whyNoOwnDisks } from "../../../../src/harness/cluster/disks/mounts.ts";
+import { whyNoTrouble } from "../../../../src/harness/cluster/disks/process-disks.ts";
+import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { clientOf, eventually } from "../../cluster/support.ts";
+import { begin } from "../support.ts";
+
+const timeout = 90_000;
+/** A busy machine takes its time, which proves nothing. */
+const PATIENT = { timeoutMs: timeout };
+const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+const whyNotFull = whyNoOwnDisks();
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+let cluster: OwnCluster;
+
+before(async () => {
+  const options = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  const disks = { told: true, ...(whyNotFull === null ? { megabytes: 24 } : {}) };
+  cluster = await launchCluster({ ...options, runDir: join(folder, "run-1"), disks });
+});
+after(async () => {
+  await cluster?.stop();
+  assert.ok(existsSync(join(folder, "run-1", "data", "n1", "member", "wal")), "the data stays when the disks go");
+  rmSync(folder, { recursive: true, force: true });
+});
+
+async function serves(): Promise<void> {
+  await eventually(() => cluster.servesLinearizable("n1", 1000));
+}
+
+test("a member whose disk is full ends, which is no crash, and comes back when there is room", {
+  timeout,
+  skip: whyNotFull ?? false,
+}, async (t) => {
+  const crashes: string[] = [];
+  cluster.onExit(({ crashed, member }) => (crashed ? crashes.push(member) : 0));
+  const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
+  await kv.put({ key: bytes("full"), value: bytes("before") }, PATIENT);
+  const { effect, figures, heal } = begin({ kind: "disk", is: "full", member: "leader" }, cluster);
+  const { goOn, lasted } = await effect;
+  const over = new AbortController();
+  const going = goOn?.(over.signal);
+  // Until its log wants its next piece of the disk.
+  while (cluster.members[0]?.pid !== null) {
+    await kv.put({ key: bytes("filler"), value: new Uint8Array(100_000) }).catch(() => undefined);
+    await delay(1);
+  }
+  await eventually(() => figures.has("ended by itself after"));
+  assert.equal(await lasted?.(), null);
+  over.abort();
+  await going;
+  await heal();
+  await serves();
+  const again = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
+  const { kvs } = await again.kv.range({ key: bytes("full") }, PATIENT);
+  assert.equal(new TextDecoder().decode(kvs[0]?.value), "before");
+  assert.deepEqual(crashes, []);
+});
+
+test("a slow disk is proven by how long the member's own syncs took", { timeout }, async (t) => {
+  await serves();
+  const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
+  const { effect, figures, heal } = begin({ kind: "disk", is: "slow", member: "all", syncMs: 60 }, cluster);
+  const { lasted } = await effect;
+  assert.equal(await lasted?.(), "n1 synced nothing");
+  await kv.put({ key: bytes("slow"), value: bytes("x") }, PATIENT);
+  assert.equal(await lasted?.(), null);
+  assert.ok((figures.get("a sync took") ?? 0) >= 60e6);
+  await heal();
+});
+
+test("a forgetful disk takes nothing from a member that syncs what it acknowledges", { timeout }, async (t) => {
+  await serves();
+  const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
+  const { effect, figures, heal } = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
+  const { goOn, lasted } = await effect;
+  assert.equal(await lasted?.(), "n1 wrote nothing that could be forgotten");
+  await kv.put({ key: bytes("kept"), value: bytes("x") }, PATIENT);
+  await goOn?.(AbortSignal.abort());
+  assert.equal(cluster.members[0]?.pid, null);
+  assert.equal(await lasted?.(), null);
+  assert.ok(figures.has("lost"));
+  await heal();
+  await serves();
+  const again = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
+  assert.equal((await again.kv.range({ key: bytes("kept") }, PATIENT)).kvs.length, 1);
+});
+
+test("what a target cannot have is refused before the run, with the reason", () => {
+  const kind = FAULT_KINDS.find(({ name }) => name === "disk");
+  const etcd = { kind: "etcd", binary: "etcd", version: "3.7.3", compiler: "go" } as const;
+  const other = { kind: "ts", build: { script: ["elsewhere/main.js"], label: "another" } } as const;
+  const refusal = (own: typeof etcd | typeof other, is: string): string =>
+    kind?.refuse?.(
+      { is, member: "leader" },
+      { own, others: new Map(), whyNoTrouble: (each) => whyNoTrouble(own, each) },
+    ) ?? "none";
+  assert.match(refusal(etcd, "forgetful"), /^no forgetful disk: .*only this package's etcd-ts/);
+  assert.match(refusal(other, "slow"), /^no slow disk: the etcd-ts of another checkout/);
+});

@@ -1,0 +1,105 @@
+/** Real members that join a cluster of one, and leave it again. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, type TestContext, test } from "node:test";
+import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import type { MemberExit } from "../../../../src/harness/cluster/process/supervisor.ts";
+import { keepDown } from "../../../../src/harness/faults/members/down.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { clientOf, eventually } from "../../cluster/support.ts";
+import { begin } from "../support.ts";
+
+const timeout = 90_000;
+const PATIENT = { timeoutMs: timeout };
+const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+const key = Buffer.from("k");
+const unplanned: MemberExit[] = [];
+let cluster: OwnCluster;
+
+before(async () => {
+  const options = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  // Without the strict check nobody waits 5 s between two changes.
+  const flags = { "--strict-reconfig-check": false };
+  cluster = await launchCluster({ ...options, spares: 2, flags, runDir: join(folder, "run-1") });
+  cluster.onExit((exit) => exit.planned || unplanned.push(exit));
+});
+after(async () => {
+  await cluster?.stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const at = (t: TestContext, member: string) =>
+  clientOf(t, cluster.members.find(({ name }) => name === member)?.directClientEndpoint ?? "");
+
+/** Resolves when both spares serve, with what ends the fault's time. */
+async function grown(learner: boolean) {
+  const fault = begin({ kind: "grow", by: 2, learner }, cluster);
+  const ended = new AbortController();
+  const going = (await fault.effect).goOn?.(ended.signal);
+  await Promise.race([going, eventually(() => fault.figures.has("grown after"))]);
+  const end = async (): Promise<void> => {
+    ended.abort();
+    await going;
+    await fault.heal();
+  };
+  return { ...fault, end };
+}
+
+async function isAlone(t: TestContext): Promise<void> {
+  assert.deepEqual(Object.keys(await cluster.revisions()), ["n1"]);
+  await eventually(() => cluster.servesLinearizable("n1", 1000));
+  const { members } = await at(t, "n1").cluster.memberList({}, PATIENT);
+  assert.deepEqual([members.map(({ name }) => name), cluster.members.length, unplanned], [["n1"], 1, []]);
+}
+
+test("one member becomes three with its data, and one again though a newcomer leads", { timeout }, async (t) => {
+  await isAlone(t);
+  await at(t, "n1").kv.put({ key, value: Buffer.from("old") }, PATIENT);
+  const { end, differences, figures } = await grown(false);
+  const n3 = at(t, "n3");
+  assert.equal(String(Buffer.from((await n3.kv.range({ key }, PATIENT)).kvs[0]?.value ?? [])), "old");
+  const { header } = await n3.kv.put({ key, value: Buffer.from("new") }, PATIENT);
+  await eventually(async () => {
+    const { member } = (await cluster.leader()) ?? {};
+    // A busy machine may have an election at any moment.
+    if (member !== undefined)
+      await at(t, member)
+        .maintenance.moveLeader(header?.memberId ?? 0n)
+        .catch(() => undefined);
+    return member === "n3";
+  });
+  await end();
+  await isAlone(t);
+  assert.deepEqual([differences, figures.has("shrunk again after")], [[], true]);
+  assert.equal(String(Buffer.from((await at(t, "n1").kv.range({ key }, PATIENT)).kvs[0]?.value ?? [])), "new");
+});
+
+test("learners come to vote, and one that is down when it is removed is not started again", { timeout }, async (t) => {
+  const { end } = await grown(true);
+  const { members } = await at(t, "n3").cluster.memberList({}, PATIENT);
+  assert.deepEqual(members.map(({ name, isLearner }) => `${name} ${isLearner}`).toSorted(), [
+    "n1 false",
+    "n2 false",
+    "n3 false",
+  ]);
+  const start = await keepDown(cluster, ["n3"]);
+  await cluster.kill("n3");
+  await end();
+  const restart = t.mock.method(cluster, "restart");
+  await start();
+  assert.equal(restart.mock.callCount(), 0);
+  await isAlone(t);
+});
+
+test("a learner that was added and could not be started is removed when the fault is undone", {
+  timeout,
+}, async (t) => {
+  t.mock.method(cluster, "emptyDisk", () => Promise.reject(new Error("no disk")));
+  const { effect, heal } = begin({ kind: "grow", by: 1, learner: true }, cluster);
+  await assert.rejects(async () => await (await effect).goOn?.(AbortSignal.abort()), /no disk/);
+  await heal();
+  await isAlone(t);
+});

@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { begin, fakeCluster, mortal } from "../support.ts";
+
+test("the leader, a follower or everybody is killed, stays down, and is started again", async (t) => {
+  const cluster = mortal(await fakeCluster(t));
+  const up = () => cluster.members.filter(({ pid }) => pid !== null).map(({ name }) => name);
+  for (const [member, left] of [
+    ["leader", ["n1", "n3"]],
+    ["all", []],
+  ] as const) {
+    const fault = begin({ kind: "kill", member }, cluster);
+    const effect = await fault.effect;
+    assert.deepEqual(up(), left);
+    assert.deepEqual([await effect.prove(), await effect.lasted?.()], [null, null]);
+    await fault.heal();
+    assert.deepEqual(up(), ["n1", "n2", "n3"]);
+  }
+  const fault = begin({ kind: "kill", member: "follower" }, cluster);
+  const [killed] = (await fault.effect).members;
+  assert.ok(killed === "n1" || killed === "n3", killed);
+});
+
+test("one that somebody else has started meanwhile was not down all the time", async (t) => {
+  const cluster = mortal(await fakeCluster(t));
+  const effect = await begin({ kind: "kill", member: "leader" }, cluster).effect;
+  await cluster.restart("n2");
+  assert.deepEqual([await effect.prove(), await effect.lasted?.()], ["n2 runs", "n2 runs"]);
+});

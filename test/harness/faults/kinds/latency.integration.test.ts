@@ -1,0 +1,136 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import { EMBEDDED_TOXIPROXY, proxyProgram } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { roundTripMs } from "../../../../src/harness/faults/network/round-trips.ts";
+import type { Fault } from "../../../../src/harness/model/plan.ts";
+import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
+import { findReal } from "../../../toxiproxy/servers.ts";
+import { temporaryDirectory } from "../../cluster/support.ts";
+import { type Begun, begin, fakeCluster } from "../support.ts";
+
+const timeout = 90_000;
+
+const latency = (settings: Partial<Fault>): Fault => ({
+  kind: "latency",
+  ...{ between: "members", of: null, way: null, delayMs: 0, jitterMs: 0, kilobytesPerSecond: null },
+  ...settings,
+});
+
+/** "proxy stream type" of every toxic. */
+async function toxicsOf(url: string): Promise<readonly string[]> {
+  type Answer = Record<string, { readonly toxics: readonly { readonly type: string; readonly stream: string }[] }>;
+  const proxies = (await (await fetch(`${url}/proxies`)).json()) as Answer;
+  return Object.entries(proxies)
+    .flatMap(([proxy, { toxics }]) => toxics.map(({ type, stream }) => `${proxy} ${stream} ${type}`))
+    .sort();
+}
+
+test("a latency lies on the ways it is meant for, and on no others", { timeout }, async (t) => {
+  const { cluster } = await fakeCluster(t);
+  const ways = async (settings: Partial<Fault>): Promise<readonly string[]> => {
+    const { effect, heal } = begin(latency({ delayMs: 5, ...settings }), cluster);
+    await effect;
+    const found = await toxicsOf(cluster.proxyUrl);
+    await heal();
+    assert.deepEqual(await toxicsOf(cluster.proxyUrl), []);
+    return found;
+  };
+  const all = await ways({});
+  assert.equal(all.length, 12, "six ordered pairs, what the dialler sends and what it is answered");
+  assert.ok(all.every((each) => /^peer-n\d-n\d (up|down)stream latency$/.test(each)));
+  assert.deepEqual(await ways({ of: "leader", way: "out" }), [
+    "peer-n1-n2 downstream latency",
+    "peer-n2-n1 upstream latency",
+    "peer-n2-n3 upstream latency",
+    "peer-n3-n2 downstream latency",
+  ]);
+  assert.deepEqual(await ways({ of: "leader", way: "in" }), [
+    "peer-n1-n2 upstream latency",
+    "peer-n2-n1 downstream latency",
+    "peer-n2-n3 downstream latency",
+    "peer-n3-n2 upstream latency",
+  ]);
+  assert.equal((await ways({ of: "leader" })).length, 8);
+  assert.deepEqual(await ways({ between: "clients", of: "leader", kilobytesPerSecond: 9 }), [
+    "client-n2 downstream bandwidth",
+    "client-n2 downstream latency",
+    "client-n2 upstream bandwidth",
+    "client-n2 upstream latency",
+  ]);
+  assert.equal((await ways({ between: "clients" })).length, 6);
+});
+
+async function launch(t: TestContext, members: number, proxy = EMBEDDED_TOXIPROXY): Promise<OwnCluster> {
+  let cluster: OwnCluster | null = null;
+  const runDir = join(
+    temporaryDirectory(t, () => cluster?.stop()),
+    "run",
+  );
+  const target = { kind: "ts" } as const;
+  cluster = await launchCluster({ members, runDir, target, proxy, seed: 1, keepData: false });
+  return cluster;
+}
+
+const shortestMs = ({ trips }: Begun, when: string): number =>
+  Math.min(...Object.values(trips.get(when) ?? {}).map((ns) => (ns ?? Number.NaN) / 1e6));
+
+async function measureAll(cluster: OwnCluster): Promise<void> {
+  const revisions = await cluster.revisions();
+  // A bandwidth is proven with 50 ms of it, of which half is sure.
+  const cases: readonly (readonly [settings: Partial<Fault>, soonestMs: number])[] = [
+    [{ delayMs: 100, jitterMs: 10 }, 180],
+    [{ delayMs: 100, of: "leader" }, 200],
+    [{ delayMs: 100, of: "follower", way: "in" }, 100],
+    [{ kilobytesPerSecond: 100 }, 25],
+    [{ kilobytesPerSecond: 100, of: "leader", way: "in" }, 25],
+    [{ kilobytesPerSecond: 100, of: "leader", way: "out" }, 25],
+    [{ between: "clients", delayMs: 100, kilobytesPerSecond: 100 }, 225],
+  ];
+  for (const [settings, soonestMs] of cases) {
+    const begun = begin(latency(settings), cluster);
+    const { prove } = await begun.effect;
+    assert.equal(await prove(), null, JSON.stringify(settings));
+    await begun.heal();
+    const [before, during, after] = ["before", "during", "after"].map((when) => shortestMs(begun, when));
+    assert.ok(during !== undefined && during >= soonestMs, `${JSON.stringify(settings)}: ${during} ms`);
+    // How fast the machine is without it does not matter.
+    assert.ok(before !== undefined && after !== undefined && before > 0 && after > 0);
+  }
+  assert.deepEqual(await cluster.revisions(), revisions, "what is asked to measure leaves no trace in the store");
+}
+
+test("members that are further apart answer later, which proves it", { timeout }, async (t) => {
+  await measureAll(await launch(t, 3));
+});
+
+test("a proxy that makes up for a stall does not disprove its bandwidth; one early answer disproves a delay", () => {
+  const samplesMs = [50, 194, 2, 2, 2, 50];
+  assert.equal(roundTripMs(samplesMs, 5000), 50);
+  assert.equal(roundTripMs(samplesMs, 0), 2);
+});
+
+// It may have to be built first, which no test's time is made for.
+const real = await findReal();
+test("the real Toxiproxy does the same", { timeout, skip: typeof real === "string" && real }, async (t) => {
+  assert.ok(typeof real !== "string");
+  const proxy = proxyProgram("toxiproxy", { TOXIPROXY_SERVER: real.command[0] });
+  await measureAll(await launch(t, 3, proxy));
+});
+
+test("a latency without effect is told: an answer came before it could", { timeout }, async (t) => {
+  const cluster = await launch(t, 1);
+  const { effect, heal } = begin(latency({ between: "clients", delayMs: 10_000 }), cluster);
+  const { prove, members } = await effect;
+  assert.deepEqual(members, ["n1"]);
+  await new ToxiproxyClient(cluster.proxyUrl).reset();
+  assert.match((await prove()) ?? "", /^n1 answered after [\d.]+ ms, before 20000\.0 ms had passed$/);
+  await heal();
+  const silent = begin(latency({ between: "clients", delayMs: 1 }), cluster);
+  const look = (await silent.effect).prove;
+  await cluster.kill("n1");
+  assert.equal(await look(), "nobody answered, so that nothing could be measured");
+  await silent.heal();
+});

@@ -1,0 +1,96 @@
+/** A real member on a real ext4 that loses power. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { cutPower } from "../../../../src/harness/cluster/disks/power-cut.ts";
+import { whyNoTrouble } from "../../../../src/harness/cluster/disks/process-disks.ts";
+import type { ProcessCluster } from "../../../../src/harness/cluster/process/driver.ts";
+import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { clientOf, eventually } from "../../cluster/support.ts";
+import { begin } from "../support.ts";
+
+const timeout = 180_000;
+const PATIENT = { timeoutMs: timeout };
+const target = { kind: "ts" } as const;
+const key = Buffer.from("kept");
+
+describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") ?? false }, () => {
+  let runDir: string;
+  let cluster: ProcessCluster;
+  const onDisk = <T>(work: (folder: string) => T) => cluster.disks.use("n1", async (folder) => work(folder));
+  const endpoint = () => cluster.members[0]?.directClientEndpoint ?? "";
+  const serves = () => eventually(() => cluster.servesLinearizable("n1", 1000));
+  const hasLoopDevice = () => spawnSync("losetup", ["--list"], { encoding: "utf8" }).stdout.includes(runDir);
+
+  before(async () => {
+    runDir = mkdtempSync(join(tmpdir(), "faultline it's "));
+    const options = { members: 1, target, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false, runDir };
+    cluster = (await launchCluster({ ...options, disks: { losesPower: true, megabytes: 48 } })) as ProcessCluster;
+  });
+  after(async () => {
+    await cluster?.stop();
+    rmSync(runDir, { recursive: true, force: true });
+  });
+
+  test("takes what was not synced, and nothing that was acknowledged", async (t) => {
+    await clientOf(t, endpoint()).kv.put({ key, value: key }, PATIENT);
+    await onDisk((folder) => {
+      writeFileSync(join(folder, "note"), "old", { flush: true });
+      writeFileSync(join(folder, "note"), "new", { flag: "r+" });
+    });
+    const { effect, figures, heal } = begin({ kind: "power-loss", member: "all" }, cluster);
+    assert.equal(await (await effect).lasted?.(), null);
+    assert.equal(await onDisk((folder) => readFileSync(join(folder, "note"), "utf8")), "old");
+    assert.notEqual(figures.get("lost"), 0);
+    await heal();
+    await serves();
+    assert.equal((await clientOf(t, endpoint()).kv.range({ key }, PATIENT)).kvs.length, 1);
+  });
+
+  test("another fault's restart waits until the disk is back", async (t) => {
+    await Promise.all([cluster.disks.cutPower(["n1"]), cluster.restart("n1")]);
+    await serves();
+    assert.equal((await clientOf(t, endpoint()).kv.range({ key }, PATIENT)).kvs.length, 1);
+  });
+
+  test("no file system is stopped but the one in the named image", async () => {
+    const other = join(runDir, "another.ext4");
+    writeFileSync(other, "");
+    await assert.rejects(
+      onDisk((folder) => cutPower([{ folder, image: other }], () => assert.fail("nobody is killed"))),
+      /is not on .*another\.ext4$/,
+    );
+    await onDisk((folder) => writeFileSync(join(folder, "note"), "still there", { flush: true }));
+  });
+
+  test("a full disk can lose power, and what filled it does not come back", async () => {
+    await cluster.kill("n1");
+    await cluster.disks.fill("n1");
+    assert.equal(await cluster.disks.freeBytes("n1"), 0);
+    await onDisk((folder) => writeFileSync(join(folder, "ballast"), "\0", { flag: "r+", flush: true }));
+    await cluster.disks.cutPower(["n1"]);
+    await cluster.disks.clear("n1");
+    await cluster.disks.cutPower(["n1"]);
+    assert.ok((await cluster.disks.freeBytes("n1")) > 1e6);
+  });
+
+  test("in the end the data stays, and image and loop device go", async () => {
+    assert.ok(hasLoopDevice());
+    await cluster.stop();
+    assert.ok(existsSync(join(runDir, "data", "n1", "member", "wal")));
+    assert.deepEqual(readdirSync(join(runDir, "data")), ["n1"]);
+    await eventually(() => !hasLoopDevice());
+  });
+});
+
+test("where there is none, a nemesis that has nothing else to draw is refused before the run", () => {
+  const builds = { own: target, others: new Map(), whyNoTrouble: () => "no root" };
+  const refusal = (kinds: object) => FAULT_KINDS.find(({ name }) => name === "nemesis")?.refuse?.({ kinds }, builds);
+  assert.equal(refusal({ "power-loss": 1 }), "no loss of power: no root");
+  assert.equal(refusal({ "power-loss": 1, kill: 1 }), null);
+});

@@ -1,0 +1,72 @@
+/** A store that reaches its quota and gets room again by etcd's recipe: a real member, filled by a client. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
+import type { MemberFlags } from "../../../../src/harness/cluster/cluster.ts";
+import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { memberFlags } from "../../../../src/harness/run/extra-targets.ts";
+import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
+import { begin } from "../support.ts";
+
+/** A busy machine takes its time, which proves nothing. */
+const PATIENT = { timeoutMs: 60_000 };
+
+/** The flags that members get for these faults. */
+function flagsFor(...faults: readonly object[]): MemberFlags {
+  const phase = { name: "p", open: { ratePerSecond: 1 }, duration: "9s", mix: { put: 1 } };
+  const written = {
+    name: "q",
+    phases: [phase],
+    faults: faults.map((each) => ({ ...each, phase: "p" })),
+    checks: ["converged"],
+  };
+  return memberFlags(parsePlan(JSON.stringify(written), "q.yaml", () => 1, PLAN_KINDS));
+}
+
+test("members get a small quota where a fault is to reach it, and only there", () => {
+  const quota = (megabytes: number): MemberFlags => ({ "--quota-backend-bytes": megabytes * 1024 * 1024 });
+  assert.deepEqual(flagsFor({ quota: { megabytes: 9 } }, { quota: { megabytes: 8 } }), quota(8));
+  assert.deepEqual(flagsFor({ nemesis: { kinds: { quota: 1, kill: 1 } } }), quota(16));
+  assert.deepEqual(flagsFor({ nemesis: {} }, { compact: {} }), {});
+});
+
+test("a store is filled until writes are refused, and has room again afterwards", { timeout: 60_000 }, async (t) => {
+  let end = async (): Promise<void> => undefined;
+  const runDir = temporaryDirectory(t, () => end());
+  const made = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  const cluster = await launchCluster({ ...made, runDir, flags: flagsFor({ quota: { megabytes: 4 } }) });
+  end = () => cluster.stop();
+  const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
+  const key = new TextEncoder().encode("k");
+  const refusals: string[] = [];
+  let isBusy = false;
+  const putLarge = (): boolean => {
+    if (isBusy) return false;
+    isBusy = true;
+    const put = kv.put({ key, value: new Uint8Array(512 * 1024) }, PATIENT);
+    void put.catch(({ message }: Error) => refusals.push(message)).finally(() => (isBusy = false));
+    return true;
+  };
+  const fault = begin({ kind: "quota", megabytes: 4 }, cluster, 1, undefined, putLarge);
+  const { goOn, lasted } = await fault.effect;
+  assert.equal(await lasted?.(), "no member says that its store is full");
+  await goOn?.(AbortSignal.abort());
+  assert.equal(await lasted?.(), null);
+  await assert.rejects(kv.put({ key, value: key }, PATIENT), /database space exceeded/);
+  await fault.heal();
+  await kv.put({ key, value: key }, PATIENT);
+  assert.ok((fault.figures.get("freed") ?? 0) > 2 * 1024 * 1024, JSON.stringify([...fault.figures]));
+  assert.deepEqual(fault.differences, []);
+});
+
+test("a store that nobody fills does not get full, and that is said", async () => {
+  const nobody = { members: [], proxyUrl: "http://127.0.0.1:1" } as unknown as Parameters<typeof begin>[1];
+  const { effect, heal } = begin({ kind: "quota", megabytes: 4 }, nobody);
+  await assert.rejects(
+    (await effect).goOn?.(AbortSignal.abort()) ?? Promise.resolve(),
+    /did not get full by 0 large values/,
+  );
+  await heal();
+});

@@ -1,0 +1,102 @@
+/** Members that go on with another build: which builds that can be done between, and that real members do it with what they store. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
+import type { Build, OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import type { Program } from "../../../../src/harness/cluster/targets/command-line.ts";
+import { announcedDowngrade, upgradeRefusal } from "../../../../src/harness/faults/members/upgrades.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { buildOf, otherTargets, refuseBuilds } from "../../../../src/harness/run/extra-targets.ts";
+import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
+import { begin } from "../support.ts";
+
+const timeout = 90_000;
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+const etcd = (version: string): Build => ({ kind: "etcd", version });
+
+test("Go etcd moves by one minor version, and down only where a member can rewrite its data", () => {
+  const allowed = (from: string, to: string, back: boolean): boolean =>
+    upgradeRefusal(etcd(from), etcd(to), back) === null;
+  assert.equal(allowed("3.4.23", "3.5.9", false), true);
+  assert.equal(allowed("3.4.23", "3.5.9", true), false, "3.5 data does not go back to 3.4");
+  assert.equal(allowed("3.5.9", "3.4.23", false), false);
+  assert.equal(allowed("3.5.9", "3.6.0", true), true);
+  assert.equal(allowed("3.7.3", "3.6.17", true), true);
+  assert.equal(allowed("3.5.9", "3.5.30", true), true);
+  assert.match(upgradeRefusal(etcd("3.5.9"), etcd("3.7.3"), false) ?? "", /one minor version at a time/);
+  assert.match(upgradeRefusal({ kind: "ts" }, etcd("3.7.3"), false) ?? "", /cannot go over/);
+  assert.equal(upgradeRefusal({ kind: "ts" }, { kind: "ts" }, true), null);
+});
+
+test("a cluster is told of an older minor version before the first member goes down to it", () => {
+  assert.equal(announcedDowngrade(etcd("3.7.3"), etcd("3.6.17")), "3.6.0");
+  assert.equal(announcedDowngrade(etcd("3.6.17"), etcd("3.7.3")), null);
+  assert.equal(announcedDowngrade(etcd("3.6.17"), etcd("3.6.0")), null);
+});
+
+test("a plan whose members cannot go over is refused by its words alone", () => {
+  const text = `
+name: up
+target: etcd@3.5.9
+members: 3
+keys: { prefix: up/, count: 1, valueBytes: 16 }
+clients: { connectionsPerMember: 1, deadline: 1s }
+phases: [{ name: steady, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]
+faults: [{ upgrade: { to: etcd@3.7.3 }, phase: steady }]
+checks: [converged]
+`;
+  const plan = parsePlan(text, "up.yaml", () => 7, PLAN_KINDS);
+  const others = otherTargets(plan);
+  const builds = new Map([...others].map(([name, target]) => [name, buildOf(target)]));
+  assert.deepEqual(builds, new Map([["etcd@3.7.3", etcd("3.7.3")]]));
+  const refused = (own: Build): void => refuseBuilds(plan, { own, others: builds });
+  assert.throws(() => refused(etcd("3.5.9")), /^RunError: fault upgrade-etcd-3-7-3: etcd moves by one minor version/);
+  refused(etcd("3.6.17"));
+});
+
+async function launch(t: TestContext, others: ReadonlyMap<string, Program>): Promise<OwnCluster> {
+  let cluster: OwnCluster | null = null;
+  const runDir = join(
+    temporaryDirectory(t, () => cluster?.stop()),
+    "run-1",
+  );
+  const options = { members: 3, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  cluster = await launchCluster({ ...options, runDir, others });
+  return cluster;
+}
+
+test("every member is replaced in its turn, the others serve meanwhile, and nothing stored is lost", {
+  timeout,
+}, async (t) => {
+  const cluster = await launch(t, new Map([["other", { kind: "ts" }]]));
+  const client = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
+  await client.kv.put({ key: bytes("k"), value: bytes("v") });
+  const pids = cluster.members.map(({ pid }) => pid);
+  let mostDown = 0;
+  cluster.onExit(() => {
+    mostDown = Math.max(mostDown, cluster.members.filter(({ pid }) => pid === null).length);
+  });
+  const { effect, figures, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
+  const { members, goOn } = await effect;
+  assert.deepEqual([...members].sort(), ["n1", "n2", "n3"]);
+  await goOn?.(AbortSignal.abort());
+  assert.equal(mostDown, 1);
+  for (const [i, { name, pid }] of cluster.members.entries()) assert.ok(pid !== null && pid !== pids[i], name);
+  assert.ok((figures.get("longest restart") ?? 0) > 0);
+  const { kvs } = await clientOf(t, cluster.members[0]?.directClientEndpoint ?? "").kv.range({ key: bytes("k") });
+  assert.equal(new TextDecoder().decode(kvs[0]?.value), "v");
+  await heal();
+});
+
+test("a member that comes back as something else than it should be is told", { timeout }, async (t) => {
+  const program = { kind: "ts", version: "9.9.9" } as const;
+  const cluster = await launch(t, new Map([["other", program]]));
+  const { effect, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
+  const { goOn } = await effect;
+  await assert.rejects(goOn?.(AbortSignal.abort()) ?? Promise.resolve(), /says that it is 3\.\d+\.\d+$/);
+  await heal();
+  assert.ok(cluster.members.every(({ pid }) => pid !== null));
+});

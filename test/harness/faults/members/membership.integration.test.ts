@@ -1,0 +1,34 @@
+/** Membership against members whose lists are old, as those of a member that is cut off. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { EtcdClient } from "../../../../src/client/client.ts";
+import { Operator } from "../../../../src/harness/faults/members/operator.ts";
+import { begin, fakeCluster, mortal } from "../support.ts";
+
+test("a member is replaced and promoted though the first who is asked hears of nothing", async (t) => {
+  const fake = await fakeCluster(t);
+  fake.claims.servesLinearizable = true;
+  const cluster = mortal(fake);
+  const emptied: string[] = [];
+  cluster.emptyDisk = async (member) => void emptied.push(member);
+  const old = [1, 2, 3].map((n) => ({ id: BigInt(n), name: `n${n}`, peerUrls: [`http://n${n}`], isLearner: false }));
+  let members = old;
+  const current = {
+    memberList: async () => ({ members }),
+    memberRemove: async (id: bigint) => (members = members.filter((each) => each.id !== id)),
+    memberAdd: async (added: { peerUrls: string[]; isLearner: boolean }) => {
+      members = [...members, { id: 4n, name: "", ...added }];
+      return { members };
+    },
+    memberPromote: async (id: bigint) =>
+      (members = members.map((each) => (each.id === id ? { ...each, isLearner: false } : each))),
+  };
+  const late = () => Promise.reject(new Error("etcdserver: request timed out"));
+  const cutOff = { memberList: async () => ({ members: old }), memberRemove: late, memberAdd: late };
+  const at = (member: string) => ({ cluster: member === "n1" ? cutOff : current }) as unknown as EtcdClient;
+  t.mock.method(Operator.prototype, "at", at);
+  const { effect } = begin({ kind: "replace-member", member: "leader", learner: true }, cluster);
+  await (await effect).goOn?.(AbortSignal.abort());
+  assert.deepEqual(emptied, ["n2"]);
+  assert.deepEqual(members.at(-1), { id: 4n, name: "", peerUrls: ["http://n2"], isLearner: false });
+});

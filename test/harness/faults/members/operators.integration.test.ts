@@ -1,0 +1,185 @@
+/** What operators do while clients use the cluster, on real members: each piece of work is done, counted, and loses nothing. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { Prng } from "../../../../src/base/prng.ts";
+import { EtcdClient } from "../../../../src/client/client.ts";
+import { nodeClock } from "../../../../src/env/node/clock.ts";
+import { nodeStreams } from "../../../../src/env/node/streams.ts";
+import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import type { Fault } from "../../../../src/harness/model/plan.ts";
+import { startServer } from "../../../toxiproxy/support.ts";
+import { eventually } from "../../cluster/support.ts";
+import { begin } from "../support.ts";
+
+const timeout = 90_000;
+const KEYS = 150;
+const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+let cluster: OwnCluster;
+let client: EtcdClient;
+
+const clientOf = (members: OwnCluster["members"]) =>
+  new EtcdClient({
+    ...{ endpoints: members.map(({ directClientEndpoint }) => directClientEndpoint) },
+    ...{ network: nodeStreams, clock: nodeClock, prng: new Prng(1) },
+  });
+
+before(async () => {
+  const options = { members: 3, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  // So that whoever was away needs a snapshot soon.
+  const flags = { "--snapshot-count": 300, "--snapshot-catchup-entries": 300 };
+  cluster = await launchCluster({ ...options, flags, runDir: join(folder, "run-1") });
+  client = clientOf(cluster.members);
+  for (let i = 0; i < KEYS; i++) await client.kv.put({ key: bytes(`k${i}`), value: bytes("v") });
+});
+after(async () => {
+  client?.close();
+  await cluster?.stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const WORK: readonly (readonly [Fault, string])[] = [
+  [{ kind: "compact", everyMs: 1, keep: 10 }, "compactions"],
+  [{ kind: "defragment", everyMs: 1 }, "defragmentations"],
+  [{ kind: "defragment", everyMs: 1, together: 3 }, "defragmentations"],
+  [{ kind: "save-snapshots", everyMs: 1 }, "snapshots"],
+  [{ kind: "move-leader", everyMs: 1 }, "handovers"],
+  [{ kind: "replace-member", member: "follower", learner: true }, "replaced after"],
+  [{ kind: "shrink", to: 2 }, "grown again after"],
+  [{ kind: "rolling-restart" }, "longest restart"],
+  [{ kind: "stop", member: "leader" }, "ended after"],
+  [{ kind: "fall-behind", member: "follower", transferMs: 50 }, "entries behind"],
+];
+
+for (const [fault, figure] of WORK)
+  test(`${fault.kind}${"together" in fault ? " together" : ""} does what it says, and the store has all it had`, {
+    timeout,
+  }, async () => {
+    await eventually(async () => (await cluster.leader()) !== null);
+    const { effect, figures, differences, heal } = begin(fault, cluster);
+    const { goOn, lasted } = await effect;
+    // Its time is over at once: what it does it does once.
+    await goOn?.(AbortSignal.abort());
+    assert.equal((await lasted?.()) ?? null, null);
+    assert.ok((figures.get(figure) ?? 0) > 0, JSON.stringify([...figures]));
+    assert.deepEqual(differences, []);
+    await heal();
+    await eventually(async () => {
+      const serve = await Promise.all(cluster.members.map(({ name }) => cluster.servesLinearizable(name, 1000)));
+      return serve.every((each) => each);
+    });
+    const { count } = await client.kv.range({ key: bytes("k"), rangeEnd: bytes("l"), countOnly: true });
+    assert.equal(Number(count), KEYS);
+  });
+
+test("who takes members out waits until all are back that another fault took out", { timeout }, async () => {
+  await eventually(async () => (await cluster.leader()) !== null);
+  const faults = [1, 2].map((seed) =>
+    begin({ kind: "replace-member", member: "follower", learner: true }, cluster, seed),
+  );
+  await Promise.all(faults.map(async ({ effect }) => (await effect).goOn?.(AbortSignal.abort())));
+  for (const { figures } of faults) assert.ok((figures.get("replaced after") ?? 0) > 0);
+  await Promise.all(faults.map(({ heal }) => heal()));
+});
+
+test("who falls behind waits until a cluster that has shrunk has grown again", { timeout }, async () => {
+  await eventually(async () => (await cluster.leader()) !== null);
+  const faults = [
+    begin({ kind: "shrink", to: 2 }, cluster),
+    begin({ kind: "fall-behind", member: "leader", transferMs: 50 }, cluster),
+  ];
+  const effects = await Promise.all(faults.map(({ effect }) => effect));
+  await Promise.all(effects.map(({ goOn }) => goOn?.(AbortSignal.abort())));
+  assert.deepEqual([faults[0]?.figures.has("grown again after"), faults[1]?.figures.has("back after")], [true, true]);
+  await Promise.all(faults.map(({ heal }) => heal()));
+});
+
+test("all members can be replaced, one after the other", { timeout }, async () => {
+  await eventually(async () => (await cluster.leader()) !== null);
+  const ids = async () => (await client.cluster.memberList()).members.map(({ id }) => id);
+  const before = await ids();
+  const { effect, heal } = begin({ kind: "replace-member", member: "all", learner: true }, cluster);
+  const { goOn, members } = await effect;
+  assert.deepEqual(members.toSorted(), ["n1", "n2", "n3"]);
+  await goOn?.(AbortSignal.abort());
+  await heal();
+  assert.equal(new Set([...before, ...(await ids())]).size, 6);
+  const { count } = await client.kv.range({ key: bytes("k"), rangeEnd: bytes("l"), countOnly: true });
+  assert.equal(Number(count), KEYS);
+});
+
+test("a member that stopped and could not be removed comes back with what it stored", { timeout }, async () => {
+  await eventually(async () => (await cluster.leader()) !== null);
+  const interrupted = new AbortController();
+  const emptied: string[] = [];
+  // Nobody is asked twice in an interrupted run, and while nobody seems to run nobody is asked at all.
+  let isDeserted = false;
+  const deserted = new Proxy(cluster, {
+    get(target, name) {
+      if (name === "members") return target.members.map((member) => (isDeserted ? { ...member, pid: null } : member));
+      if (name === "emptyDisk") return async (member: string) => void emptied.push(member);
+      if (name === "terminate")
+        return async (member: string) => {
+          await target.terminate(member);
+          isDeserted = true;
+          interrupted.abort();
+        };
+      const value = Reflect.get(target, name, target);
+      return typeof value === "function" ? value.bind(target) : value;
+    },
+  });
+  const fault: Fault = { kind: "replace-member", member: "follower", learner: false };
+  const { effect, heal } = begin(fault, deserted, 1, interrupted.signal);
+  const { goOn } = await effect;
+  await assert.rejects(goOn?.(interrupted.signal) ?? Promise.resolve(), /could not be removed: nobody runs/);
+  assert.ok(cluster.members.some(({ pid }) => pid === null));
+  isDeserted = false;
+  await heal();
+  assert.deepEqual(emptied, []);
+  await eventually(async () => {
+    const serve = await Promise.all(cluster.members.map(({ name }) => cluster.servesLinearizable(name, 1000)));
+    return serve.every((each) => each);
+  });
+});
+
+test("a snapshot that never ends does not outlive an interrupted run", { timeout }, async (t) => {
+  let asked = false;
+  const silent = await startServer(t, (socket) => socket.on("data", () => (asked = true)));
+  const [member] = cluster.members;
+  const members = [{ ...member, directClientEndpoint: `http://${silent.address}` }];
+  const interrupted = new AbortController();
+  const deaf = { members, proxyUrl: cluster.proxyUrl } as unknown as OwnCluster;
+  const { effect, heal } = begin({ kind: "save-snapshots", everyMs: 1 }, deaf, 1, interrupted.signal);
+  const { goOn } = await effect;
+  const going = assert.rejects(goOn?.(interrupted.signal) ?? Promise.resolve(), /no snapshot was done: /);
+  await eventually(() => asked);
+  interrupted.abort();
+  await going;
+  await heal();
+});
+
+test("who fell behind comes back, though more is written meanwhile than its narrow line carries", {
+  timeout,
+}, async (t) => {
+  const restart = cluster.restart.bind(cluster);
+  t.mock.method(
+    cluster,
+    "restart",
+    async (member: string) => {
+      const running = clientOf(cluster.members.filter(({ pid }) => pid !== null));
+      t.after(() => running.close());
+      for (let i = 0; i < 12; i++) await running.kv.put({ key: bytes("large"), value: new Uint8Array(1_000_000) });
+      await restart(member);
+    },
+    { times: 1 },
+  );
+  const { effect, figures, heal } = begin({ kind: "fall-behind", member: "follower", transferMs: 2000 }, cluster);
+  t.after(heal);
+  await (await effect).goOn?.(AbortSignal.abort());
+  assert.ok(figures.has("back after"));
+});

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { appendFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import type { ClusterMember } from "../../../../src/harness/cluster/cluster.ts";
+import { flagWords, KEPT_ENTRIES_IF_KNOWN } from "../../../../src/harness/cluster/targets/command-line.ts";
+import { watchSnapshots } from "../../../../src/harness/faults/members/snapshots.ts";
+import { Moments } from "../../../../src/harness/faults/moments.ts";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { eventually, temporaryDirectory } from "../../cluster/support.ts";
+
+/** As etcd 3.4, later releases and etcd-ts say it; the last three say something else. */
+const LINES = [
+  "2026-01-01 10:00:00.000000 I | rafthttp: start to send database snapshot [index: 7, to a1]...\n",
+  `{"level":"info","msg":"sending database snapshot","snapshot-index":7,"remote-peer-id":"a1"}\n`,
+  `{"level":"info","msg":"sending database snapshot to client","total-bytes":20480}\n`,
+  `{"level":"info","msg":"sent database snapshot"}\n`,
+  `{"level":"info","msg":"failed to send database snapshot"}\n`,
+];
+
+test("a member's log tells when it begins to send a snapshot, and that is a moment to wait for", async (t) => {
+  const folder = temporaryDirectory(t);
+  const logFile = (member: string): string => join(folder, `${member}.log`);
+  const members = ["n1", "n2"].map((name) => ({ name }) as ClusterMember);
+  for (const { name } of members) writeFileSync(logFile(name), "it starts\n");
+  const events: RunEvent[] = [];
+  const moments = new Moments();
+  const end = new AbortController();
+  const record = (event: RunEvent): void => {
+    events.push(event);
+    moments.happened(event);
+  };
+  const watching = watchSnapshots({
+    cluster: { members, spares: [], logFile },
+    nowNs: () => 5,
+    record,
+    signal: end.signal,
+  });
+  const came = moments.next("snapshot", end.signal);
+  const [first = "", ...others] = LINES;
+  appendFileSync(logFile("n2"), first.slice(0, 60));
+  appendFileSync(logFile("n1"), others.join(""));
+  await came;
+  appendFileSync(logFile("n2"), first.slice(60));
+  await eventually(() => events.length === 2);
+  end.abort();
+  await watching;
+  assert.deepEqual(
+    events,
+    ["n1", "n2"].map((member) => ({ atNs: 5, kind: "snapshot-sent", member })),
+  );
+});
+
+test("members are told to keep few entries only where they know how", () => {
+  const flags = { "--snapshot-count": 3, [KEPT_ENTRIES_IF_KNOWN]: 4 };
+  const few = ["--snapshot-count=3", "--snapshot-catchup-entries=4"];
+  assert.deepEqual(flagWords({ kind: "ts" }, flags), few);
+  assert.deepEqual(flagWords({ kind: "etcd", version: "3.6.0" }, flags), few);
+  assert.deepEqual(flagWords({ kind: "etcd", version: "3.5.13" }, flags), few.slice(0, 1));
+});

@@ -1,0 +1,175 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
+import { EXIT } from "../../../../src/harness/model/exit.ts";
+import { decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
+import type { ClassSummary, Samples, StretchSummary } from "../../../../src/harness/model/samples.ts";
+import type { Verdict } from "../../../../src/harness/model/verdict.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { RunError } from "../../../../src/harness/run/error.ts";
+import type { RunResult } from "../../../../src/harness/run/run.ts";
+import { answers } from "../../../../src/harness/series/read-modes/conclusions.ts";
+import { type Question, settingsOf } from "../../../../src/harness/series/read-modes/options.ts";
+import { pageOf } from "../../../../src/harness/series/read-modes/page.ts";
+import { type PlanWords, planOf } from "../../../../src/harness/series/read-modes/plan.ts";
+import { measureReadModes, type SeriesResult } from "../../../../src/harness/series/read-modes/series.ts";
+import { tableOf } from "../../../../src/harness/series/read-modes/table.ts";
+import { paceWithin, totalMs } from "../../../../src/harness/series/read-modes/time.ts";
+import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
+import { onlyOwnScripts } from "../../report/scripts-of-page.ts";
+
+const QUESTION: Question = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], delaysMs: [0, 5], pace: 1 };
+
+test("every plan can be read, whatever is asked", () => {
+  const widest: Question = { targets: ["ts"], members: [1, 2, 3, 7], delaysMs: [0, 1, 5, 20, 50, 100], pace: 3.3 };
+  for (const setting of settingsOf(widest)) {
+    const plan = parsePlan(JSON.stringify(planOf(setting)), "p", () => 1, PLAN_KINDS);
+    const cuts = plan.faults.filter(({ fault }) => fault.kind === "partition");
+    assert.equal(cuts.length, setting.members < 3 ? 0 : 2 * setting.delaysMs.length);
+    const asksFollowers = JSON.stringify(plan.phases).includes("follower");
+    assert.equal(asksFollowers, setting.members > 1);
+  }
+});
+
+test("a budget is used up, and one that is too small is known", () => {
+  for (const minutes of [10, 60]) {
+    const pace = paceWithin(minutes * 60_000, QUESTION);
+    const spentMs = totalMs(settingsOf({ ...QUESTION, pace }));
+    assert.ok(Math.abs(spentMs / 60_000 - minutes) < 0.01, `${spentMs} ms of ${minutes} minutes`);
+  }
+  assert.ok(paceWithin(60_000, QUESTION) < 1);
+});
+
+const BUCKET_NS = 500e6;
+
+/** A run of the plan in which everything is answered but linearizable reads of who is cut off, and those only until it is healed. */
+function runOf(words: PlanWords, exitCode: number): RunResult {
+  const plan = parsePlan(JSON.stringify(words), "p", () => 1, PLAN_KINDS);
+  const stretches: StretchSummary[] = [];
+  const series: Samples["series"][number][] = [];
+  const stretchStaleness: NonNullable<Verdict["stretchStaleness"]>[number][] = [];
+  let startNs = 0;
+  for (const phase of plan.phases) {
+    const cut = plan.faults.find((fault) => fault.phase === phase.name && fault.fault.kind === "partition");
+    const durationNs = (cut?.durationMs ?? phase.durationMs) * 1e6;
+    const classes = Object.keys(phase.mix).map((name): ClassSummary => {
+      const ns = name === "get-serializable" ? 1e6 : 4e6;
+      const latency = { count: 1000, p50Ns: ns, p99Ns: 2 * ns, p999Ns: null, maxNs: 3 * ns };
+      return { class: name as ClassSummary["class"], ok: 900, failed: 0, unknown: 100, perSecond: 1e9 / ns, latency };
+    });
+    const name = cut?.name ?? phase.name;
+    stretches.push({
+      ...{ name, phase: phase.name, loop: phase.loop.kind, faults: cut === undefined ? [] : [cut.name], startNs },
+      ...{ durationNs, classes, watchDelivery: { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null } },
+      ...{ serverCpuMicrosPerOperation: 50, clientCpuMicrosPerOperation: 10, outagesNs: {} },
+    });
+    const refuses = cut !== undefined && phase.name.includes("leader, leader cut off");
+    for (let atNs = startNs; atNs < startNs + durationNs; atNs += BUCKET_NS)
+      for (const one of ["get-serializable", "get-linearizable"] as const) {
+        const isLost = refuses && one === "get-linearizable" && atNs < startNs + durationNs - 1e9;
+        series.push({ atNs, class: one, ok: isLost ? 0 : 50, failed: 0, unknown: isLost ? 50 : 0, p50Ns: 1, p99Ns: 1 });
+      }
+    const worst = { reads: 10, stale: 1, worstRevisions: 1 };
+    stretchStaleness.push({ window: name, member: "n1", ...worst, worstNs: cut === undefined ? 0 : 2e9 });
+    startNs += durationNs;
+  }
+  const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: 1e6, node: "20", faultlineVersion: "1" };
+  const environment = { ...machine, warnings: [] };
+  const startLag = { p99Ns: 1e6 };
+  const samples = { command: "faultline run x", stretches, series, bucketNs: BUCKET_NS, environment, startLag };
+  const outcome = decideOutcome(["run"], [{ subject: "run", kind: kindOfExitCode(exitCode), summary: "ended" }]);
+  const verdict = { outcome, exitCode, headline: `ended with ${exitCode}`, stretchStaleness };
+  return { samples, verdict, leases: null, reportPath: "out/run/report.html" } as unknown as RunResult;
+}
+
+/** What becomes of each run, in their order. */
+async function measured(ends: readonly (number | Error)[], question = QUESTION): Promise<SeriesResult> {
+  let place = 0;
+  return measureReadModes({
+    question,
+    run: async (plan) => {
+      const end = ends[place++] as number | Error;
+      if (end instanceof Error) throw end;
+      return runOf(plan, end);
+    },
+    stoppedBy: () => (place >= ends.length && place < settingsOf(question).length ? "SIGINT" : null),
+    onRun: () => undefined,
+    nowMs: () => 0,
+  });
+}
+
+test("targets take turns, and one run that fails does not end the others", async () => {
+  const result = await measured([0, new RunError("no Go here", "environment"), 0, 2]);
+  assert.deepEqual(
+    result.runs.map(({ target, members, said }) => [target, members, said]),
+    [
+      ["ts", 1, "ended with 0"],
+      ["etcd@3.7.3", 1, "no Go here"],
+      ["ts", 3, "ended with 0"],
+      ["etcd@3.7.3", 3, "ended with 2"],
+    ],
+  );
+  // Who broke a promise has no figures.
+  assert.deepEqual([...new Set(result.figures.map(({ target }) => target))], ["ts"]);
+});
+
+test("the exit code is the worst that happened, and something missing proves nothing", async () => {
+  const codeOf = async (...ends: readonly (number | Error)[]): Promise<number> =>
+    (await measured([...ends])).outcome.exitCode;
+  const environment = new RunError("no Go here", "environment");
+  assert.equal(await codeOf(0, 0, 0, 0), EXIT.pass);
+  assert.equal(await codeOf(0, environment, 0, 3), EXIT.environment);
+  assert.equal(await codeOf(0, 0, 0, 3), EXIT.inconclusive);
+  assert.equal(await codeOf(0, 1, 0, 3), EXIT.gate);
+  assert.equal(await codeOf(0, new Error("a bug"), 0, 0), EXIT.bug);
+  assert.equal(await codeOf(0, new Error("a bug"), 2, 0), EXIT.safety);
+  assert.equal(await codeOf(environment, environment, environment, environment), EXIT.environment);
+});
+
+test("the table has both modes of each place side by side, and answers only count while the cut lasts", async () => {
+  const { figures } = await measured([0, 0, 0, 0]);
+  const [healthy, cut] = tableOf(figures);
+  assert.equal(healthy?.rows.length, 2 * (1 + 2 * 2));
+  assert.equal(cut?.rows.length, 2 * 2 * 2);
+  const row = ["3", "0 ms", "leader", "ts", "1,000 / 250", "50.0 µs / 50.0 µs"];
+  assert.deepEqual(healthy?.rows[2], [...row, "1.00 ms / 4.00 ms", "2.00 ms / 8.00 ms", "never"]);
+  assert.deepEqual(cut?.rows[0]?.slice(2, 5), ["who is cut off", "ts", "100 % / 0 %"]);
+  assert.equal(cut?.rows[0]?.at(-1), "2.00 s");
+  assert.deepEqual(
+    healthy?.rows.slice(2, 4).map((cells) => cells[3]),
+    ["ts", "etcd@3.7.3"],
+  );
+  assert.match(
+    answers(figures)[0] ?? "",
+    /^ts, 3 members 5 ms apart, through a follower: .* 1\.00 ms instead of 4\.00 ms/,
+  );
+});
+
+test("the page shows users' text as text, and stands also where nothing was measured", async () => {
+  const nothing = await measured([new RunError("<b>no</b> Go", "environment")], { ...QUESTION, targets: ["ts"] });
+  const empty = await pageOf(nothing, "faultline bench", (path) => path);
+  assert.match(empty, /&lt;b&gt;no&lt;\/b&gt; Go/);
+  assert.doesNotMatch(empty, /<figure/);
+  const full = await pageOf(await measured([0, 0, 0, 0]), "faultline bench", (path) => `to/${path}`);
+  assert.match(full, /<a href="to\/out\/run\/report\.html">/);
+  assert.match(full, /<svg/);
+});
+
+test("Chromium opens the page without a complaint, in 400 pixels, and its chart comes alive", {
+  skip: NO_BROWSER,
+}, async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-read-modes-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const text = await pageOf(await measured([0, 0, 0, 0]), "faultline bench", (path) => path);
+  onlyOwnScripts(text);
+  const page = join(folder, "read-modes.html");
+  writeFileSync(page, text);
+  await inBrowser(page, { width: 400, dark: false }, async (opened) => {
+    await fitsItsWindow(opened);
+    await opened.evaluate("document.querySelector('.chart').dispatchEvent(new PointerEvent('pointerenter'))");
+    await opened.until("document.querySelector('[data-live=true] svg') !== null");
+  });
+});

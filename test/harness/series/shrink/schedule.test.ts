@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
+import type { Plan } from "../../../../src/harness/model/plan.ts";
+import { mistakesIn, parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { repeated, withFaults } from "../../../../src/harness/series/shrink/schedule.ts";
+
+const TEXT = `
+name: chain
+phases:
+  - { name: p, open: { ratePerSecond: 10 }, duration: 30s, mix: { put: 1 } }
+faults:
+  - { kill: { member: all }, phase: p, at: 1s, duration: 1s }
+  - { kill: { member: all }, phase: p, after: leader-change, at: 2s, duration: 1s }
+  - { compact: {}, name: mine, phase: p, after: kill-all-2, at: 1s, duration: 2s }
+  - { defragment: {}, phase: p, after: mine, duration: 1s }
+`;
+const plan = parsePlan(TEXT, "chain", () => 1, PLAN_KINDS);
+
+function times(changed: Plan): readonly string[] {
+  assert.deepEqual(mistakesIn(changed, PLAN_KINDS), []);
+  return changed.faults.map(({ name, after = "start", atMs }) => `${name}: ${after} + ${atMs}`);
+}
+
+const only = (...places: number[]) =>
+  withFaults(
+    plan,
+    plan.faults.filter((_, i) => places.includes(i)),
+  );
+
+test("a fault waits for the same one when that gets another number", () => {
+  assert.deepEqual(times(only(1, 2)), ["kill-all: leader-change + 2000", "mine: kill-all + 1000"]);
+});
+
+test("a fault that waited for those that are gone keeps its time", () => {
+  assert.deepEqual(times(only(3)), ["defragment: leader-change + 6000"]);
+});
+
+test("faults that come again wait for those of their own round", () => {
+  assert.deepEqual(times(repeated(plan, 2)).slice(6), ["compact-2: kill-all-4 + 1000", "defragment-2: compact-2 + 0"]);
+});
+
+test("a plan without faults gets its chances by more of its phases", () => {
+  assert.equal(repeated(only(), 4).phases.length, 4);
+});

@@ -1,0 +1,122 @@
+/** The search for the smallest plan, on a store that is only a rule: which plans break its promise, and how often. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Prng } from "../../../../src/base/prng.ts";
+import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
+import { shrunkText } from "../../../../src/commands/shrink.ts";
+import { KEYS_BY_DEFAULT, type Plan } from "../../../../src/harness/model/plan.ts";
+import { checksByDefault } from "../../../../src/harness/plan/checks.ts";
+import { mistakesIn, parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { type Shrunk, shrinkPlan } from "../../../../src/harness/series/shrink/shrink.ts";
+
+const TEXT = `
+name: hurt
+description: Four faults of which one hurts.
+members: 5
+logLevel: debug
+keys: { prefix: x/, count: 512, distribution: zipfian, valueBytes: 256 }
+clients: { connectionsPerMember: 4, deadline: 2s, watchersPerMember: 3 }
+leases: { count: 64, ttl: 3s, keepAliveEvery: 300ms }
+phases:
+  - { name: warm-up, closed: { concurrency: 20 }, duration: 5s, mix: { put: 1 } }
+  - { name: steady, open: { ratePerSecond: 2000 }, duration: 60s, mix: { put: 1, get-linearizable: 3 } }
+faults:
+  - { partition: { isolate: follower }, phase: steady, at: 1s, duration: 2s }
+  - { kill: { member: follower }, phase: steady, at: 5s, duration: 2s }
+  - { pause: { member: leader }, phase: steady, at: 10s, duration: 5s }
+  - { partition: { isolate: leader }, phase: steady, at: 20s, duration: 3s }
+  - { kill: { member: leader }, phase: steady, at: 30s, duration: 2s }
+checks: [linearizable, lease, watch]
+thresholds: ["put.steady.p99 < 50ms"]
+`;
+
+const plan = parsePlan(TEXT, "hurt", () => 1, PLAN_KINDS);
+const pauses = ({ faults }: Plan): number => faults.filter(({ fault }) => fault.kind === "pause").length;
+
+async function shrunkOn(chance: (plan: Plan) => number, runsMax = 200): Promise<Shrunk | null> {
+  const prng = new Prng(3);
+  return await shrinkPlan({
+    plan,
+    failure: "lease",
+    run: async (candidate) => {
+      const fails = prng.float() < chance(candidate);
+      return { broken: fails ? ["lease"] : prng.below(10) === 0 ? ["watch (Ordered)"] : [], passed: !fails };
+    },
+    isPlan: (candidate) => mistakesIn(candidate, PLAN_KINDS).length === 0,
+    loads: ["kubernetes", "leases"],
+    checksOf: (candidate) => checksByDefault(candidate, PLAN_KINDS.checks),
+    runsMax,
+    stopped: () => false,
+    say: () => {},
+  });
+}
+
+test("what a failure needs is left, and nothing else", async () => {
+  // A leader paused for 3 s, with at least 8 leases.
+  const shrunk = await shrunkOn((candidate) => {
+    const { count = 0 } = (candidate["leases"] ?? {}) as { readonly count?: number };
+    const hurts = candidate.faults.some(({ fault, durationMs }) => fault.kind === "pause" && durationMs >= 3000);
+    return hurts && count >= 8 ? 0.95 : 0;
+  });
+  assert.ok(shrunk !== null && shrunk.after !== null && shrunk.stoppedBy === null, JSON.stringify(shrunk));
+  const small = shrunk.plan;
+  assert.deepEqual([pauses(small), small.faults.length, small.phases.length, small.members], [1, 1, 1, 3]);
+  assert.ok((small.faults[0]?.durationMs ?? 0) < 5000);
+  assert.deepEqual(small.keys, KEYS_BY_DEFAULT);
+  assert.equal(shrunk.without.length, 1);
+  assert.deepEqual(shrunk.without[0]?.rate, { failed: 0, runs: 3 });
+  assert.ok(shrunk.runs <= 200, `${shrunk.runs} runs`);
+  const text = shrunkText(shrunk, "lease");
+  assert.ok(text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).length <= 10, text);
+  assert.deepEqual({ ...parsePlan(text, "small", () => 1, PLAN_KINDS), seed: 1 }, { ...small, seed: 1 });
+});
+
+test("a fault that must not start at once is started half as late, not a few milliseconds in", async () => {
+  const pauseOf = ({ faults }: Plan) => faults.find(({ fault }) => fault.kind === "pause");
+  const shrunk = await shrunkOn((candidate) => ((pauseOf(candidate)?.atMs ?? 0) > 0 ? 1 : 0));
+  assert.ok(shrunk !== null);
+  assert.equal(pauseOf(shrunk.plan)?.atMs, 1250);
+});
+
+test("a failure that needs luck gets more chances in one run", async () => {
+  const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 1 ? 0.95 : 0.3 * pauses(candidate)), 400);
+  assert.ok(shrunk !== null && shrunk.after !== null);
+  assert.deepEqual([pauses(shrunk.plan), shrunk.plan.faults.length], [2, 2]);
+});
+
+test("what never breaks is not shrunk, and what breaks too seldom stays as it is", async () => {
+  assert.equal(await shrunkOn(() => 0), null);
+  const seldom = await shrunkOn((candidate) => (pauses(candidate) > 0 ? 0.1 : 0));
+  assert.deepEqual([seldom?.stoppedBy, seldom?.plan], ["it fails too seldom", plan]);
+});
+
+test("when the runs are used up, the best so far is handed over", async () => {
+  const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 0 ? 1 : 0), 30);
+  assert.ok(shrunk !== null);
+  assert.equal(shrunk.runs, 30);
+  assert.ok(shrunk.plan.faults.length < plan.faults.length);
+  assert.equal(shrunk.stoppedBy, "30 runs were made");
+});
+
+test("a failure that the first seven runs miss is still looked for", async () => {
+  let runs = 0;
+  const rare = await shrunkOn(() => (++runs === 12 ? 1 : 0));
+  assert.deepEqual([rare?.stoppedBy, rare?.before], ["it fails too seldom", { failed: 1, runs: 12 }]);
+});
+
+test("a failure that shows only when the faults come again is shrunk", async () => {
+  const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 1 ? 1 : 0), 400);
+  assert.deepEqual([shrunk?.before, shrunk?.plan.faults.length], [{ failed: 0, runs: 20 }, 2]);
+});
+
+test("a step that was kept by luck is taken back, and the plan still names no checks", async () => {
+  // The last step has fewer leases: it fails three times, and never again.
+  let lucky = 3;
+  const shrunk = await shrunkOn((candidate) => {
+    const { count = 0 } = (candidate["leases"] ?? {}) as { readonly count?: number };
+    return count === 64 || (count === 8 && lucky-- > 0) ? 1 : 0;
+  });
+  assert.ok(shrunk !== null && lucky < 0);
+  assert.match(shrunkText(shrunk, "lease"), /count: 64/);
+  assert.doesNotMatch(shrunkText(shrunk, "lease"), /checks:/);
+});

@@ -1,0 +1,114 @@
+/** Locks and elections by etcdctl-ts, on our server and on Go etcd where it is installed. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { type TestContext, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import type { EtcdClient } from "../../../src/client/client.ts";
+import { clientOf } from "../../client/member.ts";
+import { etcdctl } from "../../etcdctl/world.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { endsWithUs } from "../../support/resources.ts";
+
+const bytes = (text: string): Uint8Array => Buffer.from(text);
+
+async function start(context: TestContext, kind: ServerKind): Promise<{ client: EtcdClient; endpoint: string }> {
+  const [clientPort] = (await freePorts(context, 1)) as [number];
+  const server = new ServerProcess(context, { kind, clientPort });
+  server.start();
+  await server.ready();
+  const client = clientOf([server.endpoint]);
+  context.after(() => client.close());
+  return { client, endpoint: server.endpoint };
+}
+
+/** How many keys there are under a name. */
+async function inLine(client: EtcdClient, name: string): Promise<number> {
+  return (await client.kv.range({ key: bytes(`${name}/`), rangeEnd: bytes(`${name}0`), countOnly: true })).count;
+}
+
+for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+  test(`${kind}: a lock is one program's at a time, and nothing of it is left`, {
+    skip: whyNot(kind) ?? false,
+  }, async (context) => {
+    const { client, endpoint } = await start(context, kind);
+    const ran = await etcdctl(endpoint, ["lock", "l", "--", "sh", "-c", 'echo "$ETCD_LOCK_KEY" "$ETCD_LOCK_REV"']);
+    assert.match(ran.stdout, /^l\/[0-9a-f]+ \d+\n$/);
+    assert.equal((await etcdctl(endpoint, ["lock", "l", "false"])).exit, 1);
+    assert.equal(await inLine(client, "l"), 0);
+    const { id } = await client.lease.grant({ ttl: 600 });
+    const { key } = await client.locks.lock(bytes("l"), id);
+    let interrupt = (): void => {};
+    const interrupted = new Promise<void>((resolve) => {
+      interrupt = resolve;
+    });
+    const waiting = etcdctl(endpoint, ["lock", "l"], "", {}, undefined, interrupted);
+    const next = etcdctl(endpoint, ["lock", "l", "echo", "mine"]);
+    await eventually(async () => (await inLine(client, "l")) === 3, "both stand in line");
+    interrupt();
+    assert.deepEqual(await waiting, { exit: 1, stdout: "", stderr: "Error: context canceled\n" });
+    assert.equal(await inLine(client, "l"), 2);
+    await client.locks.unlock(key);
+    assert.equal((await next).stdout, "mine\n");
+  });
+
+  test(`${kind}: who is elected leads until he goes, and observers hear of it`, {
+    skip: whyNot(kind) ?? false,
+  }, async (context) => {
+    const { client, endpoint } = await start(context, kind);
+    const seen: string[] = [];
+    const observing = client.elections.observe(bytes("e"), {
+      leader: ({ kv }) => seen.push(Buffer.from(kv?.value ?? []).toString()),
+      closed() {},
+    });
+    let interrupt = (): void => {};
+    const interrupted = new Promise<void>((resolve) => {
+      interrupt = resolve;
+    });
+    const first = etcdctl(endpoint, ["elect", "e", "one"], "", {}, undefined, interrupted);
+    await eventually(async () => seen.includes("one"), "the first leads");
+    const { id: lease } = await client.lease.grant({ ttl: 600 });
+    const second = client.elections.campaign(bytes("e"), lease, bytes("two"));
+    await eventually(async () => (await inLine(client, "e")) === 2, "the second stands in line");
+    interrupt();
+    assert.match((await first).stdout, /^e\/[0-9a-f]+\none\n$/);
+    const { leader } = await second;
+    assert.ok(leader !== null);
+    await client.elections.proclaim(leader, bytes("three"));
+    await eventually(async () => seen.includes("three"), "what it says now is heard");
+    assert.deepEqual(
+      seen.filter((value, i) => value !== seen[i - 1]),
+      ["one", "two", "three"],
+    );
+    await client.elections.resign(leader);
+    await assert.rejects(client.elections.leader(bytes("e")), /election: no leader/);
+    observing.cancel();
+  });
+}
+
+test("who gives up waiting for a lock leaves the line", async (context) => {
+  const { client } = await start(context, "etcd-ts");
+  const { id } = await client.lease.grant({ ttl: 600 });
+  await client.locks.lock(bytes("l"), id);
+  const { id: other } = await client.lease.grant({ ttl: 600 });
+  await assert.rejects(client.locks.lock(bytes("l"), other, { timeoutMs: 300 }), /deadline/);
+  await eventually(async () => (await inLine(client, "l")) === 1, "its key is gone");
+});
+
+test("lock warns when its lease is lost under a running command", async (context) => {
+  const { client, endpoint } = await start(context, "etcd-ts");
+  const main = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
+  const command = ["sh", "-c", "echo $$; exec sleep 60"];
+  const child = spawn(process.execPath, [main, `--endpoints=${endpoint}`, "lock", "--ttl=3", "l", "--", ...command]);
+  endsWithUs(child);
+  let stderr = "";
+  child.stderr.on("data", (text) => {
+    stderr += text;
+  });
+  const pid = Number(String(await once(child.stdout, "data")));
+  context.after(() => process.kill(pid));
+  const [held] = (await client.kv.range({ key: "l/", rangeEnd: "l0" })).kvs;
+  await client.lease.revoke(held?.lease ?? 0n);
+  await eventually(() => stderr.endsWith("\n"), "the warning");
+  assert.equal(stderr, "Warning: session expired: the command runs on without the lock\n");
+});

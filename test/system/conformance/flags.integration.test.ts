@@ -1,0 +1,116 @@
+/** What flags of etcd's do in a server that runs, ours and Go etcd's alike. */
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import http from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, type TestContext, test } from "node:test";
+import type { EtcdClient } from "../../../src/client/client.ts";
+import { clientOf } from "../../client/member.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+
+const KEY = new TextEncoder().encode("k");
+
+interface Started {
+  readonly server: ServerProcess;
+  readonly client: EtcdClient;
+  readonly clientPort: number;
+}
+
+async function start(
+  context: TestContext,
+  kind: ServerKind,
+  flagsOf: (clientPort: number, peerPort: number) => readonly string[],
+): Promise<Started> {
+  const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
+  const server = new ServerProcess(context, { kind, clientPort, peerPort, flags: flagsOf(clientPort, peerPort) });
+  server.start();
+  await server.ready();
+  const client = clientOf([server.endpoint]);
+  context.after(() => client.close());
+  return { server, client, clientPort };
+}
+
+function folderOf(context: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-flags-"));
+  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+/** The status of a page that is asked for under another name. */
+function askAs(host: string, port: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const request = http.get(
+      { port, host: "127.0.0.1", path: "/version", headers: { host }, agent: false },
+      (answer) => {
+        answer.resume();
+        resolve(answer.statusCode ?? 0);
+      },
+    );
+    request.on("error", reject);
+  });
+}
+
+for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+  describe(kind, { skip: whyNot(kind) ?? false }, () => {
+    test("a retention has the history compacted as time passes", async (context) => {
+      const { client } = await start(context, kind, () => ["--auto-compaction-retention=1s"]);
+      await eventually(async () => {
+        await client.kv.put({ key: KEY });
+        return (await client.maintenance.hashKv({})).compactRevision > 10;
+      }, "what is older than a second is compacted");
+    });
+
+    test("a file stands for all flags", async (context) => {
+      const folder = folderOf(context);
+      const path = join(folder, "etcd.yaml");
+      const { client } = await start(context, kind, (clientPort, peerPort) => {
+        const lines = [
+          `name: from-file\ndata-dir: ${folder}/data\ninitial-cluster: from-file=http://127.0.0.1:${peerPort}`,
+          `listen-client-urls: http://127.0.0.1:${clientPort}\nadvertise-client-urls: http://127.0.0.1:${clientPort}`,
+          `listen-peer-urls: http://127.0.0.1:${peerPort}\ninitial-advertise-peer-urls: http://127.0.0.1:${peerPort}`,
+          "logger: zap\nmax-txn-ops: 1\nquota-backend-bytes: 1000000000",
+        ];
+        writeFileSync(path, lines.join("\n"));
+        return [`--config-file=${path}`];
+      });
+      assert.equal((await client.cluster.memberList()).members[0]?.name, "from-file");
+    });
+
+    test("the log may lie on another disk", async (context) => {
+      const folder = folderOf(context);
+      const { server, client } = await start(context, kind, () => [`--wal-dir=${folder}/wal`]);
+      await client.kv.put({ key: KEY, value: KEY });
+      await server.kill("SIGKILL");
+      assert.deepEqual(readdirSync(join(server.dataDirectory, "member")).includes("wal"), false);
+      server.start();
+      await server.ready();
+      assert.deepEqual((await client.kv.range({ key: KEY })).kvs[0]?.value, KEY);
+    });
+
+    test("HTTP is answered only under the names that are listed", async (context) => {
+      const { clientPort } = await start(context, kind, () => ["--host-whitelist=127.0.0.1,good.example"]);
+      assert.equal(await askAs("good.example", clientPort), 200);
+      assert.equal(await askAs("evil.example", clientPort), 421);
+    });
+  });
+}
+
+test("etcd-ts: log lines go to a file, and a start defragments a store that has much free", async (context) => {
+  const log = join(folderOf(context), "log");
+  const flags = [`--log-outputs=${log}`, "--bootstrap-defrag-threshold-megabytes=1"];
+  const { server, client } = await start(context, "etcd-ts", () => flags);
+  for (let i = 0; i < 20; i++) await client.kv.put({ key: KEY, value: new Uint8Array(100_000) });
+  // What is deleted and compacted before it is written leaves no gap.
+  await eventually(async () => (await client.maintenance.status()).dbSize > 2_000_000, "all values are written");
+  const { header } = await client.kv.deleteRange({ key: KEY });
+  await client.kv.compact({ revision: header?.revision ?? 0, physical: true });
+  const before = await client.maintenance.status();
+  await server.kill("SIGTERM");
+  server.start();
+  await server.ready();
+  const after = await client.maintenance.status();
+  assert.ok(after.dbSize < before.dbSize / 2, `${before.dbSize} bytes before, ${after.dbSize} after`);
+  assert.match(readFileSync(log, "utf8"), /"msg":"defragmented the store"/);
+  assert.equal(server.log, "", "nothing on stderr");
+});

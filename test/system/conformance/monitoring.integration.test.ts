@@ -1,0 +1,105 @@
+/** What those ask who watch over etcd: its dashboard and alerts, and the probes of Kubernetes. Ours and Go etcd alike. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { clientOf } from "../../client/member.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { startThree } from "../../support/three-members.ts";
+
+/** Every series that etcd's own dashboard, alerts and mixin (contrib/mixin at 3.7) read, but for `up`, which is Prometheus' own. */
+const READ_BY_ETCDS_OWN = [
+  "etcd_disk_backend_commit_duration_seconds_bucket",
+  "etcd_disk_wal_fsync_duration_seconds_bucket",
+  "etcd_mvcc_db_total_size_in_bytes",
+  "etcd_mvcc_db_total_size_in_use_in_bytes",
+  "etcd_network_client_grpc_received_bytes_total",
+  "etcd_network_client_grpc_sent_bytes_total",
+  "etcd_network_peer_received_bytes_total",
+  "etcd_network_peer_round_trip_time_seconds_bucket",
+  "etcd_network_peer_sent_bytes_total",
+  "etcd_server_has_leader",
+  "etcd_server_leader_changes_seen_total",
+  "etcd_server_proposals_applied_total",
+  "etcd_server_proposals_committed_total",
+  "etcd_server_proposals_failed_total",
+  "etcd_server_proposals_pending",
+  "etcd_server_quota_backend_bytes",
+  "grpc_server_handled_total",
+  "grpc_server_handling_seconds_bucket",
+  "grpc_server_started_total",
+  "process_resident_memory_bytes",
+];
+
+/** What others' dashboards show of keys. */
+const COUNTS = ["etcd_debugging_mvcc_keys_total", "etcd_mvcc_delete_total", "etcd_mvcc_put_total"];
+/** Go etcd has it after the first failure. */
+const WITH_FAILURES = "etcd_network_peer_sent_failures_total";
+
+async function seriesOf(server: ServerProcess): Promise<ReadonlySet<string>> {
+  const text = await (await fetch(`${server.clientUrl}/metrics`)).text();
+  return new Set(text.split("\n").map((line) => /^\w+/.exec(line)?.[0] ?? ""));
+}
+
+for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+  const skip = whyNot(kind) ?? false;
+
+  test(`${kind}: /metrics has what etcd's dashboard and alerts read`, { skip }, async (context) => {
+    const [server] = await startThree(context, kind, ["--metrics=extensive"]);
+    assert.ok(server !== undefined);
+    const common = [...READ_BY_ETCDS_OWN, ...COUNTS];
+    const wanted = kind === "etcd" ? common : [...common, WITH_FAILURES];
+    let missing: readonly string[] = [];
+    await eventually(
+      async () => {
+        const series = await seriesOf(server);
+        missing = wanted.filter((name) => !series.has(name));
+        return missing.length === 0;
+      },
+      () => `these series: ${missing}`,
+    );
+  });
+
+  test(`${kind}: a full member is unhealthy, and goes on living and serving reads`, { skip }, async (context) => {
+    const [clientPort = 0] = await freePorts(context, 1);
+    const server = new ServerProcess(context, { kind, clientPort, flags: ["--quota-backend-bytes=1"] });
+    server.start();
+    await eventually(
+      async () => (await server.health("/version")) === 200,
+      () => server.log,
+    );
+    const client = clientOf([server.endpoint]);
+    context.after(() => client.close());
+    await assert.rejects(client.kv.put({ key: new Uint8Array(1) }), /database space exceeded/);
+    await eventually(async () => (await server.health("/health")) === 503, "the alarm is raised");
+    if (kind === "etcd") return;
+    assert.deepEqual(await Promise.all(["/livez", "/readyz"].map((path) => server.health(path))), [200, 200]);
+  });
+}
+
+test("a member without a leader lives and is not ready, as --listen-metrics-urls tells from the start", async (context) => {
+  const [clientPort = 0, peerPort = 0, metricsPort = 0, other = 0] = await freePorts(context, 4);
+  const cluster = `n1=http://127.0.0.1:${peerPort},n2=http://127.0.0.1:${other}`;
+  const server = new ServerProcess(context, { clientPort, peerPort, metricsPort, cluster });
+  server.start();
+  await eventually(
+    async () => (await server.health("/livez")) === 200,
+    () => server.log,
+  );
+  assert.deepEqual(await Promise.all(["/readyz", "/health"].map((path) => server.health(path))), [503, 503]);
+  assert.equal(await server.health("/metrics"), 200);
+});
+
+test("a request that takes longer than it should is logged", async (context) => {
+  const [clientPort = 0] = await freePorts(context, 1);
+  const server = new ServerProcess(context, { clientPort, flags: ["--warning-unary-request-duration=1us"] });
+  server.start();
+  await server.ready();
+  const client = clientOf([server.endpoint]);
+  context.after(() => client.close());
+  await client.kv.put({ key: new Uint8Array(1), value: new Uint8Array(100) });
+  const logged =
+    /"time spent":"[\d.]+ms","remote":"127\.0\.0\.1:\d+","response type":"\/etcdserverpb\.KV\/Put","request size":\d{3},"msg":"request stats"/;
+  await eventually(
+    () => logged.test(server.log),
+    () => server.log,
+  );
+});

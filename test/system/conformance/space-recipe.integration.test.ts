@@ -1,0 +1,75 @@
+/**
+ * etcd's recipe against "database space exceeded" (its maintenance guide, "Space quota"), as a script without pauses, by either
+ * etcdctl. Against Go etcd, too, where that is installed: that proves the script itself right.
+ */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { freePorts, isInstalled, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { removedWithUs } from "../../support/resources.ts";
+
+const QUOTA_BYTES = 4 * 1024 * 1024;
+const OURS = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
+
+const FILL = `
+while :; do dd if=/dev/urandom bs=1024 count=1024 2>/dev/null | etcdctl put key || break; done
+etcdctl alarm list
+`;
+const RECIPE = `
+rev=$(etcdctl endpoint status --write-out="json" | grep -E -o '"revision":[0-9]*' | grep -E -o '[0-9].*')
+etcdctl compact $rev
+etcdctl defrag
+etcdctl alarm disarm
+etcdctl put newkey 123
+dd if=/dev/urandom bs=1024 count=1024 2>/dev/null | etcdctl put key
+`;
+
+const CLIENTS = [
+  {
+    client: "etcdctl",
+    missing: isInstalled("etcdctl") ? null : "etcdctl is not installed (Debian package etcd-client)",
+  },
+  { client: "etcdctl-ts", missing: null },
+] as const;
+
+for (const { client, missing } of CLIENTS)
+  for (const kind of ["etcd-ts", "etcd"] as const) {
+    test(`${kind}, full: with ${client} the recipe makes room at once`, {
+      skip: missing ?? whyNot(kind) ?? false,
+    }, async (context) => {
+      const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
+      const server = new ServerProcess(context, {
+        kind,
+        clientPort,
+        peerPort,
+        flags: [`--quota-backend-bytes=${QUOTA_BYTES}`],
+      });
+      server.start();
+      await server.ready();
+      const programs = mkdtempSync(join(tmpdir(), "faultline-recipe-"));
+      context.after(removedWithUs(programs));
+      if (client === "etcdctl-ts") symlinkSync(OURS, join(programs, "etcdctl"));
+      const run = (script: string): { readonly stdout: string; readonly stderr: string } => {
+        const env = {
+          ...process.env,
+          PATH: `${programs}${delimiter}${process.env["PATH"]}`,
+          ETCDCTL_API: "3",
+          ETCDCTL_ENDPOINTS: server.endpoint,
+        };
+        const ran = spawnSync("sh", ["-e", "-c", script], { env, encoding: "utf8" });
+        assert.equal(ran.status, 0, `${ran.stdout}${ran.stderr}${server.log}`);
+        return ran;
+      };
+      const full = run(FILL);
+      assert.match(full.stderr, /etcdserver: mvcc: database space exceeded/);
+      assert.match(full.stdout, /^(OK\n)+memberID:\d+ alarm:NOSPACE \n$/);
+      assert.match(
+        run(RECIPE).stdout,
+        /^compacted revision \d+\nFinished defragmenting etcd member\[.*\]\nmemberID:\d+ alarm:NOSPACE \nOK\nOK\n$/,
+      );
+    });
+  }

@@ -1,0 +1,26 @@
+/** What etcd's own unit file (`Type=notify`) expects of the program that it starts. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { receiveDatagram, WITHOUT_DATAGRAMS } from "../../support/datagrams.ts";
+import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
+
+test("systemd is told when clients are served, and not before", { skip: WITHOUT_DATAGRAMS }, async (context) => {
+  const socket = `@faultline-${process.pid}`;
+  const { received } = await receiveDatagram(context, socket);
+  const [clientPort = 0] = await freePorts(context, 1);
+  const server = new ServerProcess(context, { clientPort, environment: { NOTIFY_SOCKET: socket } });
+  server.start();
+  assert.equal(await received, "READY=1");
+  assert.equal(await server.health("/health"), 200);
+});
+
+test("without systemd's socket the log says so, and clients are served", async (context) => {
+  const [clientPort = 0] = await freePorts(context, 1);
+  const server = new ServerProcess(context, { clientPort, environment: { NOTIFY_SOCKET: "/nowhere/notify" } });
+  server.start();
+  await eventually(
+    () => /ENOENT.*systemd does not learn that this member serves/.test(server.log),
+    () => server.log,
+  );
+  assert.equal(await server.health("/health"), 200);
+});

@@ -1,0 +1,66 @@
+/** Members that speak TLS with their clients and with each other, by etcd's own flags: processes of their own, ours and Go etcd's. */
+import assert from "node:assert/strict";
+import https from "node:https";
+import { type TestContext, test } from "node:test";
+import type { EtcdClient } from "../../../src/client/client.ts";
+import { tlsStreams } from "../../../src/env/node/streams-tls.ts";
+import { clientOf } from "../../client/member.ts";
+import { etcdctl } from "../../etcdctl/world.ts";
+import { freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { CA, CLIENT, pemFile, STRANGER } from "../../support/tls.ts";
+
+const KEY = new TextEncoder().encode("k");
+const NAMES = ["a", "b", "c"];
+const FILES = [
+  ...[`--cert-file=${pemFile("server")}`, `--key-file=${pemFile("server-key")}`],
+  ...[`--trusted-ca-file=${pemFile("ca")}`, "--client-cert-auth"],
+  ...[`--peer-cert-file=${pemFile("server")}`, `--peer-key-file=${pemFile("server-key")}`],
+  ...[`--peer-trusted-ca-file=${pemFile("ca")}`, "--peer-client-cert-auth"],
+  // As many operators have it.
+  "--cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+];
+
+function clientWith(context: TestContext, endpoint: string, secrets: Parameters<typeof tlsStreams>[0]): EtcdClient {
+  const secureNetwork = tlsStreams({ ca: CA, ...secrets });
+  const client = clientOf([endpoint], { secureNetwork, timeoutMs: 20_000, pinned: true });
+  context.after(() => client.close());
+  return client;
+}
+
+function page(url: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const request = https.get(url, { ca: CA, ...CLIENT, agent: false }, (response) => {
+      response.setEncoding("utf8").on("data", resolve);
+    });
+    request.on("error", reject);
+  });
+}
+
+for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+  test(`${kind}: a cluster serves whom its authority knows, and nobody else`, {
+    skip: whyNot(kind) ?? false,
+  }, async (context) => {
+    const ports = await freePorts(context, 9);
+    const cluster = NAMES.map((name, i) => `${name}=https://127.0.0.1:${ports[3 + i]}`).join(",");
+    const servers = NAMES.map((name, i) => {
+      const [clientPort = 0, peerPort = 0, metricsPort = 0] = [ports[i], ports[3 + i], ports[6 + i]];
+      const where = { clientPort, peerPort, metricsPort };
+      return new ServerProcess(context, { ...where, kind, name, cluster, secure: true, flags: FILES });
+    });
+    for (const server of servers) server.start();
+    await Promise.all(servers.map((server) => server.ready()));
+    const [first, second] = servers as [ServerProcess, ServerProcess];
+    await clientWith(context, first.clientUrl, CLIENT).kv.put({ key: KEY, value: KEY });
+    const { kvs } = await clientWith(context, second.clientUrl, CLIENT).kv.range({ key: KEY });
+    assert.deepEqual(kvs[0]?.value, KEY);
+    for (const stranger of [{}, STRANGER])
+      await assert.rejects(clientWith(context, first.clientUrl, stranger).kv.range({ key: KEY }));
+    assert.match(await page(`${first.clientUrl}/version`), /"etcdserver"/);
+    const files = [`--cacert=${pemFile("ca")}`, `--cert=${pemFile("client")}`, `--key=${pemFile("client-key")}`];
+    const asked = await etcdctl(first.endpoint, [...files, "get", "k"]);
+    assert.deepEqual([asked.exit, asked.stdout], [0, "k\nk\n"], asked.stderr);
+    const refused = await etcdctl(first.endpoint, ["get", "k", "--cacert=/nowhere"]);
+    assert.match(refused.stderr, /^Error: ENOENT: .*\/nowhere/);
+    assert.equal(await first.health("/version"), 404, "for metrics and health alone");
+  });
+}

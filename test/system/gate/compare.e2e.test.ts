@@ -1,0 +1,116 @@
+/** `faultline compare` against deliberately broken builds: each fails, with the cause in the first line. */
+import assert from "node:assert/strict";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { after, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import type { Comparison } from "../../../src/harness/series/compare/comparison.ts";
+import { faultline, Workplace } from "../../support/faultline.ts";
+
+const place = new Workplace();
+after(() => place.remove());
+
+function file(path: string, text: string): string {
+  mkdirSync(join(place.folder, path, ".."), { recursive: true });
+  writeFileSync(join(place.folder, path), text);
+  return join(place.folder, path);
+}
+
+const PHASES = "phases: [{ name: steady, open: { ratePerSecond: 40, arrivals: even }, duration: 1s, mix: { put: 1 } }]";
+// Without `keys`: the sync probe once collided with the default prefix.
+const PLAN = file("plan.yaml", `name: short\nmembers: 1\n${PHASES}\n`);
+const SAFETY = file("safety.yaml", `name: safety\nmembers: 1\nkeys: { prefix: safety/ }\n${PHASES}\n`);
+
+/**
+ * A package whose server runs `onPut`, a function body that may return a response, before each put. `once()` is true
+ * only in the first process that calls it, so a repeated run would pass; in later processes `startedLater` is true.
+ * `inSafetyRun` tells the run by its keys.
+ */
+function brokenBuild(name: string, onPut: string): string {
+  file(`${name}/package.json`, JSON.stringify({ name: "faultline", version: "0.0.1", type: "module" }));
+  file(
+    `${name}/dist/src/etcd/main.js`,
+    `import { existsSync, mkdirSync } from "node:fs";
+    import { serve } from ${JSON.stringify(pathToFileURL(resolve("dist/src/etcd/server/process.js")))};
+    const marker = ${JSON.stringify(join(place.folder, name, "once"))};
+    const startedLater = existsSync(marker);
+    const once = () => !startedLater && (mkdirSync(marker, { recursive: true }), true);
+    const onPut = (inSafetyRun) => { ${onPut} };
+    serve(process.argv.slice(2), process.env, {
+      requests: (real) => ({
+        ...Object.fromEntries(["range", "deleteRange", "txn", "compact"].map((name) => [name, real[name].bind(real)])),
+        put: (request, caller) => onPut(Buffer.from(request.key).includes("safety/")) ?? real.put(request, caller),
+      }),
+    });`,
+  );
+  return `ts=${join(place.folder, name)}`;
+}
+
+/** Asserts exit code 1 and the cause, in the first line and in JUnit. */
+async function failing(name: string, b: string, cause: RegExp): Promise<Comparison> {
+  const [out, junit] = [join(place.folder, `${name}-out`), join(place.folder, `${name}.xml`)];
+  const short = ["--plan", PLAN, "--safety-plan", SAFETY, "--duration", "1s", "--budget", "8m", "--seed", "7"];
+  const { code, stdout, stderr } = await faultline(
+    "compare",
+    "ts",
+    b,
+    ...short,
+    "--label",
+    name,
+    "--out",
+    out,
+    "--junit",
+    junit,
+  );
+  assert.equal(code, 1, stderr + stdout);
+  const [first = ""] = stdout.split("\n");
+  assert.match(first, /^FAIL {2}/);
+  assert.match(first, cause);
+  assert.match(readFileSync(junit, "utf8"), /failures="[1-9]/);
+  const folder = /^report {3}(.*)\/report\.html$/m.exec(stdout)?.[1] ?? assert.fail(stdout);
+  const comparison = JSON.parse(readFileSync(join(folder, "comparison.json"), "utf8")) as Comparison;
+  assert.deepEqual([comparison.exitCode, comparison.outcome.status, comparison.label], [1, "FAIL", name]);
+  return comparison;
+}
+
+// The runs mostly wait, so two at a time cost no accuracy.
+describe("compare fails a build that", { concurrency: 2 }, () => {
+  test("hangs in its first safety run only", async () => {
+    const b = brokenBuild("hangs", "if (inSafetyRun && once()) return new Promise(() => {});");
+    const { pairs } = await failing("hangs", b, /safety run of ts=\S+: Liveness failure: .*(put|writes)/);
+    assert.deepEqual(pairs, []);
+  });
+
+  test("has a hundred times the latency", async () => {
+    const { pairs } = await failing(
+      "slow",
+      "mutant:high-latency",
+      /Regression in mutant:high-latency .*request\.steady\.p50 \+/,
+    );
+    assert.ok(pairs.length <= 10, `${pairs.length} pairs`);
+  });
+
+  test("has a tenth of the capacity", async () => {
+    await failing("narrow", "mutant:low-capacity", /Regression in mutant:low-capacity .*request\.steady\.capacity -/);
+  });
+
+  test("rejects every put", async () => {
+    const b = brokenBuild("rejects", 'return { code: 13, message: "etcdserver: internal error" };');
+    await failing("rejects", b, /capacity run of ts=\S+: Liveness failure: 100 % of put requests failed/);
+  });
+
+  test("crashes in its first safety run only", async () => {
+    const b = brokenBuild(
+      "crashes",
+      'if (inSafetyRun && once()) { console.error("panic: out of luck"); process.exit(2); }',
+    );
+    const { pairs } = await failing("crashes", b, /safety run of ts=\S+: n1 crashed \(out of luck\)/);
+    assert.deepEqual(pairs, []);
+  });
+
+  test("crashes in a pair, after a good safety run", async () => {
+    const b = brokenBuild("late", "if (inSafetyRun) once(); else if (startedLater) process.exit(2);");
+    const { b: build } = await failing("late", b, /pair 1, run of ts=\S+: n1 crashed \(exit code 2\)/);
+    assert.equal(build.promises.verdict, "kept");
+  });
+});

@@ -1,0 +1,181 @@
+/** The recipes of docs/ci.md work as printed: their shell steps run here, in a user's repository, against Go etcd. */
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { parse } from "yaml";
+import { readPage } from "../../docs/markdown.ts";
+import { isInstalled } from "../../support/etcd-server.ts";
+
+interface Step {
+  readonly id?: string;
+  readonly if?: string;
+  readonly run?: string;
+  readonly uses?: string;
+  readonly with?: { readonly args: string };
+}
+
+const ACTION = ".github/actions/faultline";
+const USES_ACTION = `OWNER/faultline/${ACTION}@COMMIT`;
+const PLAN = `
+name: tiny
+members: 1
+clients: { deadline: 30s }
+phases:
+  - { name: steady, open: { ratePerSecond: 60 }, duration: 1s, mix: { put: 1, get-linearizable: 1 } }
+checks: [linearizable]
+`;
+const UNREACHABLE_THRESHOLD = "thresholds: [put.steady.p50 < 1us]\n";
+
+const { blocks } = readPage("docs/ci.md", readFileSync("docs/ci.md", "utf8"));
+const recipe = (pattern: RegExp): string =>
+  blocks.find(({ text }) => pattern.test(text))?.text ?? assert.fail(`${pattern}`);
+const scratch = mkdtempSync(join(tmpdir(), "faultline-recipes-"));
+after(() => rmSync(scratch, { recursive: true, force: true }));
+const skip = !(isInstalled("etcd") && isInstalled("make")) && "no etcd or no make on the PATH";
+
+let environment: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: "1" };
+for (const role of ["AUTHOR", "COMMITTER"])
+  environment = { ...environment, [`GIT_${role}_NAME`]: "user", [`GIT_${role}_EMAIL`]: "user@example.com" };
+
+function shell(script: string, cwd: string, variables: NodeJS.ProcessEnv = {}) {
+  const env = { ...environment, ...variables };
+  const { status, stdout, stderr } = spawnSync("bash", ["-e", "-c", script], { cwd, env, encoding: "utf8" });
+  return { status, output: `${stdout}${stderr}` };
+}
+
+function must(script: string, cwd: string, variables: NodeJS.ProcessEnv = {}): string {
+  const { status, output } = shell(script, cwd, variables);
+  assert.equal(status, 0, `${script}\n${output}`);
+  return output;
+}
+
+/** A repository whose `make build` produces bin/etcd. */
+function project(name: string, files: Readonly<Record<string, string>>): string {
+  const folder = join(scratch, name);
+  mkdirSync(folder);
+  const makefile = 'build:\n\tmkdir -p bin && ln -sf "$$(command -v etcd)" bin/etcd\n';
+  for (const [file, text] of Object.entries({ Makefile: makefile, ...files })) writeFileSync(join(folder, file), text);
+  must("git init -q . && git add . && git commit -qm first", folder);
+  return folder;
+}
+
+/** The sources without any build, as a runner downloads an action. */
+function actionPath(): string {
+  const root = join(scratch, "action");
+  if (!existsSync(root))
+    for (const file of execFileSync("git", ["ls-files", "-z"], { encoding: "utf8" }).split("\0").slice(0, -1))
+      cpSync(file, join(root, file));
+  return join(root, ACTION);
+}
+
+/** Runs a workflow's `run` steps and our action as a runner does. Returns each failed step's exit code. */
+function runWorkflow(text: string, cwd: string) {
+  const temporary = mkdtempSync(join(scratch, "runner-"));
+  const [outputs, summary] = [join(temporary, "outputs"), join(temporary, "summary")];
+  const runner = {
+    GITHUB_ACTIONS: "true",
+    RUNNER_TEMP: temporary,
+    GITHUB_OUTPUT: outputs,
+    GITHUB_STEP_SUMMARY: summary,
+  };
+  const [job] = Object.values(parse(text).jobs) as [{ steps: Step[] }];
+  const action = parse(readFileSync(join(ACTION, "action.yml"), "utf8")).runs.steps as Step[];
+  const failures: (number | null)[] = [];
+  const succeeded = new Set<string | undefined>();
+  let log = "";
+  for (const step of job.steps) {
+    const needed = /steps\.(\w+)\.outcome == 'success'/.exec(step.if ?? "")?.[1];
+    if (needed === undefined ? failures.length > 0 : !succeeded.has(needed)) continue;
+    const isAction = step.uses === USES_ACTION;
+    const args = step.with?.args?.replace(/\$\{\{ github\.sha \}\}/, "abc1234");
+    const variables = isAction ? { ...runner, GITHUB_ACTION_PATH: actionPath(), FAULTLINE_ARGS: args } : runner;
+    for (const { run } of isAction ? action : [step]) {
+      if (run === undefined) continue;
+      const { status, output } = shell(run, cwd, variables);
+      log += output;
+      if (status === 0) succeeded.add(step.id);
+      else failures.push(status);
+    }
+  }
+  const read = (file: string): string => (existsSync(file) ? readFileSync(file, "utf8") : "");
+  return { failures, log, outputs: read(outputs), summary: read(summary) };
+}
+
+test("actionlint accepts our workflows, the documented ones, and their use of the action", {
+  skip: !isInstalled("actionlint") && "no actionlint on the PATH",
+}, () => {
+  const folder = project("lint", {});
+  cpSync(".github", join(folder, ".github"), { recursive: true });
+  for (const name of ["gate", "nightly"]) {
+    const text = recipe(new RegExp(`^name: ${name}\n`)).replace(USES_ACTION, `./${ACTION}`);
+    writeFileSync(join(folder, ".github/workflows", `recipe-${name}.yml`), text);
+  }
+  assert.equal(readdirSync(join(folder, ".github/workflows")).length, readdirSync(".github/workflows").length + 2);
+  must("actionlint", folder);
+});
+
+test("the GitHub gate fails with the command's exit code, an annotation and a summary", { skip }, () => {
+  const folder = project("gate", { "plan.yaml": PLAN + UNREACHABLE_THRESHOLD });
+  const { failures, log, outputs, summary } = runWorkflow(recipe(/^name: gate\n/), folder);
+  assert.deepEqual([failures, outputs], [[1], "exit-code=1\n"], log);
+  assert.match(log, /^::error title=faultline threshold put\.steady\.p50 < 1us::Threshold missed/m);
+  assert.match(summary, /^### ❌ FAIL: Threshold missed/);
+  assert.match(readFileSync(join(folder, "reports/junit.xml"), "utf8"), /<failure /);
+});
+
+test("the action groups quoted words, and lets no shell see them", { skip }, () => {
+  const folder = project("quotes", {});
+  const args = "run '$(touch pwned) x.yaml'\n--junit `id`;junit.xml";
+  const workflow = JSON.stringify({ jobs: { job: { steps: [{ uses: USES_ACTION, with: { args } }] } } });
+  const { failures, log } = runWorkflow(workflow, folder);
+  assert.deepEqual(failures, [64], log);
+  assert.ok(log.includes("$(touch pwned) x.yaml"), log);
+  assert.deepEqual(readdirSync(folder).sort(), [".git", "Makefile", "`id`;junit.xml"]);
+});
+
+test("the nightly workflow carries its history from one empty runner to the next", { skip }, () => {
+  const suite = "name: mine\nbudget: 5m\ntargets: [etcd=./bin/etcd]\nplans: [plan.yaml]\nmustFail: null\n";
+  const origin = project("origin", { "plan.yaml": PLAN, "suite.yaml": suite });
+  const workflow = recipe(/^name: nightly\n/);
+  const runner = (name: string): string => {
+    must(`git clone -q --depth 1 "file://${origin}" ${name}`, scratch);
+    return join(scratch, name);
+  };
+  for (const name of ["first", "second"]) {
+    const { failures, log } = runWorkflow(workflow, runner(name));
+    assert.deepEqual(failures, [], log);
+  }
+  const history = must("git show faultline-history:history.jsonl", origin).trim().split("\n");
+  assert.equal(history.length, 2);
+  const files = must("git ls-tree -r --name-only faultline-history", origin).split("\n");
+  const reports = history.flatMap((line) => JSON.parse(line).runs.map(({ report }: { report: string }) => report));
+  for (const file of ["index.html", ...reports]) assert.ok(files.includes(file), file);
+
+  const offline = runner("offline");
+  must("git remote set-url origin /nonexistent", offline);
+  const { failures, outputs } = runWorkflow(workflow, offline);
+  assert.deepEqual([failures.length, outputs], [1, ""]);
+});
+
+test("the GitLab, Jenkins and git bisect recipes install our package, and follow its exit code", { skip }, () => {
+  const folder = project("installed", { "plan.yaml": PLAN, ".gitignore": "bin\nreports\n.faultline\n*.tgz\n" });
+  // Without scripts: prepack would remove the build that is running this test.
+  const tarball = must(`npm pack --silent --ignore-scripts --pack-destination "${folder}"`, ".").trim();
+  const variables = { FAULTLINE_PACKAGE: `./${tarball}`, npm_config_audit: "false" };
+  const junit = (): string => readFileSync(join(folder, "reports/junit.xml"), "utf8");
+  must("make build", folder);
+  must(parse(recipe(/^faultline:\n/)).faultline.script.join("\n"), folder, variables);
+  assert.match(junit(), /failures="0" errors="0"/);
+
+  writeFileSync(join(folder, "plan.yaml"), PLAN + UNREACHABLE_THRESHOLD);
+  const jenkins = [...recipe(/^stage\(/).matchAll(/sh '(.*)'/g)].map(([, step]) => step).join("\n");
+  assert.equal(shell(jenkins, folder, variables).status, 1);
+  assert.match(junit(), /failures="1"/);
+
+  must("git commit -qam regression && git commit -q --allow-empty -m later && git bisect start HEAD HEAD~2", folder);
+  must(recipe(/git bisect run/), folder, variables);
+  assert.equal(must("git log -1 --format=%s refs/bisect/bad", folder), "regression\n");
+});

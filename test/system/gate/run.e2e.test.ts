@@ -1,0 +1,64 @@
+/** `faultline run` on servers that are broken on purpose: the exit code is not 0, and the first line names the cause. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { readEvents } from "../../../src/harness/history/run-files.ts";
+import { Workplace } from "../../support/faultline.ts";
+
+const PUTS = `
+name: puts
+members: 1
+clients: { deadline: 900ms }
+phases:
+  - { name: steady, open: { ratePerSecond: 200 }, duration: 2s, mix: { put: 1, get-linearizable: 1 } }
+thresholds: [put.steady.p50 < 1s]
+`;
+
+/** The snapshot of etcd-ts is its database, so cutting it off always loses committed data. */
+const CORRUPTION = `
+name: corruption
+members: 3
+keys: { count: 50 }
+clients: { deadline: 5s }
+phases:
+  - { name: steady, open: { ratePerSecond: 100 }, duration: 3s, mix: { put: 1, get-serializable: 1, get-linearizable: 1 } }
+faults:
+  - { corrupt: { member: follower, file: snapshot, damage: truncate }, phase: steady, at: 1s, duration: 1s }
+`;
+
+async function run(t: TestContext, plan: string, target: string) {
+  const place = new Workplace(plan);
+  t.after(() => place.remove());
+  const junit = join(place.folder, "junit.xml");
+  const { code, stdout, stderr } = await place.run("--target", target, "--seed", "1", "--junit", junit, "--github")
+    .ended;
+  const folder = place.runs()[0] as string;
+  const page = readFileSync(join(folder, "report.html"), "utf8");
+  return { code, stdout, stderr, folder, page, junit: readFileSync(junit, "utf8") };
+}
+
+test("a store that fails 95 % of puts at once fails every output, however fast the errors are", async (t) => {
+  const { code, stdout, stderr, page, junit } = await run(t, PUTS, "mutant:failing-puts");
+  assert.equal(code, 1, stdout);
+  assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*internal error/);
+  assert.doesNotMatch(stdout, /VALID/);
+  assert.match(junit, /name="liveness" [^>]*><failure message="Liveness failure/);
+  assert.match(stderr, /^::error title=faultline liveness::Liveness failure/m);
+  assert.equal(/class="badge [^>]*>(\w+)/.exec(page)?.[1], "FAIL");
+});
+
+test("a store that lets 95 % of puts time out meets no latency threshold", async (t) => {
+  const { code, stdout } = await run(t, PUTS, "mutant:hanging-puts");
+  assert.equal(code, 1, stdout);
+  assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*deadline/);
+  assert.match(stdout, /^ {2}FAIL +Threshold missed: put\.steady\.p50 < 1s/m);
+});
+
+test("a member that refuses to start on a truncated database is no failure", async (t) => {
+  const { code, stdout, folder } = await run(t, CORRUPTION, "ts");
+  assert.equal(code, 0, stdout);
+  const refusals = readEvents(folder).flatMap((event) => (event.kind === "member-refused" ? [event.reason] : []));
+  assert.equal(refusals.length, 1);
+  assert.match(refusals[0] ?? "", /member\/snap\/db: /);
+});

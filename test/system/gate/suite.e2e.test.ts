@@ -1,0 +1,128 @@
+/** `suite` and `merge` as whole commands: each bad build ends non-zero, with the cause in the first line. */
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, describe, test } from "node:test";
+import { NIGHTS_FILE, readNights } from "../../../src/harness/history/suite-history.ts";
+import type { Night } from "../../../src/harness/model/suite-run.ts";
+import { type Ended, Faultline, faultline } from "../../support/faultline.ts";
+
+const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));
+after(() => rmSync(root, { recursive: true, force: true }));
+
+/** A search starts a run only with 15 s to spare, and then goes on until the budget is spent. */
+const SEARCH = "budget: 20s\nsearch: [plan.yaml]\n";
+const ONCE = "budget: 10m\nplans: [plan.yaml]\n";
+const DAY_MS = 86_400_000;
+
+interface Place {
+  readonly plan: string;
+  readonly reports: string;
+  /** The arguments that run the suite. */
+  readonly suite: readonly string[];
+}
+
+function place(target: string, suite: string, { duration = "1s", deadline = "30s", watchers = 1 } = {}): Place {
+  const folder = mkdtempSync(join(root, "suite-"));
+  const plan = `name: tiny
+members: 1
+clients: { deadline: ${deadline}, watchersPerMember: ${watchers} }
+phases: [{ name: steady, open: { ratePerSecond: 100 }, duration: ${duration}, mix: { put: 1 } }]
+checks: [watch]
+`;
+  writeFileSync(join(folder, "plan.yaml"), plan);
+  writeFileSync(join(folder, "suite.yaml"), `name: gate\nmustFail: null\ntargets: ["${target}"]\n${suite}`);
+  const reports = join(folder, "reports");
+  return { plan: join(folder, "plan.yaml"), reports, suite: ["suite", join(folder, "suite.yaml"), "--out", reports] };
+}
+
+function assertEnded({ code, stdout, stderr }: Ended, exitCode: number, firstLine: RegExp): void {
+  assert.match(stdout.split("\n")[0] ?? "", firstLine, stdout + stderr);
+  assert.equal(code, exitCode, stdout + stderr);
+}
+
+function writeHistory(reports: string, nights: readonly Night[]): void {
+  writeFileSync(join(reports, NIGHTS_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
+}
+
+function daysEarlier(night: Night, days: number): Night {
+  const moved = new Date(Date.parse(night.startedAt) - days * DAY_MS).toISOString();
+  return { ...night, startedAt: moved, endedAt: moved };
+}
+
+// Most of each test is waiting, for a budget or for a server that hangs.
+describe("suite and merge", { concurrency: 3 }, () => {
+  test("a store that hangs fails the suite, and is not run again", async () => {
+    const { suite, reports } = place("mutant:hang", ONCE, { duration: "4s", deadline: "1s" });
+    assertEnded(await faultline(...suite), 1, /^FAIL .*plan\.yaml on mutant:hang: Liveness failure/);
+    assert.equal(readNights(reports).nights[0]?.runs[0]?.times, undefined);
+  });
+
+  test("a threshold that only a search has is judged", async () => {
+    const { suite } = place("ts", `${SEARCH}thresholds: [put.steady.p50 < 1us]\n`);
+    assertEnded(
+      await faultline(...suite, "--budget", "30s"),
+      1,
+      /^FAIL .*put\.steady\.p50 < 1us: missed in \d of \d runs/,
+    );
+  });
+
+  test("a search whose runs are inconclusive is inconclusive", async () => {
+    const { suite } = place("ts", `${SEARCH}thresholds: [put.steady.p99.9 < 30s]\n`);
+    assertEnded(await faultline(...suite), 3, /^INCONCLUSIVE .*search runs were inconclusive: .*too few samples/);
+  });
+
+  test("a merge of one shard alone, or of last week's results, is inconclusive", async () => {
+    const { suite, reports } = place("ts", SEARCH);
+    assertEnded(await faultline(...suite, "--shard", "2/3"), 0, /^PASS /);
+    const merge = ["merge", reports, "--out", `${reports}-merged`];
+    assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*No result for shard 1\/3/);
+    const [night] = readNights(reports).nights as [Night];
+    writeHistory(reports, [{ ...daysEarlier(night, 7), shard: { index: 1, of: 1 } }]);
+    assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*shard 1\/1 in .* is stale: it ended at/);
+  });
+
+  test("an unrelated known watch bug does not excuse dropped events", async () => {
+    const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, issue: 15220 }]\n";
+    const { suite } = place("mutant:watch-loss", ONCE + known);
+    assertEnded(await faultline(...suite), 2, /^FAIL .*\(watch: Reliable\), which is not listed as known/);
+  });
+
+  test("a known failure does not excuse a missed threshold", async () => {
+    const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, rule: Reliable }]\n";
+    const { suite } = place("mutant:watch-loss", `${ONCE}${known}thresholds: [put.steady.p50 < 1us]\n`);
+    assertEnded(await faultline(...suite), 1, /^FAIL .*put\.steady\.p50 < 1us: missed in 3 of 3 runs/);
+  });
+
+  test("a metric that is five times worse fails each suite run from the third on", async () => {
+    const { suite, reports } = place("mutant:slower", `${ONCE}figures: [request.steady.cpu]\nregressions: fail\n`);
+    assertEnded(await faultline(...suite, "--label", "slow"), 0, /^PASS /);
+    // This run stands for the first two slow ones, after a week in which a request took a fifth of the CPU time.
+    const [measured] = readNights(reports).nights as [Night];
+    const slow = { ...measured, machine: { ...measured.machine, probes: [] } };
+    const runs = slow.runs.map((run) => ({
+      ...run,
+      figures: run.figures.map((figure) => ({ ...figure, value: figure.value / 5 })),
+    }));
+    const week = [8, 7, 6, 5, 4, 3, 2].map((days) => daysEarlier({ ...slow, runs, label: "fast" }, days));
+    writeHistory(reports, [...week, daysEarlier(slow, 1), slow]);
+    const cause = /^FAIL .*Regression in request\.steady\.cpu of .*: [\d.]+ times .* between .*\[fast\] and .*\[slow\]/;
+    const markdown = join(reports, "summary.md");
+    const third = await faultline(...suite, "--github", "--markdown", markdown);
+    assertEnded(third, 1, cause);
+    assert.match(third.stderr, /^::error .*Regression in request\.steady\.cpu/m);
+    assert.match(readFileSync(markdown, "utf8"), /^### ❌ FAIL: Regression in request\.steady\.cpu/);
+    assertEnded(await faultline(...suite), 1, cause);
+  });
+
+  test("Ctrl-C just before a run's first phase is an interruption, not a failure of the cluster", async () => {
+    // Many watchers make the time between the election and the first phase longer.
+    const { plan, reports } = place("ts", ONCE, { watchers: 60 });
+    const run = new Faultline(["run", plan, "--out", reports]);
+    await run.says(/leads term/);
+    run.process.kill("SIGINT");
+    const { code, stderr } = await run.ended;
+    assert.equal(code, 130, stderr);
+  });
+});
