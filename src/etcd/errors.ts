@@ -32,12 +32,12 @@ export const ETCD_ERRORS = {
 
   // Not etcd's, which has no such limit. The first had no effect. The second had, so its code must not be one that
   // clients, or HTTP proxies in front of the gateway, take for a rejection that is safe to retry.
-  readsTooMuch: { code: 8, message: "etcdserver: txn would read more than --max-txn-read-bytes" },
+  readLimitExceeded: { code: 8, message: "etcdserver: txn would read more than --max-txn-read-bytes" },
   appliedWithoutResponse: {
     code: 2,
     message: "etcdserver: request was applied, but its response exceeds --max-txn-read-bytes",
   },
-  appliedWithoutRoom: {
+  appliedWithFullConnection: {
     code: 2,
     message: "etcdserver: request was applied, but its connection has too many unread responses",
   },
@@ -58,7 +58,7 @@ export const ETCD_ERRORS = {
   tooManyLearners: { code: 9, message: "etcdserver: too many learner members in cluster" },
   notEnoughStarted: { code: 2, message: "etcdserver: re-configuration failed due to not enough started members" },
   clusterIdMismatch: { code: 9, message: "etcdserver: cluster ID mismatch" },
-  learnerRefuses: { code: 9, message: "etcdserver: rpc not supported for learner" },
+  notSupportedForLearner: { code: 9, message: "etcdserver: rpc not supported for learner" },
   badTransferee: { code: 9, message: "etcdserver: bad leader transferee" },
 
   // Users and roles.
@@ -114,7 +114,7 @@ export const ETCD_ERRORS = {
 } as const;
 
 /** Why a watch was refused: not a status but the `cancel_reason` of a response. */
-export const WATCH_REFUSALS = {
+export const WATCH_CANCEL_REASONS = {
   duplicateId: "mvcc: duplicate watch ID provided on the WatchStream",
   emptyRange: "mvcc: watcher range is empty",
   compacted: "etcdserver: mvcc: required revision has been compacted",

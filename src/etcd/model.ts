@@ -92,7 +92,7 @@ interface Addressed {
 }
 
 /** Promises nothing about the sender's disk, so it may leave before a sync. */
-export type PromptMessage =
+export type ImmediateMessage =
   | (Addressed & {
       readonly kind: "append";
       readonly previousIndex: LogIndex;
@@ -131,7 +131,7 @@ export type PromptMessage =
   | (Addressed & { readonly kind: "timeout-now" });
 
 /** A promise: leaves only after the sync of the term, vote and entries it rests on (D3). */
-export type PromiseMessage =
+export type AfterSyncMessage =
   | (Addressed & {
       readonly kind: "pre-vote" | "vote";
       readonly lastIndex: LogIndex;
@@ -148,7 +148,7 @@ export type PromiseMessage =
       readonly rejected: { readonly hintIndex: LogIndex; readonly hintTerm: Term } | null;
     });
 
-export type Message = PromptMessage | PromiseMessage;
+export type Message = ImmediateMessage | AfterSyncMessage;
 
 export type RaftInput =
   /** One step of logical time; election and heartbeat time-outs are counted in these. */
@@ -204,7 +204,7 @@ export interface Leadership {
 export interface Ready {
   /** Counts Readys from 1; comes back as `persisted` when `mustSync`. */
   readonly number: number;
-  readonly messages: readonly PromptMessage[];
+  readonly messages: readonly ImmediateMessage[];
   /** Stream each of these peers a snapshot of the present state: the entries they need are gone. Comes back as `snapshot-sent`. */
   readonly snapshotsToSend: readonly MemberId[];
   /**
@@ -219,7 +219,7 @@ export interface Ready {
   /** Contiguous; overwrites what the log held from its first index on. */
   readonly entriesToPersist: readonly Entry[];
   /** Also wait for every sync that an earlier Ready asked for and that has not returned. */
-  readonly messagesAfterPersist: readonly PromiseMessage[];
+  readonly messagesAfterPersist: readonly AfterSyncMessage[];
   readonly entriesToApply: readonly Entry[];
   readonly readStates: readonly ReadState[];
   readonly droppedProposals: readonly number[];
@@ -283,11 +283,11 @@ export interface Cancellable {
 }
 
 /** Has said nothing of itself, or need not. */
-export const NOBODY: Caller = { username: "", authRevision: 0 };
+export const ANONYMOUS: Caller = { username: "", authRevision: 0 };
 /** The name of the user, and of the role, that may do everything. */
 export const ROOT = "root";
 /** For what a member does unasked: never out of date. */
-export const THE_SERVER: Caller = { username: ROOT, authRevision: Number.MAX_SAFE_INTEGER };
+export const SERVER_CALLER: Caller = { username: ROOT, authRevision: Number.MAX_SAFE_INTEGER };
 
 // ---------------------------------------------------------------------------------------------------------------- store
 
@@ -319,9 +319,9 @@ export type Retention =
   | { readonly kind: "revisions"; readonly count: number };
 
 /** What is read in one turn of the event loop where there is much to read: a few milliseconds also for code that is not compiled yet. */
-export const SLICE: { readonly limit: number; readonly maxBytes: number } = { limit: 250, maxBytes: 128 * 1024 };
+export const READ_SLICE: { readonly limit: number; readonly maxBytes: number } = { limit: 250, maxBytes: 128 * 1024 };
 /** The same where keys are only counted: two or three milliseconds at most. */
-export const SLICE_NAMES = 10_000;
+export const COUNT_SLICE_KEYS = 10_000;
 
 /** Charged for each key-value that is held for a response, beside its key and value: roughly what it takes on the heap. */
-export const HELD_BYTES = 512;
+export const KV_OVERHEAD_BYTES = 512;

@@ -6,11 +6,11 @@ import { type LogIndex, NO_MEMBER } from "../base/ids.ts";
 import { withMethods } from "../base/with-methods.ts";
 import type { DiskFile } from "../env/disk.ts";
 import { SOUND } from "../etcd/backend/mutation-points.ts";
-import { CAREFUL } from "../etcd/member/mutation-points.ts";
+import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
 import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
-import { CORRECT, type RaftDecisions } from "../etcd/raft/mutation-points.ts";
-import type { ClientRequests, Wraps } from "../etcd/service/mutation-hooks.ts";
+import { CORRECT_RAFT, type RaftMutationPoints } from "../etcd/raft/mutation-points.ts";
+import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { applying, deleteTwo, ignoreCompares, isTheOne, keepDeleted, onOne, storeZeros } from "./commands.ts";
 import { compactsTooMuch } from "./compaction.ts";
 import { forwardsExpiry, hurriesLeases, keepsCheckpoints, provesNothing } from "./leases.ts";
@@ -21,7 +21,7 @@ import { loseDeletes, loseSome, mixUpPrevious, outOfOrder, telling, tellOldValue
 
 const LATE_MS = 20;
 
-export interface Mutant extends Wraps {
+export interface Mutant extends MutationHooks {
   readonly name: MutantName;
   /** What it does wrong, in one sentence. */
   readonly sin: string;
@@ -75,7 +75,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "answer-early",
     sin: "answers confirmed reads before it has applied up to them",
-    member: (options) => ({ ...lateOnOne(options), memberDecisions: { ...CAREFUL, mayRead: () => true } }),
+    member: (options) => ({ ...lateOnOne(options), memberMutationPoints: { ...CORRECT_MEMBER, mayRead: () => true } }),
   },
   {
     name: "apply-twice",
@@ -84,7 +84,7 @@ export const MUTANTS: readonly Mutant[] = [
     member: (options) => {
       const begins = options.storage.base?.index ?? 0;
       const resumeAt = (stored: LogIndex): LogIndex => (stored > begins ? stored - 1 : stored) as LogIndex;
-      return { ...options, memberDecisions: { ...CAREFUL, resumeAt } };
+      return { ...options, memberMutationPoints: { ...CORRECT_MEMBER, resumeAt } };
     },
   },
   {
@@ -146,8 +146,8 @@ export function mutantOf(name: string): Mutant | null {
   return MUTANTS.find((mutant) => mutant.name === name) ?? null;
 }
 
-function decided(name: MutantName, sin: string, decisions: Partial<RaftDecisions>): Mutant {
-  return { name, sin, member: (options) => ({ ...options, decisions: { ...CORRECT, ...decisions } }) };
+function decided(name: MutantName, sin: string, decisions: Partial<RaftMutationPoints>): Mutant {
+  return { name, sin, member: (options) => ({ ...options, raftMutationPoints: { ...CORRECT_RAFT, ...decisions } }) };
 }
 
 function applied(name: MutantName, sin: string, change: Parameters<typeof applying>[1]): Mutant {

@@ -1,5 +1,5 @@
 /** Members that carry out something else than what was committed. */
-import { CAREFUL } from "../etcd/member/mutation-points.ts";
+import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
 import type { InternalRaftRequest } from "../proto/gen/etcdserverpb.ts";
 
@@ -12,7 +12,7 @@ const ABOVE_ALL = 0xff;
 
 /** `options` of a member that carries out what `applied` makes of a command. */
 export function applying(options: MemberOptions, applied: Applied): MemberOptions {
-  return { ...options, memberDecisions: { ...CAREFUL, toApply: applied } };
+  return { ...options, memberMutationPoints: { ...CORRECT_MEMBER, toApply: applied } };
 }
 
 /** Every so many commands of a kind; of the log, so that all members do the same. */
@@ -49,10 +49,10 @@ export const ignoreCompares: Applied = (command) => {
 
 /** What only one of the members does. */
 export function onOne(options: MemberOptions, applied: Applied): Applied {
-  return isTheOne(options) ? applied : CAREFUL.toApply;
+  return isTheOne(options) ? applied : CORRECT_MEMBER.toApply;
 }
 
 /** Of the founders exactly one. */
-export function isTheOne({ identity, founders }: MemberOptions): boolean {
+export function isTheOne({ identity, initialMembers: founders }: MemberOptions): boolean {
   return founders.every(({ id }) => identity.member <= id);
 }

@@ -1,6 +1,6 @@
 /** Servers that are correct and use no more CPU, but make requests wait: `faultline compare` must fail them. */
 import type { Clock } from "../env/clock.ts";
-import type { Wraps } from "../etcd/service/mutation-hooks.ts";
+import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import type { MutantName } from "./names.ts";
 
 /** About a hundred times the usual latency, and well within a client's deadline. */
@@ -9,7 +9,7 @@ const LATENCY_MS = 300;
 const SLOT_MS = 10;
 
 /** Kept apart from the catalogue: the simulator looks for safety violations, which these do not commit. */
-export const DELAYED: Readonly<Partial<Record<MutantName, (clock: Clock) => Wraps>>> = {
+export const DELAYED: Readonly<Partial<Record<MutantName, (clock: Clock) => MutationHooks>>> = {
   "high-latency": (clock) => delayed(clock, () => LATENCY_MS),
   "low-capacity": (clock) => {
     let freeAtMs = 0;
@@ -22,12 +22,12 @@ export const DELAYED: Readonly<Partial<Record<MutantName, (clock: Clock) => Wrap
   },
 };
 
-export function delayedOf(name: string, clock: Clock): Wraps | null {
+export function delayedOf(name: string, clock: Clock): MutationHooks | null {
   return Object.entries(DELAYED).find(([own]) => own === name)?.[1](clock) ?? null;
 }
 
 /** Every KV request waits for `nextWaitMs()` before it is served. */
-function delayed(clock: Clock, nextWaitMs: () => number): Wraps {
+function delayed(clock: Clock, nextWaitMs: () => number): MutationHooks {
   const turn = async (): Promise<void> => {
     const waitMs = nextWaitMs();
     if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve));

@@ -6,7 +6,7 @@
 import { openSync, readFileSync, writeSync } from "node:fs";
 import { nodeClock } from "../env/node/clock.ts";
 import { serve } from "../etcd/server/process.ts";
-import type { Wraps } from "../etcd/service/mutation-hooks.ts";
+import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { mutantOf } from "./catalogue.ts";
 import { delayedOf } from "./delayed.ts";
 import { type Told, toldDisk } from "./faulty-disk.ts";
@@ -35,7 +35,7 @@ function cpuMicros(): number {
 }
 
 /** What a mutant does with its disk it does with this one. */
-function withToldDisk(wraps: Wraps, file: string | undefined): Wraps {
+function withToldDisk(wraps: MutationHooks, file: string | undefined): MutationHooks {
   if (file === undefined) return wraps;
   const { disk: broken = (disk) => disk } = wraps;
   // Written over, never emptied: this process may be killed in between.

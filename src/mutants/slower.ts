@@ -1,4 +1,4 @@
-import type { ClientRequests, Wraps } from "../etcd/service/mutation-hooks.ts";
+import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
 
 /** Beyond what it would use by itself. */
 const SHARE = 0.1;
@@ -9,7 +9,7 @@ const TURN_MICROS = { min: 50, max: 1000 } as const;
  * A server that keeps all promises and burns a tenth more CPU for what its clients ask: the slow-down that a comparison has to find.
  * `cpuMicros`: what this process has used so far.
  */
-export function slower(cpuMicros: () => number): Wraps {
+export function slower(cpuMicros: () => number): MutationHooks {
   /** From the first request on: a start costs what it costs. */
   let begun: number | null = null;
   let burned = 0;

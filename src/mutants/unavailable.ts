@@ -1,7 +1,7 @@
 /** Servers that violate no safety guarantee and are useless all the same: the liveness check must fail them. */
 import type { Clock } from "../env/clock.ts";
 import type { EtcdError } from "../etcd/errors.ts";
-import type { ClientRequests, Wraps } from "../etcd/service/mutation-hooks.ts";
+import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import type { MutantName } from "./names.ts";
 
 /** One put in so many is served. */
@@ -11,18 +11,18 @@ const HANG_AFTER_MS = 2000;
 const INTERNAL: EtcdError = { code: 13, message: "etcdserver: internal error" };
 
 /** Kept apart from the catalogue: the simulator looks for safety violations, which these do not commit. */
-export const UNAVAILABLE: Readonly<Partial<Record<MutantName, (clock: Clock) => Wraps>>> = {
+export const UNAVAILABLE: Readonly<Partial<Record<MutantName, (clock: Clock) => MutationHooks>>> = {
   "failing-puts": () => rarePuts(() => INTERNAL),
   "hanging-puts": () => rarePuts(never),
   hang: (clock) => ({ requests: (requests) => hanging(requests, clock) }),
 };
 
-export function unavailableOf(name: string, clock: Clock): Wraps | null {
+export function unavailableOf(name: string, clock: Clock): MutationHooks | null {
   return Object.entries(UNAVAILABLE).find(([own]) => own === name)?.[1](clock) ?? null;
 }
 
 /** Responds to 95 % of puts with `instead`. */
-function rarePuts(instead: () => ReturnType<ClientRequests["put"]>): Wraps {
+function rarePuts(instead: () => ReturnType<ClientRequests["put"]>): MutationHooks {
   let puts = 0;
   return {
     requests: (requests) => ({

@@ -1,5 +1,5 @@
 /** Members that tell their watchers something else than what happened. */
-import { CAREFUL } from "../etcd/member/mutation-points.ts";
+import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
 import type { StoreEvent } from "../etcd/model.ts";
 
@@ -10,7 +10,7 @@ const EVERY = 40;
 
 /** `options` of a member that tells its watchers what `told` makes of a revision's changes; one `told` for each start. */
 export function telling(options: MemberOptions, told: Told): MemberOptions {
-  return { ...options, memberDecisions: { ...CAREFUL, toPublish: told } };
+  return { ...options, memberMutationPoints: { ...CORRECT_MEMBER, toPublish: told } };
 }
 
 function now(changes: readonly StoreEvent[]): boolean {

@@ -12,8 +12,8 @@
  */
 
 import type { Change, Message, Retention } from "../etcd/model.ts";
-import type { Requests } from "../etcd/service/kv.ts";
-import type { LeaseRequests } from "../etcd/service/lease.ts";
+import type { KvService } from "../etcd/service/kv.ts";
+import type { LeaseService } from "../etcd/service/lease.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 
 // ------------------------------------------------------------------------------------------------------------- scenario
@@ -227,8 +227,8 @@ export interface Scenario {
 /** All that a member answers. */
 export interface Door {
   readonly kv: ClientRequests;
-  readonly leases: Pick<LeaseRequests, "grant" | "revoke" | "keepAlive" | "timeToLive">;
-  readonly maintenance: Pick<Requests, "hashKv">;
+  readonly leases: Pick<LeaseService, "grant" | "revoke" | "keepAlive" | "timeToLive">;
+  readonly maintenance: Pick<KvService, "hashKv">;
 }
 
 // -------------------------------------------------------------------------------------------------------------- results

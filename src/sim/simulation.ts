@@ -8,7 +8,7 @@ import type { LogIndex, Revision, Term } from "../base/ids.ts";
 import type { Member } from "../etcd/member/member.ts";
 import type { ClusterMember, LogBase } from "../etcd/model.ts";
 import { NEWEST } from "../etcd/mvcc/store.ts";
-import type { Wraps } from "../etcd/service/mutation-hooks.ts";
+import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { judge } from "../harness/checks/run-checks.ts";
 import type { RunEvent } from "../harness/model/events.ts";
 import type { LeaseRecord } from "../harness/model/history.ts";
@@ -46,7 +46,11 @@ const LAST_MS = 4_000;
 /** How often it is looked whether something has come true. */
 const POLL_US = 20_000;
 
-export async function simulate(scenario: Scenario, breakage: Wraps = {}, story: Story = null): Promise<SeedResult> {
+export async function simulate(
+  scenario: Scenario,
+  breakage: MutationHooks = {},
+  story: Story = null,
+): Promise<SeedResult> {
   return new Simulation(scenario, breakage, story).run();
 }
 
@@ -65,7 +69,7 @@ class Simulation {
   readonly #twin = new Twin(FOUNDING_INDEX);
   readonly #undecided: string[] = [];
 
-  constructor(scenario: Scenario, breakage: Wraps, story: Story) {
+  constructor(scenario: Scenario, breakage: MutationHooks, story: Story) {
     const world = new World(scenario, story, () => {
       for (const machine of this.#machines) machine.observe();
     });

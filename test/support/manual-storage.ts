@@ -17,7 +17,7 @@ import { visitAll } from "../../src/etcd/backend/layer.ts";
 import { openMemoryBackend } from "../../src/etcd/backend/memory.ts";
 import { bytesOf, textOf } from "../../src/etcd/backend/sorted.ts";
 import { WriteBuffer } from "../../src/etcd/backend/write-buffer.ts";
-import type { Founding, MemberStorage, SnapshotReceiver } from "../../src/etcd/member/storage.ts";
+import type { BootstrapState, MemberStorage, SnapshotReceiver } from "../../src/etcd/member/storage.ts";
 import type { Entry, HardState, LogBase } from "../../src/etcd/model.ts";
 import type { SnapshotRecord, WalBatch } from "../../src/etcd/wal/record.ts";
 import type { StoreCopy } from "../../src/etcd/wal/snapshot-files.ts";
@@ -136,7 +136,7 @@ export class ManualStorage implements MemberStorage {
   constructor(
     clock: Clock,
     soon: (action: () => void) => void,
-    founding: Founding | null,
+    founding: BootstrapState | null,
     before: ManualStorage | null,
   ) {
     this.#clock = clock;
@@ -269,7 +269,7 @@ export class ManualStorage implements MemberStorage {
   }
 }
 
-function founded(founding: Founding | null): Kept {
+function founded(founding: BootstrapState | null): Kept {
   const keys = (founding?.members ?? []).map(({ key, value }) => [`members/${textOf(key)}`, value] as const);
   return {
     hardState: { term: 0 as Term, vote: NO_MEMBER, commit: 0 as LogIndex },

@@ -7,13 +7,13 @@ import type { ClusterId, MemberId } from "../../src/base/ids.ts";
 import { Prng } from "../../src/base/prng.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import type { ClusterTransport, ClusterTransportHandler } from "../../src/env/transport.ts";
-import { foundingOf } from "../../src/etcd/cluster/bootstrap.ts";
-import { foundingMember } from "../../src/etcd/cluster/members.ts";
+import { bootstrapStateOf } from "../../src/etcd/cluster/bootstrap.ts";
+import { initialMember } from "../../src/etcd/cluster/members.ts";
 import { Member } from "../../src/etcd/member/member.ts";
 import type { MemberOptions } from "../../src/etcd/member/options.ts";
 import type { MemberStorage } from "../../src/etcd/member/storage.ts";
 import type { ClusterMember, Message } from "../../src/etcd/model.ts";
-import { Requests } from "../../src/etcd/service/kv.ts";
+import { KvService } from "../../src/etcd/service/kv.ts";
 import { ManualClock } from "./manual-clock.ts";
 import { ManualStorage } from "./manual-storage.ts";
 
@@ -28,7 +28,7 @@ const PIECE_BYTES = 100;
 export interface TestNode {
   readonly id: MemberId;
   member: Member;
-  requests: Requests;
+  requests: KvService;
   log: ManualStorage;
   failure: Error | null;
   handler: ClusterTransportHandler<Message> | null;
@@ -40,7 +40,7 @@ export interface TestNode {
 }
 
 export function memberOf(id: MemberId): ClusterMember {
-  return foundingMember(id, [`http://n${id}:2380`]);
+  return initialMember(id, [`http://n${id}:2380`]);
 }
 
 /** Snapshots wait before they take the place of its state, until the returned function is called. */
@@ -197,7 +197,7 @@ export class MemberCluster {
     const { id } = node;
     const soon = (action: () => void): unknown => this.#soon.push(action);
     const isFounder = this.#ids.includes(id);
-    const log = new ManualStorage(this.clock, soon, isFounder ? foundingOf(this.#founders) : null, before);
+    const log = new ManualStorage(this.clock, soon, isFounder ? bootstrapStateOf(this.#founders) : null, before);
     Object.assign(node, { log, failure: null, handler: null, isRemoved: false });
     this.#lives++;
     this.clock.nowMs += 1;
@@ -205,7 +205,7 @@ export class MemberCluster {
       identity: { cluster: 0xc1n as ClusterId, member: id },
       name: `n${id}`,
       clientUrls: [`http://n${id}:2379`],
-      founders: isFounder ? this.#founders : [...this.#founders, memberOf(id)],
+      initialMembers: isFounder ? this.#founders : [...this.#founders, memberOf(id)],
       heartbeatMs: HEARTBEAT_MS,
       electionMs: ELECTION_MS,
       requestMaxBytes: 1.5 * 1024 ** 2,
@@ -226,7 +226,7 @@ export class MemberCluster {
       },
       ...this.#options.member,
     });
-    node.requests = new Requests(node.member, this.#options.quotaBytes ?? null);
+    node.requests = new KvService(node.member, this.#options.quotaBytes ?? null);
     node.member.start();
     return node;
   }

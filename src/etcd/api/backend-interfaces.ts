@@ -40,13 +40,13 @@ export interface ServedCallers {
    * Why a call is refused, whatever it asks for; null: it is not. `rank`: it is for those who have logged in, or who have the role `root`;
    * null: the keys that it touches tell. `isLinearizable`: against the cluster's newest users, which takes a quorum.
    */
-  refusal(
+  authorize(
     call: Call,
     rank: "user" | "root" | null,
     isLinearizable?: boolean,
   ): EtcdError | null | Promise<EtcdError | null>;
   /** Why a watch is not granted; null: it is. */
-  watchRefusal(call: Call, request: WatchCreateRequest): EtcdError | null;
+  authorizeWatch(call: Call, request: WatchCreateRequest): EtcdError | null;
 }
 
 export interface ServedRequests {

@@ -39,10 +39,10 @@ export class ClientServer extends GrpcServer {
     const isLinearizable = checkedAfterBarrier(method.path);
     super.unary(method, (request, call) => {
       if (!isForLearners && isLearner() && !(isRange && (request as RangeRequest).serializable))
-        throw grpcErrorOf(ETCD_ERRORS.learnerRefuses);
+        throw grpcErrorOf(ETCD_ERRORS.notSupportedForLearner);
       if (wantsLeader(call) && !hasLeader()) throw grpcErrorOf(ETCD_ERRORS.noLeader);
       const rank = rankOf(request);
-      const refusal = rank === undefined ? null : callers.refusal(call, rank, isLinearizable(request));
+      const refusal = rank === undefined ? null : callers.authorize(call, rank, isLinearizable(request));
       if (refusal === null) return handler(request, call);
       if (!(refusal instanceof Promise)) throw grpcErrorOf(refusal);
       return refusal.then((late) => {
@@ -58,7 +58,7 @@ export class ClientServer extends GrpcServer {
   ): void {
     const isForLearners = LEARNERS.has(method.path);
     super.streaming(method, (stream) => {
-      if (!isForLearners && this.#options.isLearner()) stream.end(grpcErrorOf(ETCD_ERRORS.learnerRefuses));
+      if (!isForLearners && this.#options.isLearner()) stream.end(grpcErrorOf(ETCD_ERRORS.notSupportedForLearner));
       else if (this.#led.admit(stream)) handler(stream);
     });
   }

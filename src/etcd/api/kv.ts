@@ -78,7 +78,7 @@ function streamRange(
     if (chunks !== null) stream.guard(chunks.turn().then(() => stream.whenRoom(sendNext)));
   };
   const begin = async (request: RangeRequest): Promise<void> => {
-    const found = (await callers.refusal(stream, null)) ?? (await requests.rangeStream(request, callers.of(stream)));
+    const found = (await callers.authorize(stream, null)) ?? (await requests.rangeStream(request, callers.of(stream)));
     if (isEtcdError(found)) return stream.end(grpcErrorOf(found));
     chunks = found;
     if (stream.cancelled) close();

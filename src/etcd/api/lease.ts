@@ -84,7 +84,7 @@ export class LeaseService {
       else stream.resume();
     };
     const renew = async (request: LeaseKeepAliveRequest): Promise<void> => {
-      const refusal = this.#callers.refusal(stream, "user");
+      const refusal = this.#callers.authorize(stream, "user");
       const answer = (refusal && (await refusal)) ?? (await this.#leases.keepAlive(request, this.#callers.of(stream)));
       unanswered--;
       if (!this.#open.has(stream)) return;

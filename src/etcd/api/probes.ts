@@ -6,7 +6,7 @@ import { NO_MEMBER } from "../../base/ids.ts";
 import type { Http1Request, Http1Response } from "../../grpc/http1.ts";
 import { AlarmType, RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { isEtcdError } from "../errors.ts";
-import { THE_SERVER } from "../model.ts";
+import { SERVER_CALLER } from "../model.ts";
 import { alarmName } from "./alarm-text.ts";
 import type { ServedMember, ServedRequests } from "./backend-interfaces.ts";
 import { type Page, textPage } from "./pages.ts";
@@ -108,7 +108,7 @@ async function readFailure(
 ): Promise<string | null> {
   if (!member.isServing) return "this member does not serve yet";
   const request = RangeRequest.create({ key: new Uint8Array(1), limit: 1, keysOnly: true, serializable });
-  const read = await requests.range(request, THE_SERVER);
+  const read = await requests.range(request, SERVER_CALLER);
   const answer = typeof read === "function" ? read() : read;
   return isEtcdError(answer) ? answer.message : null;
 }

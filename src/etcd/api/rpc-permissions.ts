@@ -3,7 +3,7 @@ import { AlarmAction, type AlarmRequest, type MemberListRequest } from "../../pr
 import { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance } from "../../proto/gen/rpc.ts";
 import type { ServedCallers } from "./backend-interfaces.ts";
 
-type Rank = Parameters<ServedCallers["refusal"]>[1];
+type Rank = Parameters<ServedCallers["authorize"]>[1];
 
 const OPEN: ReadonlySet<string> = pathsOf(Health.Check, Health.Watch, Auth.Authenticate);
 const USER: ReadonlySet<string> = pathsOf(

@@ -58,7 +58,7 @@ export class SnapshotStreams {
 
   async #send(stream: Stream, room: Room): Promise<void> {
     try {
-      const refusal = await this.#callers.refusal(stream, "root");
+      const refusal = await this.#callers.authorize(stream, "root");
       const file = refusal ?? (await this.#requests.snapshot(() => !stream.cancelled));
       if (isEtcdError(file)) stream.end(grpcErrorOf(file));
       else await this.#sendIfPermitted(stream, file, room).finally(() => file.close());
@@ -72,7 +72,7 @@ export class SnapshotStreams {
 
   /** The file may hold a newer state than the one that the caller was first checked against. */
   async #sendIfPermitted(stream: Stream, file: ServedFile, room: Room): Promise<void> {
-    const refusal = await this.#callers.refusal(stream, "root");
+    const refusal = await this.#callers.authorize(stream, "root");
     if (refusal !== null) throw grpcErrorOf(refusal);
     await sendFile(stream, file, room);
   }

@@ -22,7 +22,7 @@ import {
 } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import type { EtcdError } from "../errors.ts";
-import { type Caller, THE_SERVER } from "../model.ts";
+import { type Caller, SERVER_CALLER } from "../model.ts";
 import {
   grpcErrorOf,
   type ServedCallers,
@@ -42,7 +42,7 @@ export interface LineOptions {
 
 /** For calls that wait, and must not outlive their token or permission. */
 interface WaitingCallers {
-  accessRefusal(call: ServerCall, access: "read" | "write", key: Uint8Array, rangeEnd: Uint8Array): EtcdError | null;
+  authorizeRange(call: ServerCall, access: "read" | "write", key: Uint8Array, rangeEnd: Uint8Array): EtcdError | null;
   whenChanged(action: () => void): () => void;
 }
 
@@ -106,7 +106,7 @@ export class Line {
    */
   async turn(place: Place): Promise<ResponseHeader | null> {
     // The caller may have lost the right to delete the key, which would block the queue for as long as its lease lives.
-    const giveUp = (): Promise<unknown> => this.leave(place, place.isNew ? THE_SERVER : undefined).catch(() => {});
+    const giveUp = (): Promise<unknown> => this.leave(place, place.isNew ? SERVER_CALLER : undefined).catch(() => {});
     this.#call.whenCancelled(() => void giveUp());
     try {
       await this.#wait(place);
@@ -200,8 +200,8 @@ export class Line {
     const { callers } = this.#options;
     const { key, rangeEnd } = this.keys;
     const refusal =
-      callers.accessRefusal(this.#call, "read", key, rangeEnd) ??
-      (this.#key === null ? null : callers.accessRefusal(this.#call, "write", this.#key, NO_END));
+      callers.authorizeRange(this.#call, "read", key, rangeEnd) ??
+      (this.#key === null ? null : callers.authorizeRange(this.#call, "write", this.#key, NO_END));
     if (refusal !== null) throw grpcErrorOf(refusal);
   }
 
@@ -213,7 +213,7 @@ export class Line {
   /** A read-only transaction is run by the function that this resolves with. */
   async #prepare(request: Partial<TxnRequest>, caller?: Caller): Promise<() => TxnResponse> {
     const { requests, callers } = this.#options;
-    const refusal = caller === undefined ? await callers.refusal(this.#call, null) : null;
+    const refusal = caller === undefined ? await callers.authorize(this.#call, null) : null;
     if (refusal !== null) throw grpcErrorOf(refusal);
     const answer = await settle(requests.txn(TxnRequest.create(request), caller ?? callers.of(this.#call)));
     return typeof answer === "function" ? answer : () => answer;

@@ -69,7 +69,7 @@ export class WatchService {
     });
     const serving = this.#member.whenServing();
     // A login that has not come here yet; all else about the caller is a matter of each watch.
-    const known = this.#callers.refusal(stream, null);
+    const known = this.#callers.authorize(stream, null);
     if (serving instanceof Promise || known instanceof Promise) {
       stream.pause();
       stream.guard(Promise.all([serving, known]).then(([refusal]) => begin(refusal)));
@@ -79,7 +79,7 @@ export class WatchService {
   /** A request of a kind newer than this server is ignored, as in etcd. */
   #handle(stream: Stream, watches: ServedWatchStream, { requestUnion: request }: WatchRequest): void {
     if (request?.kind === "createRequest") {
-      const refusal = this.#callers.watchRefusal(stream, request.value);
+      const refusal = this.#callers.authorizeWatch(stream, request.value);
       if (refusal === null) watches.create(request.value);
       else watches.refuse(goText(refusal));
     }

@@ -6,7 +6,7 @@ import type { ServerCall } from "../../grpc/server.ts";
 import type { DeleteRangeResponse, PutResponse, TxnResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { ETCD_ERRORS } from "../errors.ts";
-import { HELD_BYTES } from "../model.ts";
+import { KV_OVERHEAD_BYTES } from "../model.ts";
 import { grpcErrorOf, type Soon, unwrap, unwrapLater } from "./backend-interfaces.ts";
 
 const WAITING_MAX_BYTES = 256 * 1024 ** 2;
@@ -19,7 +19,7 @@ export class WriteResponses {
   /** By client address; only connections with waiting responses have an entry. */
   readonly #waitingBytes = new Map<string, number>();
 
-  /** Like `settle`, but rejects with `appliedWithoutRoom` if the call's connection is at the limit. */
+  /** Like `settle`, but rejects with `appliedWithFullConnection` if the call's connection is at the limit. */
   settle<Response extends object>(
     answer: Soon<Response>,
     call: Call,
@@ -36,7 +36,8 @@ export class WriteResponses {
 
   #hold<Response>(response: Response, bytes: number, call: Call): () => Response {
     const { remote } = call;
-    if ((this.#waitingBytes.get(remote) ?? 0) >= WAITING_MAX_BYTES) throw grpcErrorOf(ETCD_ERRORS.appliedWithoutRoom);
+    if ((this.#waitingBytes.get(remote) ?? 0) >= WAITING_MAX_BYTES)
+      throw grpcErrorOf(ETCD_ERRORS.appliedWithFullConnection);
     this.#count(remote, bytes);
     const forget = call.whenCancelled(() => this.#count(remote, -bytes));
     return () => {
@@ -77,5 +78,5 @@ function bytesOfAll(kvs: readonly KeyValue[]): number {
 }
 
 function heldBytesOf({ key, value }: KeyValue): number {
-  return HELD_BYTES + key.length + value.length;
+  return KV_OVERHEAD_BYTES + key.length + value.length;
 }

@@ -36,7 +36,7 @@ export function admit(view: StoreView, request: TxnRequest, readMaxBytes: number
   reads.visit(puts * rangeDeletions.length);
   for (const compare of compares) holds(reads, compare);
   for (const { key, rangeEnd } of rangeDeletions) reads.count(keyRange(key, rangeEnd), NEWEST);
-  return reads.isExceeded ? ETCD_ERRORS.readsTooMuch : null;
+  return reads.isExceeded ? ETCD_ERRORS.readLimitExceeded : null;
 }
 
 function workOf(txn: TxnRequest, work: Work = { compares: [], rangeDeletions: [], puts: 0 }): Work {

@@ -10,7 +10,7 @@ import { BlockMemory } from "../../base/block-memory.ts";
 import type { Revision } from "../../base/ids.ts";
 import { type RangeRequest, RangeResponse, type ResponseHeader, SortTarget } from "../../proto/gen/etcdserverpb.ts";
 import type { EtcdError } from "../errors.ts";
-import { SLICE, SLICE_NAMES, type StoredKeyValue } from "../model.ts";
+import { COUNT_SLICE_KEYS, READ_SLICE, type StoredKeyValue } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import { NEWEST, type SliceOptions, type StoreView } from "../mvcc/store.ts";
 import { EncodedRange, isPassedOn } from "./encoded-range.ts";
@@ -142,7 +142,7 @@ class LargeRange {
     let from: string | null = first;
     let read = 0;
     while (from !== null && read < limit) {
-      const slice = { ...SLICE, at: this.#at, limit: Math.min(SLICE.limit, limit - read), keysOnly };
+      const slice = { ...READ_SLICE, at: this.#at, limit: Math.min(READ_SLICE.limit, limit - read), keysOnly };
       const { keys, next, ready }: Taken = readSlice({ from, to }, slice);
       if ((await ready) === false) return null;
       read += keys;
@@ -157,7 +157,7 @@ class LargeRange {
     let total = 0;
     let from: string | null = first;
     while (from !== null) {
-      const { count, next } = this.#view.countSome({ from, to }, this.#at, SLICE_NAMES);
+      const { count, next } = this.#view.countSome({ from, to }, this.#at, COUNT_SLICE_KEYS);
       total += count;
       from = next;
       if (from !== null && !(await this.#pause())) return null;
@@ -173,7 +173,7 @@ class LargeRange {
 function sliceOf(kvs: readonly StoredKeyValue[], start: number): readonly StoredKeyValue[] {
   let bytes = 0;
   let end = start;
-  for (; end < kvs.length && end - start < SLICE.limit && bytes < SLICE.maxBytes; end++)
+  for (; end < kvs.length && end - start < READ_SLICE.limit && bytes < READ_SLICE.maxBytes; end++)
     bytes += (kvs[end] as StoredKeyValue).value.length;
   return kvs.slice(start, end);
 }

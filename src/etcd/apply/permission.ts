@@ -12,7 +12,7 @@ import type {
 import type { Users } from "../auth/users.ts";
 import type { EtcdError } from "../errors.ts";
 import type { LeasesView } from "../lease/leases.ts";
-import { type Caller, NOBODY } from "../model.ts";
+import { ANONYMOUS, type Caller } from "../model.ts";
 import { keyRange } from "../mvcc/key.ts";
 
 export interface Guarded {
@@ -27,7 +27,7 @@ interface Keys {
 
 export function refuseCommand(guarded: Guarded, command: InternalRaftRequest): EtcdError | null {
   if (!guarded.users.isEnabled) return null;
-  const caller = command.header ?? NOBODY;
+  const caller = command.header ?? ANONYMOUS;
   if (command.put !== null) return refusePut(guarded, caller, command.put, new Set());
   if (command.deleteRange !== null) return refuseDeleteRange(guarded, caller, command.deleteRange);
   if (command.txn !== null) return refuseTxn(guarded, caller, command.txn);

@@ -9,7 +9,7 @@
 import type { Revision } from "../../base/ids.ts";
 import type { RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import { SLICE_NAMES } from "../model.ts";
+import { COUNT_SLICE_KEYS } from "../model.ts";
 import { keyName, keyRange } from "../mvcc/key.ts";
 import type { StoreView } from "../mvcc/store.ts";
 import { EncodedRange } from "./encoded-range.ts";
@@ -112,7 +112,7 @@ export class RangeStream implements RangeChunks {
     this.#rest ??= { from: start, count: 0 };
     const rest = this.#rest;
     if (rest.from !== null) {
-      const { count, next } = this.#view.countSome({ from: rest.from, to }, this.#at, SLICE_NAMES);
+      const { count, next } = this.#view.countSome({ from: rest.from, to }, this.#at, COUNT_SLICE_KEYS);
       rest.count += count;
       rest.from = next;
     }

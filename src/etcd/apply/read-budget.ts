@@ -5,7 +5,7 @@
  */
 import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
-import { HELD_BYTES, type StoredKeyValue } from "../model.ts";
+import { KV_OVERHEAD_BYTES, type StoredKeyValue } from "../model.ts";
 import type { KeyRange } from "../mvcc/key.ts";
 import { NEWEST, type RangeOptions, type RangeResult, type StoreView } from "../mvcc/store.ts";
 import { copyOf, type RangeSource } from "./range.ts";
@@ -47,7 +47,7 @@ export class ReadBudget implements RangeSource {
 
   /** Charges a key-value that goes into the response. */
   keep(kv: KeyValue): void {
-    if (!this.isExceeded) this.#spentBytes += HELD_BYTES + sizeOf(kv);
+    if (!this.isExceeded) this.#spentBytes += KV_OVERHEAD_BYTES + sizeOf(kv);
   }
 
   /** Charges passing over so many keys in the index. */
@@ -71,7 +71,7 @@ export class ReadBudget implements RangeSource {
   range(range: KeyRange, { at, limit, keysOnly = false }: RangeOptions): RangeResult {
     const count = this.count(range, at);
     const wanted = limit > 0 ? Math.min(limit, count) : count;
-    if (!this.isExceeded) this.#spentBytes += wanted * HELD_BYTES;
+    if (!this.isExceeded) this.#spentBytes += wanted * KV_OVERHEAD_BYTES;
     const kvs: StoredKeyValue[] = [];
     this.#scan(range, { at, limit: wanted, keysOnly }, (kv) => kvs.push(keysOnly ? kv : copyOf(kv)));
     return { kvs, count };

@@ -61,7 +61,7 @@ export function answerTxn(
   const reads = new ReadBudget(store, readMaxBytes);
   const path = choosePath(reads, request);
   const result = checkPath(store, () => false, path) ?? respond(store, path, makeHeader, reads);
-  return reads.isExceeded ? ETCD_ERRORS.readsTooMuch : result;
+  return reads.isExceeded ? ETCD_ERRORS.readLimitExceeded : result;
 }
 
 function respond(store: MvccStore, path: Path, makeHeader: MakeHeader, reads: ReadBudget): TxnResponse {

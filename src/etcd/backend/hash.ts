@@ -1,7 +1,7 @@
 /** etcd's Hash: CRC-32C over every bucket's name, keys and values. Only backends that hold the same have the same. */
 import { bytesAfter } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
-import { SLICE } from "../model.ts";
+import { READ_SLICE } from "../model.ts";
 import { BUCKETS, type BucketReader } from "./backend.ts";
 
 /** In slices, with `pause` between: what is written meanwhile may be in it or not. Null when `pause` has said false: the state is gone. */
@@ -11,7 +11,7 @@ export async function hashBuckets(reader: BucketReader, pause: () => Promise<boo
     hash = crc32c(Buffer.from(bucket), hash);
     let from: Uint8Array = new Uint8Array(0);
     for (;;) {
-      const last = reader.scan(bucket, { from, ...SLICE }, (key, value) => {
+      const last = reader.scan(bucket, { from, ...READ_SLICE }, (key, value) => {
         hash = crc32c(value, crc32c(key, hash));
       });
       if (last === null) break;

@@ -5,7 +5,7 @@ import { crc32c } from "../../base/crc32c.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { AUTH_BUCKETS, authRange, NAME_MAX_BYTES } from "../auth/buckets.ts";
 import { BUCKETS, type Bucket, type BucketReader, type Change, type KeyValue as Row } from "../backend/backend.ts";
-import { SLICE } from "../model.ts";
+import { READ_SLICE } from "../model.ts";
 import { isRevisionKey, isTombstoneKey, mainOf } from "../mvcc/revision-key.ts";
 import { COMPACTION_ROWS, SAME_BUCKETS } from "./schema.ts";
 
@@ -38,7 +38,7 @@ export function contentsOfStore(reader: BucketReader): Contents {
     buckets: async () => BUCKETS,
     async *rows(bucket) {
       for (let from: Uint8Array = new Uint8Array(0); ; ) {
-        const rows = reader.range(bucket as Bucket, { from, ...SLICE });
+        const rows = reader.range(bucket as Bucket, { from, ...READ_SLICE });
         const last = rows.at(-1);
         if (last === undefined) return;
         yield rows;

@@ -3,7 +3,7 @@ import { bytesAfter } from "../../base/bytes.ts";
 import { AUTH_BUCKETS, authRange } from "../auth/buckets.ts";
 import type { BackendView, Bucket, Range } from "../backend/backend.ts";
 import { type BoltBucket, type BoltFile, type BoltRow, boltFileOf } from "../bolt/write.ts";
-import { SLICE } from "../model.ts";
+import { READ_SLICE } from "../model.ts";
 import { mainOf, revisionKey } from "../mvcc/revision-key.ts";
 import { COMPACTION_ROWS } from "./schema.ts";
 
@@ -66,7 +66,7 @@ async function* slicesOf(
   pause: Pause,
 ): AsyncGenerator<readonly BoltRow[]> {
   for (let { from = NO_BYTES } = range; ; ) {
-    const bounds = { ...range, from, ...SLICE };
+    const bounds = { ...range, from, ...READ_SLICE };
     const seen: BoltRow[] = [];
     if (sizesOnly) view.scan(bucket, bounds, (key, value) => seen.push({ key, value }));
     const rows = sizesOnly ? seen : view.range(bucket, bounds);

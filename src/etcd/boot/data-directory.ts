@@ -9,10 +9,10 @@ import type { Trace } from "../../env/trace.ts";
 import { BackendError } from "../backend/backend.ts";
 import { openLmdbBackend, verifyLmdbFile } from "../backend/lmdb.ts";
 import type { Config } from "../config/config.ts";
-import { standAlone } from "../member/force-new-cluster.ts";
+import { forceNewCluster } from "../member/force-new-cluster.ts";
 import { openStorage, SNAPSHOT_DIRECTORY, type Storage, type StorageOptions } from "../member/storage.ts";
 import type { ClusterMember, Identity } from "../model.ts";
-import type { Wraps } from "../service/mutation-hooks.ts";
+import type { MutationHooks } from "../service/mutation-hooks.ts";
 import { readIdentity, WalError } from "../wal/segment.ts";
 import { isDispensable } from "../wal/snapshot-files.ts";
 import { takeStartNumber } from "../wal/start-number.ts";
@@ -88,7 +88,7 @@ export async function openData(
   config: Config,
   events: DataEvents,
   trace: Trace,
-  { disk: wrap = (disk) => disk, backend }: Pick<Wraps, "disk" | "backend"> = {},
+  { disk: wrap = (disk) => disk, backend }: Pick<MutationHooks, "disk" | "backend"> = {},
 ): Promise<Data> {
   const folder = join(config.dataDir, MEMBER_FOLDER);
   const disk = timedDisk(wrap(await memberDisk(config)), (seconds) => events.synced(seconds));
@@ -100,7 +100,7 @@ export async function openData(
     const options: StorageOptions = {
       disk,
       identity,
-      founding: isJoining ? null : founding,
+      bootstrap: isJoining ? null : founding,
       clock: nodeClock,
       openBackend: async (name) => {
         // LMDB maps a file that it has just made: without room for that the system ends the process.
@@ -152,7 +152,7 @@ export function disksOf(config: Config): readonly string[] {
 /** The same storage, of a member that is alone from now on. */
 async function leaveOthers(storage: Storage, options: StorageOptions, trace: Trace): Promise<Storage> {
   const { member } = options.identity;
-  const others = await standAlone(storage, member);
+  const others = await forceNewCluster(storage, member);
   if (others === null)
     throw new EnvironmentError(`--force-new-cluster: member ${hex(member)} does not belong to the cluster of its data`);
   if (others.length === 0) return storage;

@@ -9,7 +9,7 @@ import type { Disk } from "../../env/disk.ts";
 import { Users } from "../auth/users.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { SCHEDULED_COMPACTION } from "../backup/schema.ts";
-import { EMPTY_STATE, FOUNDED, UNKNOWN_STATE } from "../cluster/bootstrap.ts";
+import { BOOTSTRAP_ENTRY, EMPTY_STATE, UNKNOWN_STATE } from "../cluster/bootstrap.ts";
 import { mainOf, revisionKey } from "../mvcc/revision-key.ts";
 import { replaceFile } from "../wal/replace-file.ts";
 import { WalError } from "../wal/segment.ts";
@@ -41,7 +41,7 @@ export async function recordJoining(disk: Disk, state: string): Promise<void> {
 
 /** The member's initial state. It is recorded while the store still holds it, which also covers restores by earlier releases. */
 export async function settleInitialState(disk: Disk, store: WriteBuffer): Promise<string> {
-  if (store.appliedIndex !== FOUNDED.index) return (await readInitialState(disk)).state;
+  if (store.appliedIndex !== BOOTSTRAP_ENTRY.index) return (await readInitialState(disk)).state;
   const users = new Users(null);
   users.load(store);
   const state = describeState(newestRevision(store), users.revision);

@@ -5,17 +5,17 @@
 import { hex } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { SILENT } from "../../env/trace.ts";
-import { foundingOf } from "../cluster/bootstrap.ts";
+import { bootstrapStateOf } from "../cluster/bootstrap.ts";
 import { clusterIdOf, memberIdOf } from "../cluster/ids.ts";
-import { clusterToJoin, joinCluster, whyNotFound } from "../cluster/joining.ts";
-import { foundingMember } from "../cluster/members.ts";
+import { clusterToJoin, joinCluster, whyNotBootstrap } from "../cluster/joining.ts";
+import { initialMember } from "../cluster/members.ts";
 import { type ClusterConfig, checkInitialCluster } from "../config/cluster.ts";
 import type { Config } from "../config/config.ts";
 import { addressesOf } from "../config/dialling.ts";
 import type { Url } from "../config/url.ts";
-import type { Founding } from "../member/storage.ts";
+import type { BootstrapState } from "../member/storage.ts";
 import type { ClusterMember, Identity } from "../model.ts";
-import { askForDescription, type Description } from "../peer/describe.ts";
+import { type Description, fetchDescription } from "../peer/describe.ts";
 import { EnvironmentError } from "./environment.ts";
 import { networkOf } from "./network.ts";
 
@@ -24,7 +24,7 @@ export interface Origin {
   /** Whom it is told of; its log knows better. */
   readonly members: readonly ClusterMember[];
   /** Null: it founds nothing. */
-  readonly founding: Founding | null;
+  readonly founding: BootstrapState | null;
   /** Set when an initial member joins instead: the cluster's initial state, as a peer has described it. */
   readonly joins?: string;
 }
@@ -45,7 +45,7 @@ export async function originOf(config: Config, log: Identity | null): Promise<Or
   const members = foundersOf(config);
   const running = log === null ? clusterToJoin(await checkNeverRun(config, founder)) : null;
   if (running !== null) return { identity: founder, members, founding: null, joins: running.initialState };
-  return { identity: founder, members, founding: foundingOf(members) };
+  return { identity: founder, members, founding: bootstrapStateOf(members) };
 }
 
 /** Whom a member is to be told of that joined, and was ended before anything had come from the leader. */
@@ -78,7 +78,7 @@ async function join(config: Config): Promise<Origin> {
 async function checkNeverRun(config: Config, { cluster, member }: Identity): Promise<readonly Description[]> {
   const descriptions = (await describeAll(config, FOUNDING_ASK_MS)).filter((each) => each.cluster === cluster);
   for (const description of descriptions) {
-    const reason = whyNotFound(member, description);
+    const reason = whyNotBootstrap(member, description);
     if (reason !== null) throw new EnvironmentError(reason);
   }
   return descriptions;
@@ -90,7 +90,7 @@ async function describeAll(config: Config, timeoutMs: number): Promise<readonly 
   const { initialCluster, initialClusterToken, name } = config;
   const others = [...initialCluster].filter(([other]) => other !== name).map(([, urls]) => textsOf(urls));
   const addresses = others.flatMap((urls) => addressesOf(config, memberIdOf(urls, initialClusterToken), urls));
-  const answers = await Promise.all(addresses.map((address) => askForDescription(world, address, timeoutMs)));
+  const answers = await Promise.all(addresses.map((address) => fetchDescription(world, address, timeoutMs)));
   return answers.filter((answer) => answer !== null);
 }
 
@@ -103,7 +103,7 @@ export function foundersIdentity(config: ClusterConfig): Identity {
 
 export function foundersOf(config: ClusterConfig): readonly ClusterMember[] {
   return [...config.initialCluster.values()].map((urls) =>
-    foundingMember(memberIdOf(textsOf(urls), config.initialClusterToken), textsOf(urls)),
+    initialMember(memberIdOf(textsOf(urls), config.initialClusterToken), textsOf(urls)),
   );
 }
 

@@ -15,8 +15,8 @@ export function memberIdOf(peerUrls: readonly string[], token: string): MemberId
  * The id of a member added at `wallMs`, by the same rule: no token, but whole seconds since 1970, and other than in etcd the member
  * that was asked. So who asks two members for the same is told which of them did it.
  */
-export function addedMemberIdOf(peerUrls: readonly string[], wallMs: number, asked: MemberId): MemberId {
-  return memberIdOf(peerUrls, `${Math.floor(wallMs / 1000)} ${hex(asked)}`);
+export function addedMemberIdOf(peerUrls: readonly string[], wallMs: number, proposer: MemberId): MemberId {
+  return memberIdOf(peerUrls, `${Math.floor(wallMs / 1000)} ${hex(proposer)}`);
 }
 
 /** The cluster's id by etcd's rule: the first 8 bytes of SHA-1 over its founders' ids, sorted, 8 bytes big-endian each. */

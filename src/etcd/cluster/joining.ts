@@ -11,7 +11,7 @@ export interface ClusterDescription {
   readonly members: readonly ClusterMember[];
 }
 
-export type Joining =
+export type JoinResult =
   | { readonly kind: "joins"; readonly identity: Identity; readonly members: readonly ClusterMember[] }
   | { readonly kind: "refused"; readonly reason: string };
 
@@ -21,17 +21,19 @@ export type Joining =
  */
 export function joinCluster(
   name: string,
-  named: ReadonlyMap<string, readonly string[]>,
+  initialCluster: ReadonlyMap<string, readonly string[]>,
   { cluster, members }: ClusterDescription,
-): Joining {
-  const refused = (reason: string): Joining => ({ kind: "refused", reason: `error validating peerURLs: ${reason}` });
-  if (members.length !== named.size)
-    return refused(`member count is unequal: the cluster has ${members.length}, --initial-cluster names ${named.size}`);
+): JoinResult {
+  const refused = (reason: string): JoinResult => ({ kind: "refused", reason: `error validating peerURLs: ${reason}` });
+  if (members.length !== initialCluster.size)
+    return refused(
+      `member count is unequal: the cluster has ${members.length}, --initial-cluster names ${initialCluster.size}`,
+    );
   for (const { id, peerUrls } of members) {
-    if (![...named.values()].some((urls) => isSame(urls, peerUrls)))
+    if (![...initialCluster.values()].some((urls) => isSame(urls, peerUrls)))
       return refused(`PeerURLs: no match found for existing member (${hex(id)}, [${peerUrls.join(" ")}])`);
   }
-  const own = memberAt(members, named.get(name) ?? []);
+  const own = memberAt(members, initialCluster.get(name) ?? []);
   if (own === null) return refused(`unmatched member while checking PeerURLs: --initial-cluster repeats URLs`);
   const bootstrapped = whyBootstrapped(own);
   if (bootstrapped !== null) return { kind: "refused", reason: bootstrapped };
@@ -39,7 +41,7 @@ export function joinCluster(
 }
 
 /** A founder without data that the cluster knows to have run; null when it may begin. */
-export function whyNotFound(member: MemberId, { members }: ClusterDescription): string | null {
+export function whyNotBootstrap(member: MemberId, { members }: ClusterDescription): string | null {
   const own = members.find(({ id }) => id === member);
   return own === undefined ? null : whyBootstrapped(own);
 }
@@ -48,12 +50,12 @@ export function whyNotFound(member: MemberId, { members }: ClusterDescription): 
  * The answer that keeps an initial member without data from creating an empty store; null: none does. The cluster was restored
  * from a backup, or it is running and no member can tell. The member then joins, and gets the state as a snapshot.
  */
-export function clusterToJoin<Answer extends ClusterDescription & { readonly initialState: string }>(
-  answers: readonly Answer[],
-): Answer | null {
-  const known = answers.filter(({ initialState }) => initialState !== UNKNOWN_STATE);
+export function clusterToJoin<Description extends ClusterDescription & { readonly initialState: string }>(
+  descriptions: readonly Description[],
+): Description | null {
+  const known = descriptions.filter(({ initialState }) => initialState !== UNKNOWN_STATE);
   if (known.length > 0) return known.find(({ initialState }) => initialState !== EMPTY_STATE) ?? null;
-  return answers.find(({ members }) => members.some(({ name }) => name !== "")) ?? null;
+  return descriptions.find(({ members }) => members.some(({ name }) => name !== "")) ?? null;
 }
 
 function whyBootstrapped({ id, name }: ClusterMember): string | null {

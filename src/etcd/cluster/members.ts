@@ -28,13 +28,13 @@ export interface MembersStorage extends Pick<BucketReader, "range"> {
 }
 
 /** A founder before it has published itself. */
-export function foundingMember(id: MemberId, peerUrls: readonly string[]): ClusterMember {
+export function initialMember(id: MemberId, peerUrls: readonly string[]): ClusterMember {
   return { id, name: "", peerUrls, clientUrls: [], isLearner: false };
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 /** Its row in `meta`: the target, or nothing. */
-const DOWNGRADE = Buffer.from("downgrade");
+const DOWNGRADE_KEY = Buffer.from("downgrade");
 
 export class ClusterMembers implements MembersView {
   readonly identity: Identity;
@@ -46,10 +46,10 @@ export class ClusterMembers implements MembersView {
   #sorted: readonly ClusterMember[] | null = null;
 
   /** `told`: whom the flags or the cluster name, for as long as the log has said nothing. Never written. */
-  constructor(identity: Identity, told: readonly ClusterMember[]) {
+  constructor(identity: Identity, initial: readonly ClusterMember[]) {
     this.identity = identity;
-    this.#members = new Map(told.map((member) => [member.id, member]));
-    assert(this.#members.size === told.length, "members have different ids", { count: told.length });
+    this.#members = new Map(initial.map((member) => [member.id, member]));
+    assert(this.#members.size === initial.length, "members have different ids", { count: initial.length });
   }
 
   /** What is kept there is the state from now on, unless nothing is; changes are written to it. Also after an installed snapshot. */
@@ -62,7 +62,10 @@ export class ClusterMembers implements MembersView {
       else members.set(id, decodeMember(value));
     }
     this.#storage = storage;
-    const [downgrade] = storage.range("meta", { from: DOWNGRADE, to: Buffer.concat([DOWNGRADE, Buffer.of(0)]) });
+    const [downgrade] = storage.range("meta", {
+      from: DOWNGRADE_KEY,
+      to: Buffer.concat([DOWNGRADE_KEY, Buffer.of(0)]),
+    });
     this.downgradeTarget = Buffer.from(downgrade?.value ?? []).toString() || null;
     if (members.size === 0) return;
     this.#members = members;
@@ -87,7 +90,7 @@ export class ClusterMembers implements MembersView {
    * A config entry is applied: what it changed, null when nothing. `context` is the encoded membershippb.Member of the one that
    * it adds, or, when it leaves the configuration as it is, whose peer URLs it updates; otherwise of no meaning.
    */
-  configured({ voters, learners }: Configuration, context: Uint8Array): Change | null {
+  applyConfigEntry({ voters, learners }: Configuration, context: Uint8Array): Change | null {
     const changes: Change[] = [];
     for (const id of [...voters, ...learners]) {
       const isLearner = learners.includes(id);
@@ -108,7 +111,7 @@ export class ClusterMembers implements MembersView {
       changes.push({ kind: "remove", member: id });
     }
     assert(changes.length <= 1, "an entry changes one member", { changes: changes.length });
-    return changes[0] ?? this.#updated(context);
+    return changes[0] ?? this.#updatePeerUrls(context);
   }
 
   /** What a member said of itself through the log. False, and no change: there is no such member. */
@@ -120,10 +123,10 @@ export class ClusterMembers implements MembersView {
 
   setDowngrade(target: string | null): void {
     this.downgradeTarget = target;
-    this.#storage?.put("meta", DOWNGRADE, Buffer.from(target ?? ""));
+    this.#storage?.put("meta", DOWNGRADE_KEY, Buffer.from(target ?? ""));
   }
 
-  #updated(context: Uint8Array): Change | null {
+  #updatePeerUrls(context: Uint8Array): Change | null {
     if (context.length === 0) return null;
     const { id, peerUrls } = decodeMember(context);
     const member = this.#members.get(id);
@@ -143,7 +146,7 @@ export class ClusterMembers implements MembersView {
     this.#members.delete(id);
     this.#removed.add(id);
     this.#sorted = null;
-    this.#storage?.put("members", memberKey(id), NOTHING);
+    this.#storage?.put("members", memberKey(id), EMPTY);
   }
 }
 

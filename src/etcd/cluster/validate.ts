@@ -28,7 +28,7 @@ function isPeerUrl(text: string): boolean {
 }
 
 /** Adding would clash with what is there, or be a learner too many: they cost the leader like voters do, and promise nothing. */
-export function addRefusal(view: MembersView, member: ClusterMember, learnersMax: number): EtcdError | null {
+export function validateAdd(view: MembersView, member: ClusterMember, learnersMax: number): EtcdError | null {
   const members = view.list();
   if (view.removed.has(member.id)) return ETCD_ERRORS.memberNotFound;
   if (view.get(member.id) !== null) return ETCD_ERRORS.memberExists;
@@ -36,17 +36,17 @@ export function addRefusal(view: MembersView, member: ClusterMember, learnersMax
   return member.isLearner && isFullOfLearners(members, learnersMax) ? ETCD_ERRORS.tooManyLearners : null;
 }
 
-export function removeRefusal(view: MembersView, id: MemberId): EtcdError | null {
+export function validateRemove(view: MembersView, id: MemberId): EtcdError | null {
   return view.get(id) === null ? ETCD_ERRORS.memberNotFound : null;
 }
 
-export function promoteRefusal(view: MembersView, id: MemberId): EtcdError | null {
+export function validatePromote(view: MembersView, id: MemberId): EtcdError | null {
   const member = view.get(id);
   if (member === null) return ETCD_ERRORS.memberNotFound;
   return member.isLearner ? null : ETCD_ERRORS.memberNotLearner;
 }
 
-export function updateRefusal(view: MembersView, id: MemberId, peerUrls: readonly string[]): EtcdError | null {
+export function validateUpdate(view: MembersView, id: MemberId, peerUrls: readonly string[]): EtcdError | null {
   if (view.get(id) === null) return ETCD_ERRORS.memberNotFound;
   return sharesUrl(view.list(), id, peerUrls) ? ETCD_ERRORS.peerUrlExists : null;
 }
@@ -55,7 +55,7 @@ export function updateRefusal(view: MembersView, id: MemberId, peerUrls: readonl
  * What was allowed where it was asked for may clash with what came through other members meanwhile. etcd finds out when it applies a
  * change; here raft heeds it as soon as it is appended, so the leader looks once more before that. `context`: the entry's.
  */
-export function clash(
+export function findConflict(
   view: MembersView,
   { kind, member }: Change,
   context: Uint8Array,
@@ -78,7 +78,7 @@ function sharesUrl(members: readonly ClusterMember[], id: MemberId, peerUrls: re
 // ---------------------------------------------------------------------------------------- etcd's --strict-reconfig-check
 
 /** An addition must not endanger the quorum: enough have started, and enough are connected with the new one down. */
-export function strictAddRefusal(
+export function strictCheckAdd(
   view: MembersView,
   isLearner: boolean,
   nowMs: number,
@@ -89,12 +89,12 @@ export function strictAddRefusal(
   const size = voters.length + 1;
   // From one member to two is how a single one is repaired.
   if (!isLearner && started < quorumOf(size) && !(started === 1 && size === 2)) return ETCD_ERRORS.notEnoughStarted;
-  const connected = healthy(voters, nowMs, connectedSince);
+  const connected = countHealthy(voters, nowMs, connectedSince);
   // A single member has a quorum by itself, but it will not have one together with the new.
   return voters.length > 1 && connected < quorumOf(size) ? ETCD_ERRORS.unhealthy : null;
 }
 
-export function strictRemoveRefusal(
+export function strictCheckRemove(
   view: MembersView,
   id: MemberId,
   nowMs: number,
@@ -106,11 +106,11 @@ export function strictRemoveRefusal(
   if (rest.length === 0 || rest.filter(isStarted).length < quorumOf(rest.length)) return ETCD_ERRORS.notEnoughStarted;
   // Who is down is no part of the quorum that works.
   if (connectedSince(id) === null) return null;
-  return healthy(voters, nowMs, connectedSince) - 1 < quorumOf(voters.length - 1) ? ETCD_ERRORS.unhealthy : null;
+  return countHealthy(voters, nowMs, connectedSince) - 1 < quorumOf(voters.length - 1) ? ETCD_ERRORS.unhealthy : null;
 }
 
 /** The learner counts as started: it has caught up. */
-export function strictPromoteRefusal(view: MembersView): EtcdError | null {
+export function strictCheckPromote(view: MembersView): EtcdError | null {
   const voters = votersOf(view);
   const started = voters.filter(isStarted).length + 1;
   return started < quorumOf(voters.length + 1) ? ETCD_ERRORS.notEnoughStarted : null;
@@ -128,7 +128,7 @@ function quorumOf(size: number): number {
   return Math.floor(size / 2) + 1;
 }
 
-function healthy(members: readonly ClusterMember[], nowMs: number, connectedSince: ConnectedSinceMs): number {
+function countHealthy(members: readonly ClusterMember[], nowMs: number, connectedSince: ConnectedSinceMs): number {
   return members.filter(({ id }) => {
     const sinceMs = connectedSince(id);
     return sinceMs !== null && sinceMs <= nowMs - HEALTH_INTERVAL_MS;

@@ -1,10 +1,10 @@
 /** Ids, each with the moment it is due, the earliest first: a binary heap that knows where each id is, so that a moment can change. */
 import { assert } from "../../base/assert.ts";
 
-export class DueQueue {
+export class ExpiryQueue {
   readonly #ids: bigint[] = [];
   readonly #atMs: number[] = [];
-  readonly #placeOf = new Map<bigint, number>();
+  readonly #positionOf = new Map<bigint, number>();
 
   get size(): number {
     return this.#ids.length;
@@ -12,24 +12,24 @@ export class DueQueue {
 
   /** Puts an id in, or changes when it is due. */
   set(id: bigint, atMs: number): void {
-    const place = this.#placeOf.get(id) ?? this.#ids.length;
-    const before = this.#atMs[place] ?? Number.POSITIVE_INFINITY;
-    this.#put(place, id, atMs);
-    if (atMs <= before) this.#rise(place);
-    else this.#sink(place);
+    const position = this.#positionOf.get(id) ?? this.#ids.length;
+    const before = this.#atMs[position] ?? Number.POSITIVE_INFINITY;
+    this.#put(position, id, atMs);
+    if (atMs <= before) this.#siftUp(position);
+    else this.#siftDown(position);
   }
 
   delete(id: bigint): void {
-    const place = this.#placeOf.get(id);
-    if (place === undefined) return;
-    this.#placeOf.delete(id);
+    const position = this.#positionOf.get(id);
+    if (position === undefined) return;
+    this.#positionOf.delete(id);
     const last = this.#ids.length - 1;
     const lastId = this.#ids.pop() as bigint;
     const lastAtMs = this.#atMs.pop() as number;
-    if (place === last) return;
-    this.#put(place, lastId, lastAtMs);
-    this.#rise(place);
-    this.#sink(this.#placeOf.get(lastId) as number);
+    if (position === last) return;
+    this.#put(position, lastId, lastAtMs);
+    this.#siftUp(position);
+    this.#siftDown(this.#positionOf.get(lastId) as number);
   }
 
   /** Takes out those that are due, at most `limit`, the earliest first. */
@@ -43,29 +43,29 @@ export class DueQueue {
     return taken;
   }
 
-  #put(place: number, id: bigint, atMs: number): void {
-    this.#ids[place] = id;
-    this.#atMs[place] = atMs;
-    this.#placeOf.set(id, place);
+  #put(position: number, id: bigint, atMs: number): void {
+    this.#ids[position] = id;
+    this.#atMs[position] = atMs;
+    this.#positionOf.set(id, position);
   }
 
-  #rise(start: number): void {
-    for (let place = start; place > 0; ) {
-      const parent = (place - 1) >> 1;
-      if ((this.#atMs[parent] as number) <= (this.#atMs[place] as number)) return;
-      this.#swap(parent, place);
-      place = parent;
+  #siftUp(start: number): void {
+    for (let position = start; position > 0; ) {
+      const parent = (position - 1) >> 1;
+      if ((this.#atMs[parent] as number) <= (this.#atMs[position] as number)) return;
+      this.#swap(parent, position);
+      position = parent;
     }
   }
 
-  #sink(start: number): void {
-    for (let place = start; ; ) {
-      let least = place;
-      for (const child of [2 * place + 1, 2 * place + 2])
+  #siftDown(start: number): void {
+    for (let position = start; ; ) {
+      let least = position;
+      for (const child of [2 * position + 1, 2 * position + 2])
         if (child < this.#ids.length && (this.#atMs[child] as number) < (this.#atMs[least] as number)) least = child;
-      if (least === place) return;
-      this.#swap(least, place);
-      place = least;
+      if (least === position) return;
+      this.#swap(least, position);
+      position = least;
     }
   }
 

@@ -3,7 +3,7 @@
  * it knows ends with it, and the next leader begins anew from the leases' state. Time is an argument, monotonic milliseconds.
  */
 import type { Term } from "../../base/ids.ts";
-import { DueQueue } from "./expiry-queue.ts";
+import { ExpiryQueue } from "./expiry-queue.ts";
 import type { Lease, LeasesView } from "./leases.ts";
 
 /** A revocation that was not applied by then is tried again. */
@@ -14,7 +14,7 @@ export const CHECKPOINT_SECONDS = 300;
 const SPREAD_ABOVE = 1_000;
 const SPREAD_PER_SECOND = 750;
 
-export class Tenure {
+export class LeaseExpiry {
   readonly term: Term;
   /** Revocations proposed and not applied yet. */
   readonly revoking: Set<bigint> = new Set();
@@ -23,8 +23,8 @@ export class Tenure {
   readonly #checkpointSeconds: number;
   readonly #deadlines = new Map<bigint, number>();
   /** When to look at a lease whose time may be up. */
-  readonly #ends = new DueQueue();
-  readonly #checkpoints = new DueQueue();
+  readonly #expiries = new ExpiryQueue();
+  readonly #checkpoints = new ExpiryQueue();
   /** Number of the last checkpoint proposed for a lease that was not taken back since. */
   readonly #proposed = new Map<bigint, number>();
   #proposals = 0;
@@ -50,29 +50,29 @@ export class Tenure {
   begin(nowMs: number): void {
     this.#hasBegun = true;
     this.#inheritedMs = nowMs + this.#electionMs;
-    const leases = [...this.#leases.list()].sort((a, b) => recorded(a) - recorded(b));
+    const leases = [...this.#leases.list()].sort((a, b) => persistedTtlSeconds(a) - persistedTtlSeconds(b));
     const gapMs = leases.length > SPREAD_ABOVE ? 1000 / SPREAD_PER_SECOND : 0;
     let lastMs = Number.NEGATIVE_INFINITY;
     for (const lease of leases) {
-      lastMs = Math.max(nowMs + recorded(lease) * 1000 + this.#electionMs, lastMs + gapMs);
-      this.#set(lease, lastMs);
+      lastMs = Math.max(nowMs + persistedTtlSeconds(lease) * 1000 + this.#electionMs, lastMs + gapMs);
+      this.#setDeadline(lease, lastMs);
     }
   }
 
   // ------------------------------------------------------------------------------------------- as the leases' state changes
 
   granted(lease: Lease, nowMs: number): void {
-    if (this.#hasBegun) this.#set(lease, nowMs + lease.ttlSeconds * 1000);
+    if (this.#hasBegun) this.#setDeadline(lease, nowMs + lease.ttlSeconds * 1000);
   }
 
   checkpointed(lease: Lease): void {
     const deadlineMs = this.#deadlines.get(lease.id);
-    if (deadlineMs !== undefined) this.#schedule(lease, deadlineMs);
+    if (deadlineMs !== undefined) this.#scheduleCheckpoint(lease, deadlineMs);
   }
 
   revoked(id: bigint): void {
     this.#deadlines.delete(id);
-    this.#ends.delete(id);
+    this.#expiries.delete(id);
     this.#checkpoints.delete(id);
     this.#proposed.delete(id);
   }
@@ -93,13 +93,13 @@ export class Tenure {
   renew(lease: Lease, nowMs: number): void {
     const ttlMs = lease.ttlSeconds * 1000;
     const inheritedMs = Math.min(this.#inheritedMs + ttlMs, this.#deadlines.get(lease.id) ?? nowMs);
-    this.#set(lease, Math.max(nowMs + ttlMs, inheritedMs));
+    this.#setDeadline(lease, Math.max(nowMs + ttlMs, inheritedMs));
   }
 
   /** Leases whose time is up. They come again after a while, unless they were renewed or revoked. */
   takeExpired(nowMs: number, limit: number): readonly bigint[] {
-    const expired = this.#ends.take(nowMs, limit);
-    for (const id of expired) this.#ends.set(id, nowMs + RETRY_MS);
+    const expired = this.#expiries.take(nowMs, limit);
+    for (const id of expired) this.#expiries.set(id, nowMs + RETRY_MS);
     return expired;
   }
 
@@ -125,7 +125,7 @@ export class Tenure {
     return this.#proposals;
   }
 
-  takenBack(id: bigint, checkpointsProposed: number): void {
+  checkpointCleared(id: bigint, checkpointsProposed: number): void {
     if ((this.#proposed.get(id) ?? 0) <= checkpointsProposed) this.#proposed.delete(id);
   }
 
@@ -134,14 +134,14 @@ export class Tenure {
     return [...this.#deadlines].sort(([, a], [, b]) => a - b).map(([id]) => id);
   }
 
-  #set(lease: Lease, deadlineMs: number): void {
+  #setDeadline(lease: Lease, deadlineMs: number): void {
     this.#deadlines.set(lease.id, deadlineMs);
-    this.#ends.set(lease.id, deadlineMs);
-    this.#schedule(lease, deadlineMs);
+    this.#expiries.set(lease.id, deadlineMs);
+    this.#scheduleCheckpoint(lease, deadlineMs);
   }
 
-  #schedule(lease: Lease, deadlineMs: number): void {
-    const seconds = recorded(lease);
+  #scheduleCheckpoint(lease: Lease, deadlineMs: number): void {
+    const seconds = persistedTtlSeconds(lease);
     if (seconds > this.#checkpointSeconds)
       this.#checkpoints.set(lease.id, deadlineMs - (seconds - this.#checkpointSeconds) * 1000);
     else this.#checkpoints.delete(lease.id);
@@ -149,6 +149,6 @@ export class Tenure {
 }
 
 /** What a new leader would give it. */
-function recorded({ ttlSeconds, remainingSeconds }: Lease): number {
+function persistedTtlSeconds({ ttlSeconds, remainingSeconds }: Lease): number {
   return remainingSeconds ?? ttlSeconds;
 }

@@ -11,7 +11,7 @@ import type { MessageCodec } from "../../proto/wire.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { Lessor } from "./lessor.ts";
 
-export interface AsksHost {
+export interface ForwarderHost {
   readonly self: MemberId;
   nowMs(): number;
   /** 0 when unknown. */
@@ -20,7 +20,7 @@ export interface AsksHost {
   request(to: MemberId, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null>;
 }
 
-export interface AsksLimits {
+export interface ForwarderLimits {
   /** How long a client's question may take. */
   readonly timeoutMs: number;
   /** How long a peer may take to answer one batch. */
@@ -30,7 +30,7 @@ export interface AsksLimits {
 /** What is left of a lease, in whole seconds, and the keys attached if they were asked for. */
 export type TimeLeft = Pick<Answer, "ttl" | "grantedTtl" | "keys">;
 
-interface Ask {
+interface PendingRequest {
   readonly question: Question;
   readonly deadlineMs: number;
   /** Null once it is over. */
@@ -39,14 +39,14 @@ interface Ask {
 
 interface Batch {
   readonly leader: MemberId;
-  readonly asks: readonly Ask[];
+  readonly requests: readonly PendingRequest[];
 }
 
 /** Requests that go to the leader one batch at a time. */
 class Lane {
   /** To be asked, and to be asked again with the next tick. */
-  next: Ask[] = [];
-  again: Ask[] = [];
+  queued: PendingRequest[] = [];
+  retries: PendingRequest[] = [];
   batch: Batch | null = null;
 }
 
@@ -55,17 +55,17 @@ const BATCH_MAX = 1_000;
 /** Fields per question that are decoded: twice what one has today. */
 const QUESTION_FIELDS = 8;
 
-export class Asks {
+export class LeaseForwarder {
   readonly #lessor: Lessor;
-  readonly #host: AsksHost;
-  readonly #limits: AsksLimits;
+  readonly #host: ForwarderHost;
+  readonly #limits: ForwarderLimits;
   /** All that are not over, in order of deadline. */
-  readonly #asks = new Set<Ask>();
+  readonly #pending = new Set<PendingRequest>();
   /** Requests for a lease's keys take the second lane: their answers may be large, and must not delay renewals. */
   readonly #lanes: readonly [Lane, Lane] = [new Lane(), new Lane()];
   #isStopped = false;
 
-  constructor(lessor: Lessor, host: AsksHost, limits: AsksLimits) {
+  constructor(lessor: Lessor, host: ForwarderHost, limits: ForwarderLimits) {
     this.#lessor = lessor;
     this.#host = host;
     this.#limits = limits;
@@ -73,26 +73,26 @@ export class Asks {
 
   /** Keeps a lease alive: the seconds it was granted for, from a moment after this call on; 0: there is no such lease. */
   async renew(id: bigint): Promise<number | EtcdError> {
-    const answer = await this.#ask({ id, renew: true, keys: false });
+    const answer = await this.#enqueue({ id, renew: true, keys: false });
     if ("code" in answer) return answer;
     return answer.kind === AnswerKind.ALIVE ? answer.grantedTtl : 0;
   }
 
   /** Null: there is no such lease. */
   async timeLeft(id: bigint, keys: boolean): Promise<TimeLeft | EtcdError | null> {
-    const answer = await this.#ask({ id, renew: false, keys });
+    const answer = await this.#enqueue({ id, renew: false, keys });
     return "code" in answer || answer.kind === AnswerKind.ALIVE ? answer : null;
   }
 
   /** A peer's batch: its answers, or null for what is none. */
-  async answer(request: Uint8Array): Promise<Uint8Array | null> {
-    const questions = decoded(Questions, request, QUESTION_FIELDS * BATCH_MAX)?.questions ?? null;
+  async handlePeerRequest(request: Uint8Array): Promise<Uint8Array | null> {
+    const questions = tryDecode(Questions, request, QUESTION_FIELDS * BATCH_MAX)?.questions ?? null;
     if (questions === null || questions.length > BATCH_MAX) return null;
-    return Answers.encode({ answers: await this.#lessor.decide(questions) });
+    return Answers.encode({ answers: await this.#lessor.handle(questions) });
   }
 
-  due(nowMs: number): void {
-    for (const ask of this.#asks) {
+  tick(nowMs: number): void {
+    for (const ask of this.#pending) {
       if (ask.deadlineMs > nowMs) break;
       this.#end(ask, this.#host.leader() === NO_MEMBER ? ETCD_ERRORS.noLeader : ETCD_ERRORS.timeout);
     }
@@ -104,68 +104,68 @@ export class Asks {
     if (batch !== null && batch.leader !== this.#host.leader()) {
       // It may never answer; if it does, what it says holds all the same.
       lane.batch = null;
-      lane.again.push(...batch.asks);
+      lane.retries.push(...batch.requests);
     }
     // Whose time was up is asked no more: a renewal that nobody waits for would still keep its lease.
-    lane.next = [...lane.again, ...lane.next].filter(({ settle }) => settle !== null);
-    lane.again = [];
-    this.#pump(lane);
+    lane.queued = [...lane.retries, ...lane.queued].filter(({ settle }) => settle !== null);
+    lane.retries = [];
+    this.#startBatch(lane);
   }
 
   /** Answers all there are and all that come with "server stopped". */
   stop(): void {
     this.#isStopped = true;
-    for (const ask of this.#asks) this.#end(ask, ETCD_ERRORS.stopped);
+    for (const ask of this.#pending) this.#end(ask, ETCD_ERRORS.stopped);
     for (const lane of this.#lanes) {
-      lane.next = [];
-      lane.again = [];
+      lane.queued = [];
+      lane.retries = [];
     }
   }
 
-  #ask(question: Question): Promise<Answer | EtcdError> {
+  #enqueue(question: Question): Promise<Answer | EtcdError> {
     if (this.#isStopped) return Promise.resolve(ETCD_ERRORS.stopped);
-    if (this.#asks.size >= WAITING_MAX) return Promise.resolve(ETCD_ERRORS.tooManyRequests);
+    if (this.#pending.size >= WAITING_MAX) return Promise.resolve(ETCD_ERRORS.tooManyRequests);
     return new Promise((settle) => {
-      const ask: Ask = { question, deadlineMs: this.#host.nowMs() + this.#limits.timeoutMs, settle };
-      this.#asks.add(ask);
+      const ask: PendingRequest = { question, deadlineMs: this.#host.nowMs() + this.#limits.timeoutMs, settle };
+      this.#pending.add(ask);
       const lane = this.#lanes[question.keys ? 1 : 0];
-      lane.next.push(ask);
-      this.#pump(lane);
+      lane.queued.push(ask);
+      this.#startBatch(lane);
     });
   }
 
-  #pump(lane: Lane): void {
+  #startBatch(lane: Lane): void {
     const leader = this.#host.leader();
-    if (lane.next.length === 0 || lane.batch !== null || leader === NO_MEMBER) return;
-    lane.batch = { leader, asks: lane.next.splice(0, BATCH_MAX) };
-    void this.#carryOut(lane, lane.batch);
+    if (lane.queued.length === 0 || lane.batch !== null || leader === NO_MEMBER) return;
+    lane.batch = { leader, requests: lane.queued.splice(0, BATCH_MAX) };
+    void this.#sendBatch(lane, lane.batch);
   }
 
-  async #carryOut(lane: Lane, batch: Batch): Promise<void> {
-    const { questions, positions } = questionsOf(batch.asks);
-    const answers = await this.#put(batch.leader, questions);
+  async #sendBatch(lane: Lane, batch: Batch): Promise<void> {
+    const { questions, positions } = questionsOf(batch.requests);
+    const answers = await this.#sendTo(batch.leader, questions);
     const isCurrent = lane.batch === batch;
     if (isCurrent) lane.batch = null;
-    for (const [i, ask] of batch.asks.entries()) {
+    for (const [i, ask] of batch.requests.entries()) {
       const answer = answers?.[positions[i] as number];
       if (answer !== undefined && answer.kind !== AnswerKind.AGAIN) this.#end(ask, answer);
-      else if (isCurrent && ask.settle !== null) lane.again.push(ask);
+      else if (isCurrent && ask.settle !== null) lane.retries.push(ask);
     }
-    if (isCurrent) this.#pump(lane);
+    if (isCurrent) this.#startBatch(lane);
   }
 
-  async #put(leader: MemberId, questions: readonly Question[]): Promise<readonly Answer[] | null> {
-    if (leader === this.#host.self) return this.#lessor.decide(questions);
+  async #sendTo(leader: MemberId, questions: readonly Question[]): Promise<readonly Answer[] | null> {
+    if (leader === this.#host.self) return this.#lessor.handle(questions);
     const reply = await this.#host.request(leader, Questions.encode({ questions }), this.#limits.peerTimeoutMs);
-    const answers = reply === null ? null : (decoded(Answers, reply, reply.length)?.answers ?? null);
+    const answers = reply === null ? null : (tryDecode(Answers, reply, reply.length)?.answers ?? null);
     return answers?.length === questions.length ? answers : null;
   }
 
-  #end(ask: Ask, answer: Answer | EtcdError): void {
+  #end(ask: PendingRequest, answer: Answer | EtcdError): void {
     if (ask.settle === null) return;
     const { settle } = ask;
     ask.settle = null;
-    assert(this.#asks.delete(ask), "a question that is not over is among those that wait");
+    assert(this.#pending.delete(ask), "a question that is not over is among those that wait");
     settle(answer);
   }
 }
@@ -174,7 +174,10 @@ export class Asks {
  * A batch's questions, and for each ask the position of its own. Asks for the keys of one lease share a question, so a
  * batch's answers hold no key twice.
  */
-function questionsOf(asks: readonly Ask[]): { questions: readonly Question[]; positions: readonly number[] } {
+function questionsOf(asks: readonly PendingRequest[]): {
+  questions: readonly Question[];
+  positions: readonly number[];
+} {
   const questions: Question[] = [];
   const listed = new Map<bigint, number>();
   const positions = asks.map(({ question }) => {
@@ -187,7 +190,7 @@ function questionsOf(asks: readonly Ask[]): { questions: readonly Question[]; po
 }
 
 /** Null for bytes that are no such message. */
-function decoded<Message>(codec: MessageCodec<Message>, bytes: Uint8Array, fieldsMax: number): Message | null {
+function tryDecode<Message>(codec: MessageCodec<Message>, bytes: Uint8Array, fieldsMax: number): Message | null {
   try {
     return codec.decodeBounded(bytes, fieldsMax);
   } catch (error) {

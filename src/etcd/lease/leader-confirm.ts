@@ -1,7 +1,7 @@
 /** Proof that this member leads: those who want it while one quorum round is under way share the next. */
 import type { Term } from "../../base/ids.ts";
 
-export interface RoundsOptions {
+export interface LeaderConfirmerOptions {
   readonly nowMs: () => number;
   /**
    * Comes to the term in which this member led at some moment after the call, as a quorum said, once it has applied everything
@@ -11,20 +11,20 @@ export interface RoundsOptions {
   readonly electionMs: number;
 }
 
-export interface Proof {
+export interface LeadershipProof {
   readonly term: Term;
   /** The member led after this moment, so nobody else can have led before it in a later term. */
   readonly sinceMs: number;
 }
 
-type Waiting = (proof: Proof | null) => void;
+type Waiter = (proof: LeadershipProof | null) => void;
 
-export class Rounds {
-  readonly #options: RoundsOptions;
-  #waiting: Waiting[] = [];
+export class LeaderConfirmer {
+  readonly #options: LeaderConfirmerOptions;
+  #waiting: Waiter[] = [];
   #isRunning = false;
 
-  constructor(options: RoundsOptions) {
+  constructor(options: LeaderConfirmerOptions) {
     this.#options = options;
   }
 
@@ -33,7 +33,7 @@ export class Rounds {
   }
 
   /** Of a round begun after the call, and not older than an election time-out: this process may have stood still meanwhile. */
-  prove(): Promise<Proof | null> {
+  prove(): Promise<LeadershipProof | null> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
       if (!this.#isRunning) void this.#run();

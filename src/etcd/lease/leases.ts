@@ -49,16 +49,16 @@ export const NO_LEASE = 0n;
 export const TTL_MAX_SECONDS = 9_000_000_000;
 const BUCKET: Bucket = "lease";
 /** Read at a time while loading. */
-const SLICE = 1_000;
+const LOAD_BATCH = 1_000;
 
-interface Held {
+interface LeaseRecord {
   lease: Lease;
   readonly keys: Set<string>;
 }
 
 export class Leases implements LeasesView {
   #storage: LeaseStorage | null;
-  readonly #held = new Map<bigint, Held>();
+  readonly #records = new Map<bigint, LeaseRecord>();
   /** Which lease each attached key hangs on. */
   readonly #leaseOf = new Map<string, bigint>();
   #watcher: LeaseWatcher | null = null;
@@ -76,70 +76,70 @@ export class Leases implements LeasesView {
   /** Forgets everything and takes what `storage` holds, without the attachments. */
   async load(storage: LeaseStorage, pause: () => Promise<void>): Promise<void> {
     this.#storage = storage;
-    this.#held.clear();
+    this.#records.clear();
     this.#leaseOf.clear();
     for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
       let last: Uint8Array | null = null;
       let read = 0;
-      for (const { key, value } of storage.range(BUCKET, { from, limit: SLICE })) {
+      for (const { key, value } of storage.range(BUCKET, { from, limit: LOAD_BATCH })) {
         const { id, ttl, remainingTtl } = StoredLease.decode(value);
-        this.#held.set(id, {
+        this.#records.set(id, {
           lease: { id, ttlSeconds: ttl, remainingSeconds: remainingTtl > 0 ? remainingTtl : null },
           keys: new Set(),
         });
         last = key;
         read++;
       }
-      from = last === null || read < SLICE ? null : after(last);
+      from = last === null || read < LOAD_BATCH ? null : successorKey(last);
       if (from !== null) await pause();
     }
   }
 
   get size(): number {
-    return this.#held.size;
+    return this.#records.size;
   }
 
   get(id: bigint): Lease | null {
-    return this.#held.get(id)?.lease ?? null;
+    return this.#records.get(id)?.lease ?? null;
   }
 
   *list(): Generator<Lease> {
-    for (const { lease } of this.#held.values()) yield lease;
+    for (const { lease } of this.#records.values()) yield lease;
   }
 
   keysOf(id: bigint): readonly string[] {
-    return [...(this.#held.get(id)?.keys ?? [])].sort();
+    return [...(this.#records.get(id)?.keys ?? [])].sort();
   }
 
   /** Null when it was granted. Whoever proposes has chosen the id and raised the time to the minimum: no flag of this member counts. */
   grant(id: bigint, ttlSeconds: number): EtcdError | null {
     if (id === NO_LEASE) return ETCD_ERRORS.leaseNotFound;
     if (ttlSeconds > TTL_MAX_SECONDS) return ETCD_ERRORS.leaseTtlTooLarge;
-    if (this.#held.has(id)) return ETCD_ERRORS.leaseExists;
+    if (this.#records.has(id)) return ETCD_ERRORS.leaseExists;
     const lease: Lease = { id, ttlSeconds, remainingSeconds: null };
-    this.#held.set(id, { lease, keys: new Set() });
-    this.#keep(lease);
+    this.#records.set(id, { lease, keys: new Set() });
+    this.#persist(lease);
     this.#watcher?.granted(lease);
     return null;
   }
 
   /** Ends a lease; its keys are the caller's to delete, in the same revision. */
   revoke(id: bigint): void {
-    const held = this.#held.get(id);
-    assert(held !== undefined, "a lease that is revoked exists", { id: hex(id) });
-    for (const key of held.keys) this.#leaseOf.delete(key);
-    this.#held.delete(id);
+    const record = this.#records.get(id);
+    assert(record !== undefined, "a lease that is revoked exists", { id: hex(id) });
+    for (const key of record.keys) this.#leaseOf.delete(key);
+    this.#records.delete(id);
     this.#storage?.delete(BUCKET, bucketKey(id));
     this.#watcher?.revoked(id);
   }
 
   /** What is left of a lease, for the next leader; 0: all of it again. A lease that is gone is none of its business. */
   checkpoint(id: bigint, remainingSeconds: number): void {
-    const held = this.#held.get(id);
-    if (held === undefined) return;
-    held.lease = { ...held.lease, remainingSeconds: remainingSeconds > 0 ? remainingSeconds : null };
-    this.#keep(held.lease);
-    this.#watcher?.checkpointed(held.lease);
+    const record = this.#records.get(id);
+    if (record === undefined) return;
+    record.lease = { ...record.lease, remainingSeconds: remainingSeconds > 0 ? remainingSeconds : null };
+    this.#persist(record.lease);
+    this.#watcher?.checkpointed(record.lease);
   }
 
   /** A key's newest version hangs on this lease, or on none: 0, also for a deletion. Versions of the past may name leases that ended. */
@@ -147,16 +147,16 @@ export class Leases implements LeasesView {
     const before = this.#leaseOf.get(key);
     if (before === id || (before === undefined && id === NO_LEASE)) return;
     if (before !== undefined) {
-      this.#held.get(before)?.keys.delete(key);
+      this.#records.get(before)?.keys.delete(key);
       this.#leaseOf.delete(key);
     }
-    const held = this.#held.get(id);
-    if (held === undefined) return;
-    held.keys.add(key);
+    const record = this.#records.get(id);
+    if (record === undefined) return;
+    record.keys.add(key);
     this.#leaseOf.set(key, id);
   }
 
-  #keep({ id, ttlSeconds, remainingSeconds }: Lease): void {
+  #persist({ id, ttlSeconds, remainingSeconds }: Lease): void {
     const value = StoredLease.encode({ id, ttl: ttlSeconds, remainingTtl: remainingSeconds ?? 0 });
     this.#storage?.put(BUCKET, bucketKey(id), value);
   }
@@ -169,7 +169,7 @@ function bucketKey(id: bigint): Uint8Array {
 }
 
 /** The first key that can follow. */
-function after(key: Uint8Array): Uint8Array {
+function successorKey(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;

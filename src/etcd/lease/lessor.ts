@@ -16,8 +16,8 @@
 import type { Term } from "../../base/ids.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import { type Answer, AnswerKind, type Question } from "../../proto/gen/leasepb.ts";
-import { CHECKPOINT_SECONDS, Tenure } from "./expiry.ts";
-import { type Proof, Rounds } from "./leader-confirm.ts";
+import { CHECKPOINT_SECONDS, LeaseExpiry } from "./expiry.ts";
+import { LeaderConfirmer, type LeadershipProof } from "./leader-confirm.ts";
 import type { Leases } from "./leases.ts";
 
 export type LeaseCommand = Partial<Pick<InternalRaftRequest, "leaseRevoke" | "leaseCheckpoint">>;
@@ -55,9 +55,9 @@ export class Lessor {
   readonly #host: LessorHost;
   readonly #electionMs: number;
   readonly #checkpointSeconds: number;
-  readonly #rounds: Rounds;
+  readonly #confirmer: LeaderConfirmer;
   /** Null while another member leads, or none. */
-  #tenure: Tenure | null = null;
+  #expiry: LeaseExpiry | null = null;
   #nextScanMs = Number.NEGATIVE_INFINITY;
   readonly #counts = { granted: 0, revoked: 0, renewed: 0, expired: 0 };
 
@@ -67,16 +67,20 @@ export class Lessor {
     this.#host = host;
     this.#electionMs = electionMs;
     this.#checkpointSeconds = checkpointSeconds;
-    this.#rounds = new Rounds({ nowMs: () => host.nowMs(), confirm: () => host.confirmLeadership(), electionMs });
+    this.#confirmer = new LeaderConfirmer({
+      nowMs: () => host.nowMs(),
+      confirm: () => host.confirmLeadership(),
+      electionMs,
+    });
     leases.watch({
       granted: (lease) => {
         this.#counts.granted++;
-        this.#tenure?.granted(lease, host.nowMs());
+        this.#expiry?.granted(lease, host.nowMs());
       },
-      checkpointed: (lease) => this.#tenure?.checkpointed(lease),
+      checkpointed: (lease) => this.#expiry?.checkpointed(lease),
       revoked: (id) => {
         this.#counts.revoked++;
-        this.#tenure?.revoked(id);
+        this.#expiry?.revoked(id);
       },
     });
   }
@@ -86,101 +90,101 @@ export class Lessor {
   }
 
   /** This member leads. Time counts from the first proof of it, which comes after all entries of earlier terms were applied. */
-  leaderSince(term: Term): void {
-    if (this.#tenure?.term === term) return;
-    this.#tenure = new Tenure(term, this.#leases, this.#electionMs, this.#checkpointSeconds);
-    void this.#prove(this.#tenure);
+  promote(term: Term): void {
+    if (this.#expiry?.term === term) return;
+    this.#expiry = new LeaseExpiry(term, this.#leases, this.#electionMs, this.#checkpointSeconds);
+    void this.#prove(this.#expiry);
   }
 
   /** This member does not lead any more. */
-  follower(): void {
-    this.#tenure = null;
+  demote(): void {
+    this.#expiry = null;
   }
 
-  due(nowMs: number): void {
-    const tenure = this.#tenure;
-    if (tenure === null) return;
-    if (!tenure.hasBegun) {
-      if (!this.#rounds.isRunning) void this.#prove(tenure);
+  tick(nowMs: number): void {
+    const expiry = this.#expiry;
+    if (expiry === null) return;
+    if (!expiry.hasBegun) {
+      if (!this.#confirmer.isRunning) void this.#prove(expiry);
       return;
     }
     if (nowMs < this.#nextScanMs) return;
     this.#nextScanMs = nowMs + SCAN_MS;
-    const limit = Math.min(EXPIRED_MAX, REVOKING_MAX - tenure.revoking.size);
-    const expired = tenure.takeExpired(nowMs, limit).filter((id) => !tenure.revoking.has(id));
-    if (expired.length > 0) void this.#revoke(tenure, expired);
-    const checkpoints = tenure
+    const limit = Math.min(EXPIRED_MAX, REVOKING_MAX - expiry.revoking.size);
+    const expired = expiry.takeExpired(nowMs, limit).filter((id) => !expiry.revoking.has(id));
+    if (expired.length > 0) void this.#revoke(expiry, expired);
+    const checkpoints = expiry
       .takeCheckpoints(nowMs, CHECKPOINTS_MAX)
       .map(({ id, remainingSeconds }) => ({ id, remainingTtl: remainingSeconds }));
-    if (checkpoints.length > 0) void this.#host.proposeAsLeader({ leaseCheckpoint: { checkpoints } }, tenure.term);
+    if (checkpoints.length > 0) void this.#host.proposeAsLeader({ leaseCheckpoint: { checkpoints } }, expiry.term);
   }
 
   /** Ids of all leases: the next to run out first where this member counts their time. */
   list(): readonly bigint[] {
-    if (this.#tenure?.hasBegun) return this.#tenure.byDeadline();
+    if (this.#expiry?.hasBegun) return this.#expiry.byDeadline();
     return [...this.#leases.list()].map(({ id }) => id);
   }
 
   /** One answer for each question, in order; `AGAIN` for all while this member cannot prove that it leads. */
-  async decide(questions: readonly Question[]): Promise<readonly Answer[]> {
-    const askedMs = this.#host.nowMs();
-    const tenure = this.#tenure;
-    const proof = tenure === null ? null : await this.#prove(tenure);
-    if (tenure === null || proof === null) return questions.map(() => AGAIN);
+  async handle(questions: readonly Question[]): Promise<readonly Answer[]> {
+    const receivedMs = this.#host.nowMs();
+    const expiry = this.#expiry;
+    const proof = expiry === null ? null : await this.#prove(expiry);
+    if (expiry === null || proof === null) return questions.map(() => AGAIN);
     const nowMs = this.#host.nowMs();
     const checkpointed = new Set<bigint>();
     const answers = questions.map((question) => {
       const lease = this.#leases.get(question.id);
       if (lease === null) return UNKNOWN;
-      if (!question.renew) return this.#look(tenure, question, nowMs);
+      if (!question.renew) return this.#timeToLive(expiry, question, nowMs);
       // Only when the revocation is applied is it certain that the lease is gone. One asked for in time is saved until it is proposed.
-      if (tenure.revoking.has(lease.id) || tenure.isExpired(lease.id, askedMs)) return AGAIN;
-      tenure.renew(lease, nowMs);
+      if (expiry.revoking.has(lease.id) || expiry.isExpired(lease.id, receivedMs)) return AGAIN;
+      expiry.renew(lease, nowMs);
       this.#counts.renewed++;
-      if (tenure.isCheckpointed(lease)) checkpointed.add(lease.id);
+      if (expiry.isCheckpointed(lease)) checkpointed.add(lease.id);
       return { kind: AnswerKind.ALIVE, ttl: lease.ttlSeconds, grantedTtl: lease.ttlSeconds, keys: [] };
     });
-    if (checkpointed.size === 0 || (await this.#takeBack(tenure, checkpointed, proof))) return answers;
+    if (checkpointed.size === 0 || (await this.#clearCheckpoints(expiry, checkpointed, proof))) return answers;
     return answers.map((answer, i) => (checkpointed.has((questions[i] as Question).id) ? AGAIN : answer));
   }
 
-  #look(tenure: Tenure, { id, keys }: Question, nowMs: number): Answer {
+  #timeToLive(expiry: LeaseExpiry, { id, keys }: Question, nowMs: number): Answer {
     return {
       kind: AnswerKind.ALIVE,
       // Towards zero, as etcd; adding makes -0 plain.
-      ttl: Math.trunc(tenure.remainingMs(id, nowMs) / 1000) + 0,
+      ttl: Math.trunc(expiry.remainingMs(id, nowMs) / 1000) + 0,
       grantedTtl: this.#leases.get(id)?.ttlSeconds ?? 0,
       keys: keys ? this.#leases.keysOf(id).map((key) => Buffer.from(key, "latin1")) : [],
     };
   }
 
   /** The next leader must not know of a checkpoint from before a renewal that was acknowledged. False: it may, and now it is too late. */
-  async #takeBack(tenure: Tenure, ids: ReadonlySet<bigint>, proof: Proof): Promise<boolean> {
-    const { checkpointsProposed } = tenure;
+  async #clearCheckpoints(expiry: LeaseExpiry, ids: ReadonlySet<bigint>, proof: LeadershipProof): Promise<boolean> {
+    const { checkpointsProposed } = expiry;
     const checkpoints = [...ids].map((id) => ({ id, remainingTtl: 0 }));
-    if (!(await this.#host.proposeAsLeader({ leaseCheckpoint: { checkpoints } }, tenure.term))) return false;
-    for (const id of ids) tenure.takenBack(id, checkpointsProposed);
+    if (!(await this.#host.proposeAsLeader({ leaseCheckpoint: { checkpoints } }, expiry.term))) return false;
+    for (const id of ids) expiry.checkpointCleared(id, checkpointsProposed);
     return this.#host.nowMs() - proof.sinceMs < this.#electionMs;
   }
 
-  async #revoke(tenure: Tenure, expired: readonly bigint[]): Promise<void> {
-    if ((await this.#prove(tenure)) === null) return;
+  async #revoke(expiry: LeaseExpiry, expired: readonly bigint[]): Promise<void> {
+    if ((await this.#prove(expiry)) === null) return;
     const nowMs = this.#host.nowMs();
     for (const id of expired) {
-      if (!tenure.isExpired(id, nowMs) || tenure.revoking.has(id)) continue;
-      tenure.revoking.add(id);
-      void this.#host.proposeAsLeader({ leaseRevoke: { id } }, tenure.term).then((isApplied) => {
-        tenure.revoking.delete(id);
+      if (!expiry.isExpired(id, nowMs) || expiry.revoking.has(id)) continue;
+      expiry.revoking.add(id);
+      void this.#host.proposeAsLeader({ leaseRevoke: { id } }, expiry.term).then((isApplied) => {
+        expiry.revoking.delete(id);
         if (isApplied) this.#counts.expired++;
       });
     }
   }
 
   /** Null: this member cannot prove that it leads in this term, or does so no more. */
-  async #prove(tenure: Tenure): Promise<Proof | null> {
-    const proof = await this.#rounds.prove();
-    if (proof?.term !== tenure.term || this.#tenure !== tenure) return null;
-    if (!tenure.hasBegun) tenure.begin(this.#host.nowMs());
+  async #prove(expiry: LeaseExpiry): Promise<LeadershipProof | null> {
+    const proof = await this.#confirmer.prove();
+    if (proof?.term !== expiry.term || this.#expiry !== expiry) return null;
+    if (!expiry.hasBegun) expiry.begin(this.#host.nowMs());
     return proof;
   }
 }

@@ -24,15 +24,15 @@ import { keyName } from "../mvcc/key.ts";
 import { MvccStore } from "../mvcc/store.ts";
 import { decodeConfigEntry } from "../raft/configuration.ts";
 import type { SnapshotRecord } from "../wal/record.ts";
-import type { MemberDecisions } from "./mutation-points.ts";
+import type { MemberMutationPoints } from "./mutation-points.ts";
 import type { MemberStorage } from "./storage.ts";
 
-export interface ApplyingOptions {
+export interface ApplyLoopOptions {
   readonly identity: Identity;
-  readonly founders: readonly ClusterMember[];
+  readonly initialMembers: readonly ClusterMember[];
   readonly storage: MemberStorage;
   readonly makeHeader: MakeHeader;
-  readonly decisions: MemberDecisions;
+  readonly mutationPoints: MemberMutationPoints;
   readonly soon: (step: () => void) => void;
   readonly listener: ApplyListener;
   readonly trace: Trace;
@@ -55,13 +55,13 @@ export interface ApplyListener {
   progressed(): void;
 }
 
-const NOBODY: Configuration = { voters: [], learners: [] };
+const EMPTY_CONFIGURATION: Configuration = { voters: [], learners: [] };
 const NOTHING_APPLIED = 0 as LogIndex;
 /** So that requests go on while many entries are applied; their bytes, and those read for responses, tell large transactions. */
 const SLICE_ENTRIES = 1000;
 const SLICE_BYTES = 128 * 1024;
 
-export class Applying {
+export class ApplyLoop {
   /** Nobody but apply writes it: reads that may see a revision being written have no other. */
   readonly store: MvccStore;
   readonly members: ClusterMembers;
@@ -70,11 +70,11 @@ export class Applying {
   readonly users: Users;
   /** The last entry that counts as applied at the start. */
   readonly resumesAt: LogIndex;
-  readonly #options: ApplyingOptions;
+  readonly #options: ApplyLoopOptions;
   readonly #applier: Applier;
   readonly #noReads: ReadBudget;
   #applied: LogIndex = NOTHING_APPLIED;
-  #configuration: Configuration = NOBODY;
+  #configuration: Configuration = EMPTY_CONFIGURATION;
   #queue: Entry[] = [];
   /** The state is not there, or about to be replaced. */
   #isHeld = true;
@@ -83,18 +83,18 @@ export class Applying {
   #isStopped = false;
   #replacing: Promise<void> = Promise.resolve();
 
-  constructor(options: ApplyingOptions) {
+  constructor(options: ApplyLoopOptions) {
     this.#options = options;
-    const { identity, founders, storage, makeHeader, decisions } = options;
+    const { identity, initialMembers, storage, makeHeader, mutationPoints } = options;
     this.store = new MvccStore(storage.buffer, { onCompaction: () => this.#removeCompacted() });
-    this.members = new ClusterMembers(identity, founders);
+    this.members = new ClusterMembers(identity, initialMembers);
     this.leases = new Leases(storage.buffer);
     this.alarms = new Alarms(storage.buffer);
     this.users = new Users(storage.buffer);
     const { store, leases, alarms, users, members: cluster } = this;
     this.#applier = new Applier({ store, leases, alarms, users, cluster, makeHeader });
     this.#noReads = new ReadBudget(store, NO_READS);
-    this.resumesAt = decisions.resumeAt(storage.buffer.appliedIndex);
+    this.resumesAt = mutationPoints.resumeAt(storage.buffer.appliedIndex);
   }
 
   /** The last entry whose effects can be read; 0 until the state is loaded. */
@@ -109,7 +109,7 @@ export class Applying {
 
   /** Once, before anything is read. */
   async load(): Promise<void> {
-    await this.#read();
+    await this.#loadState();
     this.#release(this.resumesAt, () => {});
   }
 
@@ -156,16 +156,16 @@ export class Applying {
     this.#replacing = storage.install(record);
     await this.#replacing;
     if (this.#isStopped) return;
-    await this.#read();
+    await this.#loadState();
     assert(storage.buffer.appliedIndex === record.base.index, "a snapshot holds what its record says");
     this.#release(record.base.index, restored);
   }
 
-  async #read(): Promise<void> {
+  async #loadState(): Promise<void> {
     const { buffer } = this.#options.storage;
     const pause = (): Promise<void> => this.pause();
     this.members.load(buffer);
-    this.#configuration = buffer.durableBase?.configuration ?? NOBODY;
+    this.#configuration = buffer.durableBase?.configuration ?? EMPTY_CONFIGURATION;
     this.alarms.load(buffer);
     this.users.load(buffer);
     await this.leases.load(buffer, pause);
@@ -181,7 +181,7 @@ export class Applying {
   }
 
   /** Entries that are committed and synced here: applied at once, unless some wait already or must. */
-  take(entries: readonly Entry[]): void {
+  enqueue(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     for (const entry of entries) this.#queue.push(entry);
     if (!this.#isRunning) this.#run();
@@ -201,12 +201,12 @@ export class Applying {
     this.#queue.splice(0, count);
     this.#isRunning = this.#queue.length > 0 && !this.#isHeld && !this.#isStopped;
     if (!this.#isRunning) return;
-    const goOn = (): void => {
+    const resume = (): void => {
       this.#run();
       listener.progressed();
     };
-    if (buffer.isFull) void buffer.commit().then(() => soon(goOn));
-    else soon(goOn);
+    if (buffer.isFull) void buffer.commit().then(() => soon(resume));
+    else soon(resume);
   }
 
   /** Returns the bytes that were read for its response. */
@@ -215,29 +215,29 @@ export class Applying {
     assert(index === this.#applied + 1, "entries are applied in order, each once", { index, applied: this.#applied });
     this.#applied = index;
     let readBytes = 0;
-    if (entry.kind === "config") this.#change(entry);
+    if (entry.kind === "config") this.#applyConfigEntry(entry);
     // A new leader's first entry is empty.
-    else if (data.length > 0) readBytes = this.#carryOut(data);
+    else if (data.length > 0) readBytes = this.#applyCommand(data);
     const { buffer } = this.#options.storage;
     if (index > buffer.appliedIndex) buffer.applied({ index, term, configuration: this.#configuration });
     return readBytes;
   }
 
-  #change(entry: Entry): void {
+  #applyConfigEntry(entry: Entry): void {
     const { configuration, context } = decodeConfigEntry(entry);
     this.#configuration = configuration;
-    const change = this.members.configured(configuration, context);
+    const change = this.members.applyConfigEntry(configuration, context);
     if (change !== null) this.#options.listener.changed(change, context);
   }
 
-  #carryOut(data: Uint8Array): number {
-    const { listener, decisions } = this.#options;
+  #applyCommand(data: Uint8Array): number {
+    const { listener, mutationPoints } = this.#options;
     const command = this.#decode(data);
     if (command === null) return 0;
     const reads = this.#budgetFor(command, data);
-    const { outcome, events } = this.#applier.apply(decisions.toApply(command), this.#applied, reads);
-    const told = decisions.toPublish(events);
-    if (told.length > 0) listener.published(told);
+    const { outcome, events } = this.#applier.apply(mutationPoints.toApply(command), this.#applied, reads);
+    const toPublish = mutationPoints.toPublish(events);
+    if (toPublish.length > 0) listener.published(toPublish);
     if (command.header !== null) listener.outcome(command.header.id, data, outcome);
     return reads.spentBytes;
   }

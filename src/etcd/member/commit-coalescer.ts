@@ -5,37 +5,37 @@
  */
 import type { MemberId } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
-import type { Configuration, PromptMessage } from "../model.ts";
+import type { Configuration, ImmediateMessage } from "../model.ts";
 
 const WAIT_MS = 1;
 
-export class Notices {
+export class CommitCoalescer {
   readonly #clock: Clock;
-  readonly #send: (messages: readonly PromptMessage[]) => void;
+  readonly #send: (messages: readonly ImmediateMessage[]) => void;
   /** The last one for each peer: it says all that those before it said. */
-  readonly #waiting = new Map<MemberId, PromptMessage>();
-  readonly #hasty = new Set<MemberId>();
+  readonly #waiting = new Map<MemberId, ImmediateMessage>();
+  readonly #urgent = new Set<MemberId>();
   #timer: Timer | null = null;
 
   /** `send` gets what has waited long enough. */
-  constructor(clock: Clock, send: (messages: readonly PromptMessage[]) => void) {
+  constructor(clock: Clock, send: (messages: readonly ImmediateMessage[]) => void) {
     this.#clock = clock;
     this.#send = send;
   }
 
   /** This peer's clients wait for what is committed next. */
   forwarded(peer: MemberId): void {
-    this.#hasty.add(peer);
+    this.#urgent.add(peer);
   }
 
   /** Of a turn's messages those that go now, in their order. Who is a member no more may not be reached any longer a moment later. */
-  hold(messages: readonly PromptMessage[], { voters, learners }: Configuration): readonly PromptMessage[] {
+  hold(messages: readonly ImmediateMessage[], { voters, learners }: Configuration): readonly ImmediateMessage[] {
     return messages.filter((message) => {
       if (message.kind !== "append") return true;
       const { to, entries } = message;
-      if (entries.length === 0 && !this.#hasty.delete(to) && (voters.includes(to) || learners.includes(to))) {
+      if (entries.length === 0 && !this.#urgent.delete(to) && (voters.includes(to) || learners.includes(to))) {
         this.#waiting.set(to, message);
-        this.#timer ??= this.#clock.after(WAIT_MS, () => this.#due());
+        this.#timer ??= this.#clock.after(WAIT_MS, () => this.#flush());
         return false;
       }
       this.#waiting.delete(to);
@@ -49,7 +49,7 @@ export class Notices {
     this.#waiting.clear();
   }
 
-  #due(): void {
+  #flush(): void {
     this.#timer = null;
     const messages = [...this.#waiting.values()];
     this.#waiting.clear();

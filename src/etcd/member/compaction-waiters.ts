@@ -3,14 +3,14 @@ import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 
-export class Removals {
-  readonly #waiting = new Set<(refusal: EtcdError | null) => void>();
+export class CompactionWaiters {
+  readonly #waiting = new Set<(error: EtcdError | null) => void>();
 
   /** The compaction at `revision` is applied. Comes to null when a crash would not bring back what it removes. */
   wait(store: MvccStore, buffer: () => WriteBuffer, revision: number): Promise<EtcdError | null> {
     return new Promise((resolve) => {
-      const end = (refusal: EtcdError | null): void => {
-        if (this.#waiting.delete(end)) resolve(refusal);
+      const end = (error: EtcdError | null): void => {
+        if (this.#waiting.delete(end)) resolve(error);
       };
       this.#waiting.add(end);
       store.whenCompacted(revision, () => {

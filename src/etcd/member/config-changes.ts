@@ -12,7 +12,7 @@ export interface ChangeProposal {
 
 interface Waiting extends ChangeProposal {
   readonly deadlineMs: number;
-  readonly answer: (refusal: EtcdError | null) => void;
+  readonly resolve: (error: EtcdError | null) => void;
   /** False while nobody takes it: it is asked for again. */
   isProposed: boolean;
 }
@@ -20,7 +20,7 @@ interface Waiting extends ChangeProposal {
 const WAITING_MAX = 64;
 
 /** What etcd says; null: it passes, ask again. */
-const REFUSALS: Readonly<Record<ChangeRefusal, EtcdError | null>> = {
+const ERROR_OF_REFUSAL: Readonly<Record<ChangeRefusal, EtcdError | null>> = {
   "member-exists": ETCD_ERRORS.memberExists,
   "member-unknown": ETCD_ERRORS.memberNotFound,
   "not-a-learner": ETCD_ERRORS.memberNotLearner,
@@ -33,7 +33,7 @@ const REFUSALS: Readonly<Record<ChangeRefusal, EtcdError | null>> = {
   "no-leader": null,
 };
 
-export class Changes {
+export class ConfigChanges {
   /** In order of deadline. */
   readonly #waiting = new Map<number, Waiting>();
   #lastId = 0;
@@ -42,8 +42,8 @@ export class Changes {
   add(change: Change, context: Uint8Array, deadlineMs: number): Promise<EtcdError | null> {
     if (this.#waiting.size >= WAITING_MAX) return Promise.resolve(ETCD_ERRORS.tooManyRequests);
     const id = ++this.#lastId;
-    return new Promise((answer) => {
-      this.#waiting.set(id, { id, change, context, deadlineMs, answer, isProposed: false });
+    return new Promise((resolve) => {
+      this.#waiting.set(id, { id, change, context, deadlineMs, resolve, isProposed: false });
     });
   }
 
@@ -58,9 +58,9 @@ export class Changes {
   refused(id: number, reason: ChangeRefusal): void {
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) return;
-    const refusal = REFUSALS[reason];
-    if (refusal === null) waiting.isProposed = false;
-    else this.#end(waiting, refusal);
+    const error = ERROR_OF_REFUSAL[reason];
+    if (error === null) waiting.isProposed = false;
+    else this.#end(waiting, error);
   }
 
   /** An entry was applied. Whoever wanted the same has it, whosever entry it was. */
@@ -84,8 +84,8 @@ export class Changes {
     for (const waiting of this.#waiting.values()) this.#end(waiting, ETCD_ERRORS.stopped);
   }
 
-  #end(waiting: Waiting, refusal: EtcdError | null): void {
+  #end(waiting: Waiting, error: EtcdError | null): void {
     this.#waiting.delete(waiting.id);
-    waiting.answer(refusal);
+    waiting.resolve(error);
   }
 }

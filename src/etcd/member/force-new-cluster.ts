@@ -1,7 +1,14 @@
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { Change, Entry } from "../model.ts";
-import { changed, decodeConfigEntry, encodeConfigData, isMember, membersOf, NOBODY } from "../raft/configuration.ts";
+import {
+  applyChange,
+  decodeConfigEntry,
+  EMPTY_CONFIGURATION,
+  encodeConfigData,
+  isMember,
+  membersOf,
+} from "../raft/configuration.ts";
 import type { MemberStorage } from "./storage.ts";
 
 const NO_CONTEXT = new Uint8Array(0);
@@ -11,10 +18,11 @@ const NO_CONTEXT = new Uint8Array(0);
  * runs on it. Everything in the log counts, because it may have been acknowledged. Resolves with those who were removed once that is
  * durable; the storage is to be opened again then. Null, and no change: this member does not belong to the cluster.
  */
-export async function standAlone(storage: MemberStorage, own: MemberId): Promise<readonly MemberId[] | null> {
+export async function forceNewCluster(storage: MemberStorage, own: MemberId): Promise<readonly MemberId[] | null> {
   const { entries, base, hardState } = storage;
   const latest = entries.findLast(({ kind }) => kind === "config");
-  let configuration = latest === undefined ? (base?.configuration ?? NOBODY) : decodeConfigEntry(latest).configuration;
+  let configuration =
+    latest === undefined ? (base?.configuration ?? EMPTY_CONFIGURATION) : decodeConfigEntry(latest).configuration;
   if (!isMember(configuration, own)) return null;
   const others = membersOf(configuration).filter((id) => id !== own);
   if (others.length === 0) return others;
@@ -23,7 +31,7 @@ export async function standAlone(storage: MemberStorage, own: MemberId): Promise
   const term = (hardState.term + 1) as Term;
   const last = entries.at(-1)?.index ?? base?.index ?? 0;
   const added = changes.map((change, i): Entry => {
-    const next = changed(configuration, change);
+    const next = applyChange(configuration, change);
     assert(typeof next !== "string", "a member that belongs to the cluster can be left alone in it", { change });
     configuration = next;
     return { index: (last + i + 1) as LogIndex, term, kind: "config", data: encodeConfigData(next, NO_CONTEXT) };

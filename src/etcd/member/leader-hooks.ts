@@ -3,43 +3,43 @@ import type { MemberId, Term } from "../../base/ids.ts";
 import type { Leadership } from "../model.ts";
 
 /** Told when this member's office begins and ends. */
-export interface LeaderDuties {
-  leaderSince(term: Term, nowMs: number): void;
-  follower(): void;
+export interface LeaderListener {
+  promote(term: Term, nowMs: number): void;
+  demote(): void;
   /** Once a tick, whoever leads. */
-  due(nowMs: number): void;
+  tick(nowMs: number): void;
   /** This member has ended. */
   stop(): void;
 }
 
 /** Answers a peer's question; null: no answer. */
-export type PeerAnswers = (from: MemberId, request: Uint8Array) => Promise<Uint8Array | null>;
+export type PeerRequestHandler = (from: MemberId, request: Uint8Array) => Promise<Uint8Array | null>;
 
-export class Duties {
-  #duties: LeaderDuties | null = null;
-  #answers: PeerAnswers | null = null;
+export class LeaderHooks {
+  #listener: LeaderListener | null = null;
+  #handler: PeerRequestHandler | null = null;
 
-  assign(duties: LeaderDuties, answers: PeerAnswers): void {
-    this.#duties = duties;
-    this.#answers = answers;
+  register(listener: LeaderListener, handler: PeerRequestHandler): void {
+    this.#listener = listener;
+    this.#handler = handler;
   }
 
-  follow(before: Leadership, { role, term }: Leadership, nowMs: number): void {
+  leadershipChanged(before: Leadership, { role, term }: Leadership, nowMs: number): void {
     if (before.role === role && before.term === term) return;
-    if (before.role === "leader") this.#duties?.follower();
-    if (role === "leader") this.#duties?.leaderSince(term, nowMs);
+    if (before.role === "leader") this.#listener?.demote();
+    if (role === "leader") this.#listener?.promote(term, nowMs);
   }
 
-  due(nowMs: number): void {
-    this.#duties?.due(nowMs);
+  tick(nowMs: number): void {
+    this.#listener?.tick(nowMs);
   }
 
-  async answer(from: MemberId, request: Uint8Array): Promise<Uint8Array | null> {
-    return (await this.#answers?.(from, request)) ?? null;
+  async handlePeerRequest(from: MemberId, request: Uint8Array): Promise<Uint8Array | null> {
+    return (await this.#handler?.(from, request)) ?? null;
   }
 
   stop(): void {
-    this.#duties?.stop();
-    this.#answers = null;
+    this.#listener?.stop();
+    this.#handler = null;
   }
 }

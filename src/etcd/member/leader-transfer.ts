@@ -8,13 +8,13 @@ interface Waiting {
   readonly target: MemberId;
   readonly deadlineMs: number;
   /** Any other leader is as good, and the target is given up as soon as it cannot be reached. */
-  readonly isHasty: boolean;
-  readonly end: (refusal: EtcdError | null) => void;
+  readonly isShutdown: boolean;
+  readonly end: (error: EtcdError | null) => void;
 }
 
 const WAITING_MAX = 64;
 
-export class Handovers {
+export class LeaderTransfers {
   readonly #loop: Pick<Loop, "status" | "step">;
   readonly #clock: Clock;
   #waiting: Waiting[] = [];
@@ -25,15 +25,15 @@ export class Handovers {
   }
 
   /** Comes to null when `target` leads. */
-  begin(target: MemberId, timeoutMs: number, isHasty: boolean): Promise<EtcdError | null> {
+  begin(target: MemberId, timeoutMs: number, isShutdown: boolean): Promise<EtcdError | null> {
     this.#loop.step({ kind: "transfer", target });
     const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     if (this.#waiting.length >= WAITING_MAX) return Promise.resolve(ETCD_ERRORS.tooManyRequests);
-    return new Promise((end) => this.#waiting.push({ target, deadlineMs, isHasty, end }));
+    return new Promise((end) => this.#waiting.push({ target, deadlineMs, isShutdown, end }));
   }
 
   /** A leader leaves to the voter that is furthest; nothing on any other member. */
-  async leave(timeoutMs: number): Promise<void> {
+  async beforeShutdown(timeoutMs: number): Promise<void> {
     const { role, peers, configuration } = this.#loop.status;
     if (role !== "leader") return;
     const voters = peers.filter(({ id, isLive }) => isLive && configuration.voters.includes(id));
@@ -43,12 +43,12 @@ export class Handovers {
   }
 
   /** Another member leads, or for the moment none that is known (0). */
-  leaderIs(leader: MemberId): void {
-    this.#end(({ target, isHasty }) => target === leader || (isHasty && leader !== NO_MEMBER), null);
+  leaderChanged(leader: MemberId): void {
+    this.#end(({ target, isShutdown }) => target === leader || (isShutdown && leader !== NO_MEMBER), null);
   }
 
   unreachable(peer: MemberId): void {
-    this.#end(({ target, isHasty }) => isHasty && target === peer, ETCD_ERRORS.timeoutLeaderTransfer);
+    this.#end(({ target, isShutdown }) => isShutdown && target === peer, ETCD_ERRORS.timeoutLeaderTransfer);
   }
 
   expire(nowMs: number): void {
@@ -59,10 +59,10 @@ export class Handovers {
     this.#end(() => true, ETCD_ERRORS.stopped);
   }
 
-  #end(isOver: (waiting: Waiting) => boolean, refusal: EtcdError | null): void {
+  #end(isOver: (waiting: Waiting) => boolean, error: EtcdError | null): void {
     if (this.#waiting.length === 0) return;
     const over = this.#waiting.filter(isOver);
     this.#waiting = this.#waiting.filter((waiting) => !over.includes(waiting));
-    for (const { end } of over) end(refusal);
+    for (const { end } of over) end(error);
   }
 }

@@ -5,13 +5,13 @@
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import type { MemberDecisions } from "./mutation-points.ts";
+import type { MemberMutationPoints } from "./mutation-points.ts";
 
 /** Null: read now. */
-export type ReadTurn = (refusal: EtcdError | null) => void;
+export type ReadCallback = (error: EtcdError | null) => void;
 
 interface Waiting {
-  readonly turn: ReadTurn;
+  readonly callback: ReadCallback;
   readonly deadlineMs: number;
 }
 
@@ -29,43 +29,43 @@ const WAITING_MAX = 50_000;
 /** Rounds under way. When there are as many, reads gather until one is over. */
 const ROUNDS_MAX = 16;
 
-export class Reads {
+export class LinearizableReads {
   readonly #timeoutMs: number;
-  readonly #decisions: MemberDecisions;
+  readonly #mutationPoints: MemberMutationPoints;
   /** In order of deadline, as everywhere here. */
-  #gathering: Waiting[] = [];
+  #queued: Waiting[] = [];
   /** Ascending. */
   #rounds: Round[] = [];
   #newestRound = 0;
   #confirmed: Confirmed[] = [];
   #size = 0;
   /** A round was dropped: the next begins with the next tick, not in a circle. */
-  #resting = false;
+  #isBackingOff = false;
 
-  constructor(timeoutMs: number, decisions: MemberDecisions) {
+  constructor(timeoutMs: number, mutationPoints: MemberMutationPoints) {
     this.#timeoutMs = timeoutMs;
-    this.#decisions = decisions;
+    this.#mutationPoints = mutationPoints;
   }
 
   get size(): number {
     return this.#size;
   }
 
-  add(nowMs: number, turn: ReadTurn): void {
+  add(nowMs: number, callback: ReadCallback): void {
     if (this.#size >= WAITING_MAX) {
-      turn(ETCD_ERRORS.tooManyRequests);
+      callback(ETCD_ERRORS.tooManyRequests);
       return;
     }
     this.#size++;
-    this.#gathering.push({ turn, deadlineMs: nowMs + this.#timeoutMs });
+    this.#queued.push({ callback, deadlineMs: nowMs + this.#timeoutMs });
   }
 
   /** The id of a round to ask the core for; null when none is due. Only while there is a leader to ask. */
   begin(): number | null {
-    if (this.#rounds.length >= ROUNDS_MAX || this.#gathering.length === 0 || this.#resting) return null;
+    if (this.#rounds.length >= ROUNDS_MAX || this.#queued.length === 0 || this.#isBackingOff) return null;
     this.#newestRound++;
-    this.#rounds.push({ id: this.#newestRound, reads: this.#gathering });
-    this.#gathering = [];
+    this.#rounds.push({ id: this.#newestRound, reads: this.#queued });
+    this.#queued = [];
     return this.#newestRound;
   }
 
@@ -76,19 +76,19 @@ export class Reads {
 
   dropped(id: number): void {
     // Rounds are dropped together, the oldest first.
-    this.#gathering = [...this.#takeRound(id), ...this.#gathering].sort((a, b) => a.deadlineMs - b.deadlineMs);
-    this.#resting = true;
+    this.#queued = [...this.#takeRound(id), ...this.#queued].sort((a, b) => a.deadlineMs - b.deadlineMs);
+    this.#isBackingOff = true;
   }
 
   /** Runs the reads whose index is applied. */
   applied(index: LogIndex): void {
-    while (this.#confirmed.length > 0 && this.#decisions.mayRead((this.#confirmed[0] as Confirmed).index, index))
-      this.#answer((this.#confirmed.shift() as Confirmed).reads, null);
+    while (this.#confirmed.length > 0 && this.#mutationPoints.mayRead((this.#confirmed[0] as Confirmed).index, index))
+      this.#complete((this.#confirmed.shift() as Confirmed).reads, null);
   }
 
   /** Once a tick, and when a leader was found: what was dropped may be asked for again. */
   retry(): void {
-    this.#resting = false;
+    this.#isBackingOff = false;
   }
 
   expire(nowMs: number): void {
@@ -101,16 +101,16 @@ export class Reads {
     };
     this.#confirmed = this.#confirmed.map(({ index, reads }) => ({ index, reads: keep(reads) }));
     for (const round of this.#rounds) round.reads = keep(round.reads);
-    this.#gathering = [...keep(this.#gathering)];
-    this.#answer(late, ETCD_ERRORS.timeout);
+    this.#queued = [...keep(this.#queued)];
+    this.#complete(late, ETCD_ERRORS.timeout);
   }
 
   stop(): void {
-    const all = [...[...this.#confirmed, ...this.#rounds].flatMap(({ reads }) => reads), ...this.#gathering];
+    const all = [...[...this.#confirmed, ...this.#rounds].flatMap(({ reads }) => reads), ...this.#queued];
     this.#confirmed = [];
     this.#rounds = [];
-    this.#gathering = [];
-    this.#answer(all, ETCD_ERRORS.stopped);
+    this.#queued = [];
+    this.#complete(all, ETCD_ERRORS.stopped);
   }
 
   #takeRound(id: number): readonly Waiting[] {
@@ -120,8 +120,8 @@ export class Reads {
     return round.reads;
   }
 
-  #answer(reads: readonly Waiting[], refusal: EtcdError | null): void {
+  #complete(reads: readonly Waiting[], error: EtcdError | null): void {
     this.#size -= reads.length;
-    for (const read of reads) read.turn(refusal);
+    for (const read of reads) read.callback(error);
   }
 }

@@ -9,28 +9,28 @@
  */
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { MakeHeader } from "../apply/header.ts";
-import { clash } from "../cluster/validate.ts";
+import { findConflict } from "../cluster/validate.ts";
 import type { Configuration, Leadership, LogBase, Message, RaftInput, Ready } from "../model.ts";
 import { RaftCore } from "../raft/core.ts";
-import { CORRECT } from "../raft/mutation-points.ts";
+import { CORRECT_RAFT } from "../raft/mutation-points.ts";
 import type { RaftStatus } from "../raft/status.ts";
 import type { SnapshotRecord } from "../wal/record.ts";
-import { Applying, type ApplyListener } from "./apply-loop.ts";
-import { Notices } from "./commit-coalescer.ts";
+import { type ApplyListener, ApplyLoop } from "./apply-loop.ts";
+import { CommitCoalescer } from "./commit-coalescer.ts";
 import { checkMessage } from "./message-validation.ts";
-import { CAREFUL } from "./mutation-points.ts";
+import { CORRECT_MEMBER } from "./mutation-points.ts";
 import type { MemberOptions } from "./options.ts";
-import { PeerBook } from "./peers.ts";
+import { Peers } from "./peers.ts";
 import { Snapshots } from "./snapshots.ts";
-import { MemberDisk } from "./wal-sync.ts";
+import { WalSync } from "./wal-sync.ts";
 
 export interface LoopListener extends ApplyListener {
   /** The core has taken in what came: a read's round to be asked for in the same turn, null when there is none. */
   readRound(): number | null;
   /** Leadership is another, known before anything more is applied. */
-  follow(leadership: Leadership): void;
+  leadershipChanged(leadership: Leadership): void;
   /** After each turn: confirmed reads, what was dropped or refused. All that it lets apply is applied. */
-  turned(ready: Ready): void;
+  turnEnded(ready: Ready): void;
   unreachable(peer: MemberId): void;
   /** The state is being replaced, and then is another: of a later moment. */
   held(): void;
@@ -45,19 +45,19 @@ const SNAPSHOT_COUNT = 10_000;
 const CATCH_UP_ENTRIES = 5_000;
 const LOG_BYTES = 64 * 1024 ** 2;
 /** A member that is to join. */
-const NOTHING: LogBase = { index: 0 as LogIndex, term: 0 as Term, configuration: { voters: [], learners: [] } };
+const EMPTY_BASE: LogBase = { index: 0 as LogIndex, term: 0 as Term, configuration: { voters: [], learners: [] } };
 /** What one peer may be sent without an answer stays below what its connection queues. */
 const RAFT_LIMITS = { appendBytes: 512 * 1024, windowAppends: 64, uncommittedBytes: 64 * 1024 ** 2, waitingReads: 32 };
 
 export class Loop {
-  readonly applying: Applying;
+  readonly applyLoop: ApplyLoop;
   readonly #options: MemberOptions;
   readonly #listener: LoopListener;
   readonly #core: RaftCore;
-  readonly #notices: Notices;
-  readonly #disk: MemberDisk;
+  readonly #coalescer: CommitCoalescer;
+  readonly #walSync: WalSync;
   readonly #snapshots: Snapshots;
-  readonly #peers: PeerBook;
+  readonly #peers: Peers;
   #inputs: RaftInput[] = [];
   #turnDue = false;
   #ended = false;
@@ -66,29 +66,29 @@ export class Loop {
   #installing: { readonly number: number; readonly record: SnapshotRecord } | null = null;
   /** Where the log begins on the disk, and how far this member was when that was looked at. */
   #logBase: LogBase | null;
-  #cutAt: number;
+  #compactedAt: number;
   /** Of data, written since then. */
-  #uncutBytes = 0;
+  #bytesSinceCompaction = 0;
 
   constructor(options: MemberOptions, makeHeader: MakeHeader, listener: LoopListener) {
     this.#options = options;
     this.#listener = listener;
-    const { storage, transport, electionMs, memberDecisions = CAREFUL } = options;
-    this.applying = new Applying({ ...options, makeHeader, decisions: memberDecisions, listener });
-    this.#notices = new Notices(options.clock, (messages) => this.#send(messages));
-    this.#disk = new MemberDisk(storage, (number, error) => this.#persisted(number, error));
-    this.#core = makeCore(options, this.applying);
+    const { storage, transport, electionMs, memberMutationPoints = CORRECT_MEMBER } = options;
+    this.applyLoop = new ApplyLoop({ ...options, makeHeader, mutationPoints: memberMutationPoints, listener });
+    this.#coalescer = new CommitCoalescer(options.clock, (messages) => this.#send(messages));
+    this.#walSync = new WalSync(storage, (number, error) => this.#persisted(number, error));
+    this.#core = makeCore(options, this.applyLoop);
     this.#snapshots = new Snapshots({
       ...options,
       retryMs: electionMs,
       log: this.#core,
-      hasState: () => !this.applying.isHeld,
+      hasState: () => !this.applyLoop.isHeld,
       step: (input) => this.step(input),
     });
-    this.#peers = new PeerBook(transport, this.applying.members);
+    this.#peers = new Peers(transport, this.applyLoop.members);
     this.#peers.appended(storage.entries);
     this.#logBase = storage.base;
-    this.#cutAt = this.applying.resumesAt;
+    this.#compactedAt = this.applyLoop.resumesAt;
   }
 
   get status(): RaftStatus {
@@ -110,7 +110,7 @@ export class Loop {
 
   /** Rejects when the state cannot be loaded. Takes part in nothing before it is. */
   async start(): Promise<void> {
-    await this.applying.load();
+    await this.applyLoop.load();
     if (this.#ended) return;
     this.#peers.update(this.#core.configuration);
     this.#options.transport.receive({
@@ -118,7 +118,7 @@ export class Loop {
         // The transport ends the stream of a peer whose batch throws.
         for (const message of messages) checkMessage(message);
         for (const message of messages) {
-          if (message.kind === "propose") this.#notices.forwarded(message.from);
+          if (message.kind === "propose") this.#coalescer.forwarded(message.from);
           this.#inputs.push({ kind: "message", message });
         }
         this.wake();
@@ -127,7 +127,7 @@ export class Loop {
         this.#listener.unreachable(peer);
         this.step({ kind: "unreachable", peer });
       },
-      snapshot: (_, header, bytes) => this.#snapshots.take(header, bytes),
+      snapshot: (_, header, bytes) => this.#snapshots.receive(header, bytes),
       request: (from, request) => this.#listener.request(from, request),
       removed: () => this.#listener.removed(),
     });
@@ -149,15 +149,15 @@ export class Loop {
   /** Nothing more happens. */
   end(): void {
     this.#ended = true;
-    this.#stopped = this.applying.stop();
+    this.#stopped = this.applyLoop.stop();
     this.#snapshots.stop();
-    this.#notices.stop();
+    this.#coalescer.stop();
   }
 
   async close(): Promise<void> {
     await this.#options.transport.close();
-    await Promise.all([this.#stopped, this.#snapshots.copied()]);
-    await this.#disk.close();
+    await Promise.all([this.#stopped, this.#snapshots.whenNotCopying()]);
+    await this.#walSync.close();
   }
 
   // -------------------------------------------------------------------------------------------------------------- turns
@@ -171,25 +171,25 @@ export class Loop {
     const round = this.#listener.readRound();
     if (round !== null) this.#core.step({ kind: "read-index", id: round });
     const ready = this.#core.takeReady();
-    const received = this.#snapshots.decided(ready?.snapshot ?? null);
-    if (ready !== null) this.#obey(ready, received);
+    const received = this.#snapshots.takeReceived(ready?.snapshot ?? null);
+    if (ready !== null) this.#handleReady(ready, received);
   }
 
   /** In the order of Ready's fields. */
-  #obey(ready: Ready, received: SnapshotRecord | null): void {
+  #handleReady(ready: Ready, received: SnapshotRecord | null): void {
     this.#peers.appended(ready.entriesToPersist);
-    for (const { data } of ready.entriesToPersist) this.#uncutBytes += data.length;
+    for (const { data } of ready.entriesToPersist) this.#bytesSinceCompaction += data.length;
     this.#peers.update(this.#core.configuration);
-    this.#send(this.#notices.hold(ready.messages, this.#core.configuration));
-    this.#disk.persist(ready, received);
+    this.#send(this.#coalescer.hold(ready.messages, this.#core.configuration));
+    this.#walSync.persist(ready, received);
     if (received !== null) this.#hold(ready.number, received);
-    this.#send(this.#disk.takeKept());
+    this.#send(this.#walSync.takeSendable());
     this.#snapshots.send(ready.snapshotsToSend);
-    if (ready.leadership !== null) this.#listener.follow(ready.leadership);
-    this.applying.take(ready.entriesToApply);
+    if (ready.leadership !== null) this.#listener.leadershipChanged(ready.leadership);
+    this.applyLoop.enqueue(ready.entriesToApply);
     this.#peers.update(this.#core.configuration);
-    this.#listener.turned(ready);
-    this.#cutLog();
+    this.#listener.turnEnded(ready);
+    this.#compactLog();
   }
 
   #persisted(number: number, error: Error | null): void {
@@ -199,7 +199,7 @@ export class Loop {
       return;
     }
     // At once: an acknowledgement that waits for a turn keeps a client waiting.
-    this.#send(this.#disk.takeKept());
+    this.#send(this.#walSync.takeSendable());
     if (this.#installing?.number === number) void this.#install(this.#installing.record);
     this.step({ kind: "persisted", number });
   }
@@ -220,7 +220,7 @@ export class Loop {
   #hold(number: number, record: SnapshotRecord): void {
     this.#installing = { number, record };
     this.#logBase = record.base;
-    this.applying.hold();
+    this.applyLoop.hold();
     this.#listener.held();
   }
 
@@ -230,14 +230,14 @@ export class Loop {
     const restored = (): void => {
       if (this.#ended) return;
       trace.info("applied snapshot", { "snapshot-index": record.base.index });
-      this.#cutAt = record.base.index;
+      this.#compactedAt = record.base.index;
       this.#snapshots.installed();
       this.#listener.restored();
     };
     try {
-      await this.#snapshots.copied();
+      await this.#snapshots.whenNotCopying();
       if (this.#ended) return;
-      await this.applying.install(record, restored);
+      await this.applyLoop.install(record, restored);
     } catch (error) {
       if (!this.#ended) this.#listener.failed(error instanceof Error ? error : new Error(String(error)));
       return;
@@ -246,13 +246,13 @@ export class Loop {
   }
 
   /** After so many entries or bytes the log begins behind what the store holds durably (D5); in memory some more stay for who lags. */
-  #cutLog(): void {
+  #compactLog(): void {
     const { storage, trace, snapshotCount = SNAPSHOT_COUNT, catchUpEntries = CATCH_UP_ENTRIES } = this.#options;
     const { logBytes = LOG_BYTES } = this.#options;
-    const { applied, isHeld } = this.applying;
-    if ((applied - this.#cutAt < snapshotCount && this.#uncutBytes < logBytes) || isHeld) return;
-    this.#cutAt = applied;
-    this.#uncutBytes = 0;
+    const { applied, isHeld } = this.applyLoop;
+    if ((applied - this.#compactedAt < snapshotCount && this.#bytesSinceCompaction < logBytes) || isHeld) return;
+    this.#compactedAt = applied;
+    this.#bytesSinceCompaction = 0;
     const base = storage.compact(this.#logBase, (error) => {
       if (error !== null && !this.#ended) this.#listener.failed(error);
     });
@@ -264,23 +264,23 @@ export class Loop {
   }
 }
 
-function makeCore(options: MemberOptions, applying: Applying): RaftCore {
+function makeCore(options: MemberOptions, applyLoop: ApplyLoop): RaftCore {
   const { identity, storage, electionMs, heartbeatMs, prng, startNumber, raftLimits } = options;
-  const { decisions = CORRECT, learnersMax = Number.POSITIVE_INFINITY } = options;
+  const { raftMutationPoints = CORRECT_RAFT, learnersMax = Number.POSITIVE_INFINITY } = options;
   return new RaftCore({
     id: identity.member,
-    base: storage.base ?? NOTHING,
+    base: storage.base ?? EMPTY_BASE,
     electionTicks: Math.ceil(electionMs / heartbeatMs),
     heartbeatTicks: 1,
     prng,
     hardState: storage.hardState,
     entries: storage.entries,
-    appliedIndex: applying.resumesAt,
+    appliedIndex: applyLoop.resumesAt,
     firstSequence: startNumber,
     limits: { ...RAFT_LIMITS, ...raftLimits },
-    decisions,
+    mutationPoints: raftMutationPoints,
     // A state that lacks the change before cannot say: later it can.
-    review: (change, context, since) =>
-      applying.applied < since ? "change-pending" : clash(applying.members, change, context, learnersMax),
+    validateChange: (change, context, since) =>
+      applyLoop.applied < since ? "change-pending" : findConflict(applyLoop.members, change, context, learnersMax),
   });
 }

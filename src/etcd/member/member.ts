@@ -22,23 +22,23 @@ import {
 } from "../model.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 import { WatchHub } from "../watch/hub.ts";
-import { Removals } from "./compaction-waiters.ts";
-import { Changes } from "./config-changes.ts";
-import { Duties, type LeaderDuties, type PeerAnswers } from "./leader-hooks.ts";
-import { Handovers } from "./leader-transfer.ts";
-import { Reads } from "./linearizable-reads.ts";
+import { CompactionWaiters } from "./compaction-waiters.ts";
+import { ConfigChanges } from "./config-changes.ts";
+import { LeaderHooks, type LeaderListener, type PeerRequestHandler } from "./leader-hooks.ts";
+import { LeaderTransfers } from "./leader-transfer.ts";
+import { LinearizableReads } from "./linearizable-reads.ts";
 import { Loop } from "./loop.ts";
-import { CAREFUL } from "./mutation-points.ts";
+import { CORRECT_MEMBER } from "./mutation-points.ts";
 import type { MemberOptions } from "./options.ts";
 import { type Command, Proposals } from "./proposals.ts";
-import { Publishing } from "./publish.ts";
-import { Gate } from "./ready-gate.ts";
+import { Publisher } from "./publish.ts";
+import { ReadyGate } from "./ready-gate.ts";
 import { Ticker } from "./ticker.ts";
 
-export type Answer<Response> = Response | EtcdError;
+export type Result<Response> = Response | EtcdError;
 
 /** A read that may be run. */
-export type Reading<Response> = () => Answer<Response>;
+export type DeferredRead<Response> = () => Result<Response>;
 
 /** etcd's: what a request may take, elections aside. */
 const REQUEST_TIMEOUT_MS = 5_000;
@@ -58,16 +58,16 @@ export class Member {
   readonly makeHeader: MakeHeader;
   readonly #options: MemberOptions;
   readonly #loop: Loop;
-  readonly #gate = new Gate();
+  readonly #gate = new ReadyGate();
   readonly #proposals: Proposals;
-  readonly #reads: Reads;
-  readonly #changes = new Changes();
-  readonly #handovers: Handovers;
-  readonly #duties = new Duties();
-  readonly #publishing: Publishing;
+  readonly #reads: LinearizableReads;
+  readonly #changes = new ConfigChanges();
+  readonly #transfers: LeaderTransfers;
+  readonly #leaderHooks = new LeaderHooks();
+  readonly #publisher: Publisher;
   readonly #timeoutMs: number;
   readonly #ticker: Ticker;
-  readonly #removals = new Removals();
+  readonly #compactionWaiters = new CompactionWaiters();
   readonly #watchProgressMs: number;
   #nextProgressMs: number;
   #leadership: Leadership;
@@ -76,13 +76,13 @@ export class Member {
   #leaderChangedMs = Number.NEGATIVE_INFINITY;
   #connectionLostMs = Number.NEGATIVE_INFINITY;
   #leaderChangesTotal = 0;
-  #toldDowngrade: string | null = null;
+  #loggedDowngrade: string | null = null;
 
   constructor(options: MemberOptions) {
     this.#options = options;
     const { identity, clock, storage, soon, heartbeatMs, electionMs, requestMaxBytes, startNumber } = options;
-    this.#publishing = new Publishing(options, (command) => this.#propose(command, null));
-    this.serving = this.#publishing.done;
+    this.#publisher = new Publisher(options, (command) => this.#propose(command, null));
+    this.serving = this.#publisher.done;
     void this.serving.then(() => this.#open());
     this.#leadership = { role: "follower", term: storage.hardState.term, leader: NO_MEMBER };
     this.makeHeader = (revision) => ({
@@ -92,13 +92,13 @@ export class Member {
       raftTerm: this.#leadership.term,
     });
     this.#loop = this.#makeLoop();
-    this.#handovers = new Handovers(this.#loop, clock);
-    const onWork = (): void => soon(() => this.#catchUp());
+    this.#transfers = new LeaderTransfers(this.#loop, clock);
+    const onWork = (): void => soon(() => this.#syncWatchers());
     this.watches = new WatchHub({ view: this.store, makeHeader: this.makeHeader, onWork });
     this.#timeoutMs = REQUEST_TIMEOUT_MS + 2 * electionMs;
     const limits = { requestMaxBytes, timeoutMs: this.#timeoutMs };
     this.#proposals = new Proposals(identity.member, startNumber / 1000, limits);
-    this.#reads = new Reads(this.#timeoutMs, options.memberDecisions ?? CAREFUL);
+    this.#reads = new LinearizableReads(this.#timeoutMs, options.memberMutationPoints ?? CORRECT_MEMBER);
     this.#watchProgressMs = options.watchProgressMs ?? WATCH_PROGRESS_MS;
     this.#nextProgressMs = clock.monotonicMs() + this.#watchProgressMs;
     this.#ticker = new Ticker(clock, heartbeatMs, (nowMs) => this.#tick(nowMs));
@@ -108,8 +108,8 @@ export class Member {
     const { identity, clock } = this.#options;
     return new Loop(this.#options, this.makeHeader, {
       readRound: () => (this.#leadership.leader === NO_MEMBER ? null : this.#reads.begin()),
-      follow: (leadership) => this.#follow(leadership),
-      turned: (ready) => this.#turned(ready),
+      leadershipChanged: (leadership) => this.#leadershipChanged(leadership),
+      turnEnded: (ready) => this.#turnEnded(ready),
       published: (events) => this.watches.publish(events, this.store.revision),
       paused: () => this.watches.flush(),
       isAwaited: (id, data) => this.#proposals.isAwaited(id, data),
@@ -118,17 +118,17 @@ export class Member {
         this.#changes.applied(change, context);
         if (change.kind === "remove" && change.member === identity.member) this.#remove(REMOVED_LINGER_MS);
       },
-      progressed: () => this.#reads.applied(this.#loop.applying.applied),
+      progressed: () => this.#reads.applied(this.#loop.applyLoop.applied),
       unreachable: (peer) => {
         this.#connectionLostMs = clock.monotonicMs();
-        this.#handovers.unreachable(peer);
+        this.#transfers.unreachable(peer);
       },
       held: () => {
         this.#gate.close();
         this.watches.suspend();
       },
       restored: () => this.#restored(),
-      request: (from, request) => this.#duties.answer(from, request),
+      request: (from, request) => this.#leaderHooks.handlePeerRequest(from, request),
       removed: () => this.#remove(0),
       failed: (error) => this.fail(error),
     });
@@ -167,29 +167,29 @@ export class Member {
 
   /** The store as it is now. */
   get store(): MvccStore {
-    return this.#loop.applying.store;
+    return this.#loop.applyLoop.store;
   }
 
   get leases(): Leases {
-    return this.#loop.applying.leases;
+    return this.#loop.applyLoop.leases;
   }
 
   /** What the cluster must heed. */
   get alarms(): AlarmsView {
-    return this.#loop.applying.alarms;
+    return this.#loop.applyLoop.alarms;
   }
 
   /** Who may do what. */
   get users(): Users {
-    return this.#loop.applying.users;
+    return this.#loop.applyLoop.users;
   }
 
   /** The cluster as it is now. */
   get members(): MembersView {
-    return this.#loop.applying.members;
+    return this.#loop.applyLoop.members;
   }
 
-  /** A learner answers serializable ranges and questions about itself; all else is refused (`learnerRefuses`). */
+  /** A learner answers serializable ranges and questions about itself; all else is refused (`notSupportedForLearner`). */
   get isLearner(): boolean {
     return this.members.get(this.#options.identity.member)?.isLearner === true;
   }
@@ -227,7 +227,7 @@ export class Member {
       term,
       leader,
       commitIndex: this.#loop.committed,
-      appliedIndex: this.#loop.applying.applied,
+      appliedIndex: this.#loop.applyLoop.applied,
       revision: this.store.revision,
       compactedRevision: this.store.compactedRevision,
       sizeBytes: this.store.sizeBytes,
@@ -252,32 +252,32 @@ export class Member {
    * Comes to `run` when its state is there: serializable at once, linearizable after a quorum was asked (D4). Whoever has asked
    * runs it when it has room for the answer: later is as good, the state only becomes newer.
    */
-  read<Response>(serializable: boolean, run: Reading<Response>): Promise<EtcdError | Reading<Response>> {
+  read<Response>(serializable: boolean, run: DeferredRead<Response>): Promise<EtcdError | DeferredRead<Response>> {
     // No async function: under load every promise on this way costs as much as a step of the read itself.
-    if (!this.#gate.isOpen) return this.#entered().then((refusal) => refusal ?? this.read(serializable, run));
-    if (serializable) return Promise.resolve(this.#reading(run));
+    if (!this.#gate.isOpen) return this.#whenServingAsync().then((error) => error ?? this.read(serializable, run));
+    if (serializable) return Promise.resolve(this.#deferRead(run));
     // A snapshot may be taking the place of the state: now, or when it is run.
-    const ready = (): Reading<Response> | Promise<EtcdError | Reading<Response>> =>
-      this.#gate.isOpen ? this.#reading(run) : this.read(true, run);
-    return this.#readTurn().then((refusal) => refusal ?? ready());
+    const ready = (): DeferredRead<Response> | Promise<EtcdError | DeferredRead<Response>> =>
+      this.#gate.isOpen ? this.#deferRead(run) : this.read(true, run);
+    return this.#readBarrier().then((error) => error ?? ready());
   }
 
-  #reading<Response>(run: Reading<Response>): Reading<Response> {
+  #deferRead<Response>(run: DeferredRead<Response>): DeferredRead<Response> {
     return () => {
       if (this.#ended) return ETCD_ERRORS.stopped;
-      return this.#loop.applying.isHeld ? ETCD_ERRORS.timeout : run();
+      return this.#loop.applyLoop.isHeld ? ETCD_ERRORS.timeout : run();
     };
   }
 
   /** Runs a command through the log: what it came to, or why it is not known. */
   write(command: Command): Promise<Outcome> {
     if (this.#gate.isOpen) return this.#propose(command, null);
-    return this.#entered().then((refusal) =>
-      refusal === null ? this.#propose(command, null) : { kind: "refused", error: refusal },
+    return this.#whenServingAsync().then((error) =>
+      error === null ? this.#propose(command, null) : { kind: "refused", error },
     );
   }
 
-  async #entered(): Promise<EtcdError | null> {
+  async #whenServingAsync(): Promise<EtcdError | null> {
     return this.whenServing();
   }
 
@@ -287,8 +287,8 @@ export class Member {
    */
   async changeMembers(change: Change, context: Uint8Array): Promise<EtcdError | null> {
     if (context.length > ENTRY_MAX_BYTES) return ETCD_ERRORS.requestTooLarge;
-    const refusal = await this.whenServing();
-    if (refusal !== null) return refusal;
+    const error = await this.whenServing();
+    if (error !== null) return error;
     const changed = this.#changes.add(change, context, this.#deadlineMs());
     this.#repropose();
     return changed;
@@ -312,26 +312,26 @@ export class Member {
    * also by a follower that is yet to hear of it. Null, or why not. Rejects when it cannot be done.
    */
   async defragment(): Promise<EtcdError | null> {
-    await this.#hearOfNews();
-    const refusal = await this.whenRemoved(this.store.compactedRevision);
-    if (refusal === null) await this.#options.storage.defragment();
-    return refusal;
+    await this.#tryReadBarrier();
+    const error = await this.whenCompactedOnDisk(this.store.compactedRevision);
+    if (error === null) await this.#options.storage.defragment();
+    return error;
   }
 
   /** etcd's Hash of this member's whole store. */
   hash(): Promise<number> {
-    return this.#loop.applying.hash();
+    return this.#loop.applyLoop.hash();
   }
 
   /** After a compaction was applied: null when what it removes is gone from the disk, too. */
-  async whenRemoved(revision: number): Promise<EtcdError | null> {
+  async whenCompactedOnDisk(revision: number): Promise<EtcdError | null> {
     if (this.#ended) return ETCD_ERRORS.stopped;
-    return this.#removals.wait(this.store, () => this.#options.storage.buffer, revision);
+    return this.#compactionWaiters.wait(this.store, () => this.#options.storage.buffer, revision);
   }
 
   /** Lets what has arrived meanwhile go first: for work in slices. */
   pause(): Promise<void> {
-    return this.#loop.applying.pause();
+    return this.#loop.applyLoop.pause();
   }
 
   /** Hands leadership to another voter (Raft dissertation, section 3.10). Null once that leads; only the leader can do it. */
@@ -340,30 +340,30 @@ export class Member {
     const { role, leader } = this.#leadership;
     if (role !== "leader") return ETCD_ERRORS.notLeader;
     if (this.members.get(target)?.isLearner !== false) return ETCD_ERRORS.badTransferee;
-    return target === leader ? null : this.#handovers.begin(target, this.#timeoutMs, false);
+    return target === leader ? null : this.#transfers.begin(target, this.#timeoutMs, false);
   }
 
   /** Before a stop: a leader leaves to the voter that is furthest, so that the others need not miss it first. In any case soon over. */
-  async leave(): Promise<void> {
-    this.#removals.stop();
-    if (!this.#ended) await this.#handovers.leave(this.#options.electionMs);
+  async prepareShutdown(): Promise<void> {
+    this.#compactionWaiters.stop();
+    if (!this.#ended) await this.#transfers.beforeShutdown(this.#options.electionMs);
   }
 
   // --------------------------------------------------------------------------------------------------------- leadership
 
   /** Told from now on: what a leader has to do beside leading. */
-  assign(duties: LeaderDuties, answers: PeerAnswers): void {
-    this.#duties.assign(duties, answers);
+  registerLeaderHooks(listener: LeaderListener, handler: PeerRequestHandler): void {
+    this.#leaderHooks.register(listener, handler);
   }
 
   /** The term in which this member led at a moment after the call, as a quorum says; null: it does not, or nobody says so. */
   async confirmLeadership(): Promise<Term | null> {
     const { role, term } = this.#leadership;
     if (this.#ended || role !== "leader") return null;
-    const refusal = await this.#readTurn();
+    const error = await this.#readBarrier();
     // Whoever ceases to lead in a term never leads in it again; so it was this leader's own round.
     const isLeader = this.#leadership.role === "leader" && this.#leadership.term === term;
-    return refusal === null && isLeader ? term : null;
+    return error === null && isLeader ? term : null;
   }
 
   /** Into this member's own log, as leader of this very term, or nowhere. */
@@ -372,7 +372,7 @@ export class Member {
   }
 
   /** A question to the leader, another member; null when there is no answer in time. */
-  async ask(to: MemberId, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
+  async requestPeer(to: MemberId, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
     return this.#ended ? null : this.#options.transport.request(to, request, timeoutMs);
   }
 
@@ -382,7 +382,7 @@ export class Member {
     return this.#options.clock.monotonicMs() + this.#timeoutMs;
   }
 
-  #readTurn(): Promise<EtcdError | null> {
+  #readBarrier(): Promise<EtcdError | null> {
     if (this.#ended) return Promise.resolve(ETCD_ERRORS.stopped);
     return new Promise((resolve) => {
       this.#reads.add(this.#options.clock.monotonicMs(), resolve);
@@ -391,11 +391,11 @@ export class Member {
   }
 
   /** Resolves when all is applied here that the cluster had committed; soon also where nobody tells, as without a quorum. */
-  async #hearOfNews(): Promise<void> {
+  async #tryReadBarrier(): Promise<void> {
     if (this.#leadership.leader === NO_MEMBER) return;
     await new Promise<void>((resolve) => {
       const timer = this.#options.clock.after(this.#options.electionMs, resolve);
-      void this.#readTurn().then(() => {
+      void this.#readBarrier().then(() => {
         timer.cancel();
         resolve();
       });
@@ -405,7 +405,7 @@ export class Member {
   /** `term`: for its leader alone; null: for whoever leads. */
   #propose(command: Command, term: Term | null): Promise<Outcome> {
     if (this.#ended) return Promise.resolve({ kind: "refused", error: ETCD_ERRORS.stopped });
-    if (this.#loop.committed > this.#loop.applying.applied + APPLY_LAG_MAX)
+    if (this.#loop.committed > this.#loop.applyLoop.applied + APPLY_LAG_MAX)
       return Promise.resolve({ kind: "refused", error: ETCD_ERRORS.tooManyRequests });
     return new Promise((resolve) => {
       const proposal = this.#proposals.add(command, this.#options.clock.monotonicMs(), resolve, term);
@@ -421,11 +421,11 @@ export class Member {
   }
 
   #publish(): void {
-    void this.#publishing.publish(() => this.#ended);
+    void this.#publisher.publish(() => this.#ended);
   }
 
   #open(): void {
-    if (this.#publishing.isDone && !this.#ended && !this.#loop.applying.isHeld) this.#gate.open();
+    if (this.#publisher.isDone && !this.#ended && !this.#loop.applyLoop.isHeld) this.#gate.open();
   }
 
   /** A snapshot of the leader's has become the state. */
@@ -433,7 +433,7 @@ export class Member {
     this.watches.restored();
     this.#open();
     // It may have been among what the snapshot stands for, which is never applied here.
-    if (!this.#publishing.isDone) this.#publish();
+    if (!this.#publisher.isDone) this.#publish();
     if (this.members.removed.has(this.#options.identity.member)) this.#remove(0);
   }
 
@@ -441,9 +441,9 @@ export class Member {
     this.#loop.step({ kind: "tick" });
     this.#reads.retry();
     this.#reads.expire(nowMs);
-    this.#handovers.expire(nowMs);
-    const troubles = { leaderChangedMs: this.#leaderChangedMs, connectionLostMs: this.#connectionLostMs };
-    this.#proposals.expire(nowMs, troubles);
+    this.#transfers.expire(nowMs);
+    const disruptions = { leaderChangedMs: this.#leaderChangedMs, connectionLostMs: this.#connectionLostMs };
+    this.#proposals.expire(nowMs, disruptions);
     this.#changes.expire(nowMs);
     this.#gate.expire(nowMs);
     this.#repropose();
@@ -451,13 +451,13 @@ export class Member {
       this.#nextProgressMs = nowMs + this.#watchProgressMs;
       this.watches.notifyProgress();
     }
-    this.#duties.due(nowMs);
+    this.#leaderHooks.tick(nowMs);
   }
 
-  #turned(ready: Ready): void {
+  #turnEnded(ready: Ready): void {
     for (const { id, index } of ready.readStates) this.#reads.confirmed(id, index);
-    this.#reads.applied(this.#loop.applying.applied);
-    this.#tellDowngrade();
+    this.#reads.applied(this.#loop.applyLoop.applied);
+    this.#logDowngrade();
     // A leader that hands over is not full: what it drops waits for the next.
     const isFull = this.#leadership.role === "leader" && this.#loop.transferee === NO_MEMBER;
     for (const id of ready.droppedProposals) this.#proposals.dropped(id, isFull);
@@ -468,25 +468,25 @@ export class Member {
   }
 
   /** In etcd's words, which those wait for who then start its program of that version. */
-  #tellDowngrade(): void {
+  #logDowngrade(): void {
     const { downgradeTarget } = this.members;
-    if (downgradeTarget === this.#toldDowngrade) return;
-    this.#toldDowngrade = downgradeTarget;
+    if (downgradeTarget === this.#loggedDowngrade) return;
+    this.#loggedDowngrade = downgradeTarget;
     if (downgradeTarget !== null)
       this.#options.trace.info("The server is ready to downgrade", { "cluster-version": downgradeTarget });
   }
 
-  #follow(leadership: Leadership): void {
+  #leadershipChanged(leadership: Leadership): void {
     const { trace, clock, identity } = this.#options;
     const before = this.#leadership;
     this.#leadership = leadership;
     const { role, term, leader } = leadership;
-    this.#duties.follow(before, leadership, clock.monotonicMs());
+    this.#leaderHooks.leadershipChanged(before, leadership, clock.monotonicMs());
     if (leader === before.leader && role === before.role) return;
     const details = { "local-member-id": hex(identity.member), role, term, leader: hex(leader) };
     trace.info("raft state changed", details);
     if (leader === before.leader) return;
-    this.#handovers.leaderIs(leader);
+    this.#transfers.leaderChanged(leader);
     this.#leaderChangedMs = clock.monotonicMs();
     if (leader === NO_MEMBER) return;
     this.#leaderChangesTotal++;
@@ -496,8 +496,8 @@ export class Member {
   }
 
   /** Watchers that read history, a slice at a time: requests go on in between. */
-  #catchUp(): void {
-    if (!this.#ended && this.watches.work()) this.#options.soon(() => this.#catchUp());
+  #syncWatchers(): void {
+    if (!this.#ended && this.watches.work()) this.#options.soon(() => this.#syncWatchers());
   }
 
   /** The cluster has removed this member. */
@@ -521,9 +521,9 @@ export class Member {
     this.#reads.stop();
     this.#proposals.stop();
     this.#changes.stop();
-    this.#handovers.stop();
-    this.#removals.stop();
-    this.#duties.stop();
+    this.#transfers.stop();
+    this.#compactionWaiters.stop();
+    this.#leaderHooks.stop();
     return true;
   }
 }

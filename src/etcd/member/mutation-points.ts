@@ -6,7 +6,7 @@ import type { StoreEvent } from "../model.ts";
  * The member's own safety, one question each, as `raft/decisions.ts` has the core's. A member is started with `CAREFUL`; servers
  * that are broken on purpose (mutants) replace one entry. All are pure.
  */
-export interface MemberDecisions {
+export interface MemberMutationPoints {
   /** Whether a read that a quorum confirmed at `index` may be answered: once everything up to there is applied here (D4). */
   readonly mayRead: (index: LogIndex, applied: LogIndex) => boolean;
   /** The last entry that counts as applied at a start, given the last whose effects are in the store. */
@@ -17,7 +17,7 @@ export interface MemberDecisions {
   readonly toPublish: (changes: readonly StoreEvent[]) => readonly StoreEvent[];
 }
 
-export const CAREFUL: MemberDecisions = {
+export const CORRECT_MEMBER: MemberMutationPoints = {
   mayRead: (index, applied) => index <= applied,
   resumeAt: (stored) => stored,
   toApply: (command) => command,

@@ -4,9 +4,9 @@ import type { Clock } from "../../env/clock.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { ClusterTransport } from "../../env/transport.ts";
 import type { ClusterMember, Identity, Message } from "../model.ts";
-import type { RaftDecisions } from "../raft/mutation-points.ts";
+import type { RaftMutationPoints } from "../raft/mutation-points.ts";
 import type { RaftLimits } from "../raft/state.ts";
-import type { MemberDecisions } from "./mutation-points.ts";
+import type { MemberMutationPoints } from "./mutation-points.ts";
 import type { MemberStorage } from "./storage.ts";
 
 export interface MemberOptions {
@@ -14,7 +14,7 @@ export interface MemberOptions {
   readonly name: string;
   readonly clientUrls: readonly string[];
   /** Whom the flags or the cluster name, this member among them; counts until the log says who belongs to it. */
-  readonly founders: readonly ClusterMember[];
+  readonly initialMembers: readonly ClusterMember[];
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly requestMaxBytes: number;
@@ -41,8 +41,8 @@ export interface MemberOptions {
   /** etcd's --watch-progress-notify-interval. Default: 10 minutes. */
   readonly watchProgressMs?: number;
   /** Default: the correct ones. A server that is broken on purpose brings others. */
-  readonly decisions?: RaftDecisions;
-  readonly memberDecisions?: MemberDecisions;
+  readonly raftMutationPoints?: RaftMutationPoints;
+  readonly memberMutationPoints?: MemberMutationPoints;
   /** Runs a turn soon: after what has already arrived, before any timer. */
   readonly soon: (turn: () => void) => void;
   /** No promise can be kept any more (D3): end this member. Called at most once; nothing is acknowledged afterwards. */

@@ -9,12 +9,12 @@ import type { MembersView } from "../cluster/members.ts";
 import type { Configuration, Entry, Message } from "../model.ts";
 import { decodeConfigEntry } from "../raft/configuration.ts";
 
-export class PeerBook {
+export class Peers {
   readonly #transport: ClusterTransport<Message>;
   readonly #members: MembersView;
   /** Where those are found whose entry is appended and not applied. */
   readonly #announced = new Map<MemberId, readonly string[]>();
-  #told: { readonly configuration: Configuration; readonly list: ReturnType<MembersView["list"]> } | null = null;
+  #lastUpdate: { readonly configuration: Configuration; readonly list: ReturnType<MembersView["list"]> } | null = null;
 
   constructor(transport: ClusterTransport<Message>, members: MembersView) {
     this.#transport = transport;
@@ -34,8 +34,8 @@ export class PeerBook {
   /** Once a turn. Nothing when all is as it was. */
   update(configuration: Configuration): void {
     const list = this.#members.list();
-    if (this.#told?.configuration === configuration && this.#told.list === list) return;
-    this.#told = { configuration, list };
+    if (this.#lastUpdate?.configuration === configuration && this.#lastUpdate.list === list) return;
+    this.#lastUpdate = { configuration, list };
     const peers = new Map<MemberId, readonly string[]>();
     for (const id of [...configuration.voters, ...configuration.learners]) {
       const peerUrls = this.#announced.get(id);

@@ -5,21 +5,21 @@ import type { MemberId, Term } from "../../base/ids.ts";
 import { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { Outcome } from "../apply/applier.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import { type Caller, ENTRY_MAX_BYTES, NOBODY } from "../model.ts";
+import { ANONYMOUS, type Caller, ENTRY_MAX_BYTES } from "../model.ts";
 
 /** `header`: who asks, if anybody. */
 export type Command = Partial<Omit<InternalRaftRequest, "id" | "header">> & { readonly header?: Caller };
-export type ProposalAnswer = (outcome: Outcome) => void;
+export type ProposalCallback = (outcome: Outcome) => void;
 
 interface Pending {
   readonly id: number;
   readonly data: Uint8Array;
-  readonly answer: ProposalAnswer;
+  readonly callback: ProposalCallback;
   readonly startedMs: number;
   /** Not null: for this member as the leader of that term, or nobody. */
   readonly term: Term | null;
   /** False while no leader takes it: nobody but this member knows of it. */
-  handedOver: boolean;
+  isSubmitted: boolean;
 }
 
 export interface ProposalLimits {
@@ -28,7 +28,7 @@ export interface ProposalLimits {
 }
 
 /** What is known of the cluster when a proposal's time is up. */
-export interface Troubles {
+export interface Disruptions {
   readonly leaderChangedMs: number;
   readonly connectionLostMs: number;
 }
@@ -78,23 +78,23 @@ export class Proposals {
   add(
     command: Command,
     nowMs: number,
-    answer: ProposalAnswer,
+    callback: ProposalCallback,
     term: Term | null = null,
   ): { readonly id: number; readonly data: Uint8Array } | null {
     if (this.#pending.size >= PENDING_MAX || this.#pendingBytes >= PENDING_MAX_BYTES) {
-      this.#refuse(answer, ETCD_ERRORS.tooManyRequests);
+      this.#fail(callback, ETCD_ERRORS.tooManyRequests);
       return null;
     }
     const id = this.#lastId + 1;
-    const { username, authRevision } = command.header ?? NOBODY;
+    const { username, authRevision } = command.header ?? ANONYMOUS;
     const header = { id: (this.#prefix << SUFFIX_BITS) | BigInt(id), username, authRevision };
     const data = InternalRaftRequest.encode({ ...NO_COMMAND, ...command, header });
     if (data.length > Math.min(this.#limits.requestMaxBytes, ENTRY_MAX_BYTES)) {
-      this.#refuse(answer, ETCD_ERRORS.requestTooLarge);
+      this.#fail(callback, ETCD_ERRORS.requestTooLarge);
       return null;
     }
     this.#lastId = id;
-    this.#pending.set(id, { id, data, answer, startedMs: nowMs, term, handedOver: true });
+    this.#pending.set(id, { id, data, callback, startedMs: nowMs, term, isSubmitted: true });
     this.#pendingBytes += data.length;
     return { id, data };
   }
@@ -107,7 +107,7 @@ export class Proposals {
   /** An entry was applied: answers it if it is awaited. */
   applied(requestId: bigint, data: Uint8Array, outcome: Outcome): void {
     const pending = this.#find(requestId, data);
-    if (pending !== null) this.#takeKnown(pending.id).answer(outcome);
+    if (pending !== null) this.#takeKnown(pending.id).callback(outcome);
   }
 
   /** Another member may share the 16 bits of this one's id, and so its request ids: only the bytes tell whose entry it is. */
@@ -118,36 +118,36 @@ export class Proposals {
   }
 
   /** The core found nobody to take it. A leader that refuses is full; without one it waits for the next, unless it was for one term. */
-  dropped(id: number, leads: boolean): void {
+  dropped(id: number, isLeaderFull: boolean): void {
     const pending = this.#pending.get(id);
     if (pending === undefined) return;
-    pending.handedOver = false;
-    if (pending.term !== null) this.#refuse(this.#takeKnown(id).answer, ETCD_ERRORS.notLeader);
-    else if (leads) this.#refuse(this.#takeKnown(id).answer, ETCD_ERRORS.tooManyRequests);
+    pending.isSubmitted = false;
+    if (pending.term !== null) this.#fail(this.#takeKnown(id).callback, ETCD_ERRORS.notLeader);
+    else if (isLeaderFull) this.#fail(this.#takeKnown(id).callback, ETCD_ERRORS.tooManyRequests);
   }
 
   /** There is a leader: what waited for one goes to the core again. */
   takeWaiting(): readonly { readonly id: number; readonly data: Uint8Array }[] {
-    const waiting = [...this.#pending.values()].filter((pending) => !pending.handedOver);
-    for (const pending of waiting) pending.handedOver = true;
+    const waiting = [...this.#pending.values()].filter((pending) => !pending.isSubmitted);
+    for (const pending of waiting) pending.isSubmitted = true;
     return waiting;
   }
 
   /** Answers those whose time is up. Unless nobody ever took it, a proposal may still be applied: the texts do not say no. */
-  expire(nowMs: number, troubles: Troubles): void {
-    for (const { id, startedMs, handedOver } of this.#pending.values()) {
+  expire(nowMs: number, disruptions: Disruptions): void {
+    for (const { id, startedMs, isSubmitted } of this.#pending.values()) {
       if (nowMs - startedMs < this.#limits.timeoutMs) return;
-      this.#refuse(this.#takeKnown(id).answer, reasonFor(startedMs, handedOver, troubles));
+      this.#fail(this.#takeKnown(id).callback, timeoutError(startedMs, isSubmitted, disruptions));
     }
   }
 
   stop(): void {
-    for (const id of [...this.#pending.keys()]) this.#refuse(this.#takeKnown(id).answer, ETCD_ERRORS.stopped);
+    for (const id of [...this.#pending.keys()]) this.#fail(this.#takeKnown(id).callback, ETCD_ERRORS.stopped);
   }
 
-  #refuse(answer: ProposalAnswer, error: EtcdError): void {
+  #fail(callback: ProposalCallback, error: EtcdError): void {
     this.#failedTotal++;
-    answer({ kind: "refused", error });
+    callback({ kind: "refused", error });
   }
 
   #take(id: number): Pending | null {
@@ -165,8 +165,8 @@ export class Proposals {
   }
 }
 
-function reasonFor(startedMs: number, handedOver: boolean, troubles: Troubles): EtcdError {
-  if (!handedOver) return ETCD_ERRORS.noLeader;
-  if (troubles.leaderChangedMs >= startedMs) return ETCD_ERRORS.timeoutLeaderFailed;
-  return troubles.connectionLostMs >= startedMs ? ETCD_ERRORS.timeoutConnectionLost : ETCD_ERRORS.timeout;
+function timeoutError(startedMs: number, isSubmitted: boolean, disruptions: Disruptions): EtcdError {
+  if (!isSubmitted) return ETCD_ERRORS.noLeader;
+  if (disruptions.leaderChangedMs >= startedMs) return ETCD_ERRORS.timeoutLeaderFailed;
+  return disruptions.connectionLostMs >= startedMs ? ETCD_ERRORS.timeoutConnectionLost : ETCD_ERRORS.timeout;
 }

@@ -7,7 +7,7 @@ import type { Outcome } from "../apply/applier.ts";
 import type { MemberOptions } from "./options.ts";
 import type { Command } from "./proposals.ts";
 
-export class Publishing {
+export class Publisher {
   /** Resolves when it was applied. */
   readonly done: Promise<void>;
   #resolve: () => void = () => {};

@@ -3,12 +3,12 @@ import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 
 interface Waiting {
   readonly deadlineMs: number;
-  readonly enter: (refusal: EtcdError | null) => void;
+  readonly enter: (error: EtcdError | null) => void;
 }
 
 const WAITING_MAX = 50_000;
 
-export class Gate {
+export class ReadyGate {
   #isOpen = false;
   /** In order of deadline. */
   #waiting: Waiting[] = [];
@@ -25,7 +25,7 @@ export class Gate {
 
   open(): void {
     this.#isOpen = true;
-    this.#answer(this.#waiting.splice(0), null);
+    this.#release(this.#waiting.splice(0), null);
   }
 
   close(): void {
@@ -35,15 +35,15 @@ export class Gate {
   expire(nowMs: number): void {
     if (this.#waiting.length === 0 || (this.#waiting[0] as Waiting).deadlineMs > nowMs) return;
     const end = this.#waiting.findIndex(({ deadlineMs }) => deadlineMs > nowMs);
-    this.#answer(this.#waiting.splice(0, end === -1 ? this.#waiting.length : end), ETCD_ERRORS.noLeader);
+    this.#release(this.#waiting.splice(0, end === -1 ? this.#waiting.length : end), ETCD_ERRORS.noLeader);
   }
 
   stop(): void {
     this.#isOpen = false;
-    this.#answer(this.#waiting.splice(0), ETCD_ERRORS.stopped);
+    this.#release(this.#waiting.splice(0), ETCD_ERRORS.stopped);
   }
 
-  #answer(waiting: readonly Waiting[], refusal: EtcdError | null): void {
-    for (const { enter } of waiting) enter(refusal);
+  #release(waiting: readonly Waiting[], error: EtcdError | null): void {
+    for (const { enter } of waiting) enter(error);
   }
 }

@@ -15,7 +15,7 @@ export interface CopyReader extends SnapshotSource {
   share(): CopyReader;
 }
 
-export class StoreCopies {
+export class SnapshotCopies {
   readonly #make: () => Promise<StoreCopy>;
   /** The last that was asked for, made or not; null when it could not be. */
   #newest: Promise<SharedCopy | null> = Promise.resolve(null);
@@ -27,20 +27,20 @@ export class StoreCopies {
   }
 
   /** The store as of a moment after the call. Rejects when it cannot be copied. */
-  newer(): Promise<CopyReader> {
+  fresh(): Promise<CopyReader> {
     this.#next ??= this.#begin();
     // All who share it are its readers before the first of them can close it.
     return this.#next.then((copy) => copy.share());
   }
 
   /** The newest that somebody reads, when it suits; otherwise a newer one. */
-  async suiting(suits: (base: LogBase) => boolean): Promise<CopyReader> {
+  async reuseOrFresh(isSuitable: (base: LogBase) => boolean): Promise<CopyReader> {
     const newest = await this.#newest;
-    return newest?.isRead && suits(newest.base) ? newest.share() : this.newer();
+    return newest?.hasReaders && isSuitable(newest.base) ? newest.share() : this.fresh();
   }
 
   /** Resolves when none is being made. */
-  async made(): Promise<void> {
+  async whenIdle(): Promise<void> {
     await this.#newest;
   }
 
@@ -66,7 +66,7 @@ class SharedCopy {
     return this.#copy.base;
   }
 
-  get isRead(): boolean {
+  get hasReaders(): boolean {
     return this.#readers > 0;
   }
 

@@ -10,7 +10,7 @@ import type { ClusterTransport, SnapshotSink } from "../../env/transport.ts";
 import { decodeBase } from "../backend/base-codec.ts";
 import type { LogBase, Message, RaftInput } from "../model.ts";
 import type { SnapshotRecord } from "../wal/record.ts";
-import { type CopyReader, StoreCopies } from "./snapshot-copies.ts";
+import { type CopyReader, SnapshotCopies } from "./snapshot-copies.ts";
 import type { MemberStorage, SnapshotReceiver } from "./storage.ts";
 
 export interface SnapshotsOptions {
@@ -48,16 +48,16 @@ export class Snapshots {
   /** Each until its end was told. */
   readonly #sending = new Set<MemberId>();
   #waiting: MemberId[] = [];
-  readonly #copies: StoreCopies;
+  readonly #copies: SnapshotCopies;
   /** For who asks again. */
   #kept: { readonly copy: CopyReader; readonly timer: Timer } | null = null;
-  #isTaking = false;
+  #isReceiving = false;
   #received: Received | null = null;
   #ended = false;
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
-    this.#copies = new StoreCopies(async () => {
+    this.#copies = new SnapshotCopies(async () => {
       if (this.#ended || !options.hasState()) throw new Error("the state is being replaced");
       return options.storage.copyStore();
     });
@@ -83,14 +83,14 @@ export class Snapshots {
   async #send(peer: MemberId): Promise<void> {
     const index = await this.#attempt(peer);
     if (this.#ended) return;
-    const tell = (): void => {
+    const report = (): void => {
       this.#sending.delete(peer);
       this.#options.step({ kind: "snapshot-sent", peer, index });
       this.#sendWaiting();
     };
     // What has just failed would fail again at once.
-    if (index === null) this.#options.clock.after(this.#options.retryMs, tell);
-    else tell();
+    if (index === null) this.#options.clock.after(this.#options.retryMs, report);
+    else report();
   }
 
   /** What the peer has taken; null when nothing. */
@@ -98,7 +98,7 @@ export class Snapshots {
     const { transport, log, trace } = this.#options;
     try {
       // Whoever joins needs a copy that knows it: in an older one members may be missing that it must answer while it catches up.
-      const copy = await this.#copies.suiting((base) => base.index >= log.baseIndex && knows(base, peer));
+      const copy = await this.#copies.reuseOrFresh((base) => base.index >= log.baseIndex && includesMember(base, peer));
       const { index } = copy.base;
       if (this.#ended) {
         await copy.close();
@@ -133,29 +133,29 @@ export class Snapshots {
   }
 
   /** Resolves when no copy is being made: the store may be closed then. */
-  copied(): Promise<void> {
-    return this.#copies.made();
+  whenNotCopying(): Promise<void> {
+    return this.#copies.whenIdle();
   }
 
   // ------------------------------------------------------------------------------------------------------------- taking
 
   /** A leader offers a snapshot. Null: not now, or it is of no use. */
-  async take(header: Uint8Array, bytes: number): Promise<SnapshotSink | null> {
+  async receive(header: Uint8Array, bytes: number): Promise<SnapshotSink | null> {
     const { log, step, storage, trace } = this.#options;
-    if (this.#ended || this.#isTaking) return null;
+    if (this.#ended || this.#isReceiving) return null;
     const base = decodeBase(header);
     if (base.index <= log.committed) {
       // The core tells the leader, which does not know.
       step({ kind: "snapshot-received", snapshot: base });
       return null;
     }
-    this.#isTaking = true;
+    this.#isReceiving = true;
     try {
       const receiver = await storage.receiveSnapshot(base, bytes);
       trace.info("receiving database snapshot", { "snapshot-index": base.index });
       return this.#sink(receiver);
     } catch (error) {
-      this.#isTaking = false;
+      this.#isReceiving = false;
       throw error;
     }
   }
@@ -165,7 +165,7 @@ export class Snapshots {
       write: (bytes) => receiver.write(bytes),
       finish: async () => {
         const record = await receiver.finish().catch((error: unknown) => {
-          this.#isTaking = false;
+          this.#isReceiving = false;
           throw error;
         });
         if (this.#ended) {
@@ -183,12 +183,12 @@ export class Snapshots {
   /** Another may come when its file is gone. */
   async #discard(receiver: SnapshotReceiver): Promise<void> {
     await receiver.discard().finally(() => {
-      this.#isTaking = false;
+      this.#isReceiving = false;
     });
   }
 
   /** After the turn in which the core heard of what arrived: what is to be installed, null when that is nothing. */
-  decided(snapshot: LogBase | null): SnapshotRecord | null {
+  takeReceived(snapshot: LogBase | null): SnapshotRecord | null {
     const received = this.#received;
     this.#received = null;
     if (snapshot === null) {
@@ -203,7 +203,7 @@ export class Snapshots {
 
   /** What was to be installed is the state: another may come. */
   installed(): void {
-    this.#isTaking = false;
+    this.#isReceiving = false;
   }
 
   stop(): void {
@@ -212,6 +212,6 @@ export class Snapshots {
   }
 }
 
-function knows({ configuration: { voters, learners } }: LogBase, peer: MemberId): boolean {
+function includesMember({ configuration: { voters, learners } }: LogBase, peer: MemberId): boolean {
   return voters.includes(peer) || learners.includes(peer);
 }

@@ -46,7 +46,7 @@ export interface SnapshotReceiver {
  * The state that a cluster begins with on each founder: its members. The log begins behind it, so that whoever joins later gets a
  * snapshot first, with everybody in it.
  */
-export interface Founding {
+export interface BootstrapState {
   readonly base: LogBase;
   readonly members: readonly KeyValue[];
 }
@@ -55,7 +55,7 @@ export interface StorageOptions {
   readonly disk: Disk;
   readonly identity: Identity;
   /** Null: this member joins a cluster that is there already, or has a log. */
-  readonly founding: Founding | null;
+  readonly bootstrap: BootstrapState | null;
   readonly clock: Clock;
   /** Opens the store in this file of the disk's. */
   readonly openBackend: (name: string) => Promise<Backend>;
@@ -82,7 +82,7 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
   try {
     const files = await openSnapshotFiles(options.disk, SNAPSHOT_DIRECTORY, opened.snapshot);
     backend = await options.openBackend(files.storeName);
-    return await join(options, opened, files, backend);
+    return await verifyAndBootstrap(options, opened, files, backend);
   } catch (error) {
     await Promise.allSettled([backend?.close(), opened.wal.close()]);
     throw error;
@@ -90,36 +90,36 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
 }
 
 /** Checks that the log continues the store, and writes the initial state where there is none. */
-async function join(
+async function verifyAndBootstrap(
   options: StorageOptions,
   opened: OpenedWal,
   files: SnapshotFiles,
   backend: Backend,
 ): Promise<Storage> {
-  const begins = opened.snapshot?.base.index ?? 0;
-  if ((backend.base?.index ?? 0) < begins)
+  const baseIndex = opened.snapshot?.base.index ?? 0;
+  if ((backend.base?.index ?? 0) < baseIndex)
     throw new WalDamageError(
-      `${files.storeName}: the store has entries up to ${backend.base?.index ?? 0} only, and the log begins behind ${begins}`,
+      `${files.storeName}: the store has entries up to ${backend.base?.index ?? 0} only, and the log begins behind ${baseIndex}`,
     );
   // A founder's store is written before its log. Otherwise only synced entries are applied; that their records seem torn is damage.
-  const founded = opened.snapshot === null ? (options.founding?.base.index ?? 0) : 0;
-  const ends = Math.max(founded, begins + opened.entries.length);
-  if ((backend.base?.index ?? 0) > ends)
+  const bootstrapIndex = opened.snapshot === null ? (options.bootstrap?.base.index ?? 0) : 0;
+  const lastIndex = Math.max(bootstrapIndex, baseIndex + opened.entries.length);
+  if ((backend.base?.index ?? 0) > lastIndex)
     throw new WalDamageError(
-      `wal: the end of the log is lost: its last entry is ${ends}, and ${files.storeName} has entries up to ${backend.base?.index}`,
+      `wal: the end of the log is lost: its last entry is ${lastIndex}, and ${files.storeName} has entries up to ${backend.base?.index}`,
     );
   // A truncated WAL also brings back the entries that its lost end had overwritten.
   const applied = backend.base;
-  const logged = applied === null ? undefined : opened.entries[applied.index - begins - 1];
+  const logged = applied === null ? undefined : opened.entries[applied.index - baseIndex - 1];
   if (logged !== undefined && logged.term !== applied?.term)
     throw new WalDamageError(
       `wal: the end of the log is lost: its entry ${logged.index} is of term ${logged.term}, and that in ${files.storeName} of term ${applied?.term}`,
     );
   const storage = new Storage(options, opened, files, backend);
-  if (storage.base === null && options.founding !== null) {
+  if (storage.base === null && options.bootstrap !== null) {
     if (opened.entries.length > 0)
       throw new WalError("the log begins at index 1: a version of this server wrote it whose logs had no founding");
-    await storage.found(options.founding);
+    await storage.bootstrap(options.bootstrap);
   }
   return storage;
 }
@@ -146,7 +146,7 @@ export class Storage implements MemberStorage {
     this.entries = opened.entries;
     this.wal = opened.wal;
     this.#files = files;
-    this.#buffer = this.#bufferAbove(backend);
+    this.#buffer = this.#makeBuffer(backend);
   }
 
   get base(): LogBase | null {
@@ -158,7 +158,7 @@ export class Storage implements MemberStorage {
   }
 
   /** Once, before a member runs on it: first the store, then the log that begins behind it. A crash in between does it again. */
-  async found({ base, members }: Founding): Promise<void> {
+  async bootstrap({ base, members }: BootstrapState): Promise<void> {
     for (const { key, value } of members) this.#buffer.put("members", key, value);
     if (this.#buffer.appliedIndex < base.index) this.#buffer.applied(base);
     await this.#buffer.flush();
@@ -207,7 +207,7 @@ export class Storage implements MemberStorage {
   async install({ base }: SnapshotRecord): Promise<void> {
     await this.#buffer.close();
     await this.#files.install(base);
-    this.#buffer = this.#bufferAbove(await this.#options.openBackend(this.#files.storeName));
+    this.#buffer = this.#makeBuffer(await this.#options.openBackend(this.#files.storeName));
   }
 
   async close(): Promise<void> {
@@ -215,7 +215,7 @@ export class Storage implements MemberStorage {
     await this.wal.close();
   }
 
-  #bufferAbove(backend: Backend): WriteBuffer {
+  #makeBuffer(backend: Backend): WriteBuffer {
     const { clock, commitMs, maxOperations, committed } = this.#options;
     const failed = (error: Error): void => {
       this.#failure = error;

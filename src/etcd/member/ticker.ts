@@ -17,7 +17,7 @@ export class Ticker {
   /** The first tick comes at once. */
   start(): void {
     this.#dueMs = this.#clock.monotonicMs();
-    this.#beat();
+    this.#fire();
   }
 
   stop(): void {
@@ -25,10 +25,10 @@ export class Ticker {
   }
 
   /** However late: one tick. Time this process did not have is no evidence against a leader. */
-  #beat(): void {
+  #fire(): void {
     const nowMs = this.#clock.monotonicMs();
     this.#dueMs = Math.max(this.#dueMs + this.#intervalMs, nowMs + this.#intervalMs / 2);
-    this.#timer = this.#clock.after(this.#dueMs - nowMs, () => this.#beat());
+    this.#timer = this.#clock.after(this.#dueMs - nowMs, () => this.#fire());
     this.#tick(nowMs);
   }
 }

@@ -2,14 +2,14 @@
  * What the member has handed to its log, and the promises that wait for its syncs (D3). At most one sync is under way and nobody
  * waits for it here: its return is one more input (D2).
  */
-import type { HardState, PromiseMessage, Ready } from "../model.ts";
+import type { AfterSyncMessage, HardState, Ready } from "../model.ts";
 import type { SnapshotRecord } from "../wal/record.ts";
 import type { MemberStorage } from "./storage.ts";
 
 /** The sync of the Ready of this number has returned, or the log has failed. */
 export type Persisted = (number: number, error: Error | null) => void;
 
-export class MemberDisk {
+export class WalSync {
   readonly #storage: MemberStorage;
   readonly #persisted: Persisted;
   #unsaved: HardState | null = null;
@@ -17,7 +17,7 @@ export class MemberDisk {
   #handedOut = 0;
   #durable = 0;
   /** Oldest first. */
-  #promises: { readonly number: number; readonly messages: readonly PromiseMessage[] }[] = [];
+  #held: { readonly number: number; readonly messages: readonly AfterSyncMessage[] }[] = [];
 
   constructor(storage: MemberStorage, persisted: Persisted) {
     this.#storage = storage;
@@ -32,22 +32,22 @@ export class MemberDisk {
     this.#unsaved = mustSync ? null : hardState;
     if (mustSync) {
       this.#handedOut = number;
-      this.#storage.append({ snapshot, hardState, entries }, (error) => this.#returned(number, error));
+      this.#storage.append({ snapshot, hardState, entries }, (error) => this.#synced(number, error));
     }
-    if (messages.length > 0) this.#promises.push({ number: this.#handedOut, messages });
+    if (messages.length > 0) this.#held.push({ number: this.#handedOut, messages });
   }
 
-  #returned(number: number, error: Error | null): void {
+  #synced(number: number, error: Error | null): void {
     if (error === null) this.#durable = number;
     this.#persisted(number, error);
   }
 
   /** The promises that may leave. */
-  takeKept(): readonly PromiseMessage[] {
-    const kept: PromiseMessage[] = [];
-    while (this.#promises.length > 0 && (this.#promises[0]?.number as number) <= this.#durable)
-      kept.push(...(this.#promises.shift()?.messages ?? []));
-    return kept;
+  takeSendable(): readonly AfterSyncMessage[] {
+    const sendable: AfterSyncMessage[] = [];
+    while (this.#held.length > 0 && (this.#held[0]?.number as number) <= this.#durable)
+      sendable.push(...(this.#held.shift()?.messages ?? []));
+    return sendable;
   }
 
   /** At an orderly end. */

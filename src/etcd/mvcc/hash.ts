@@ -10,7 +10,7 @@ import { bytesAfter } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { BucketReader, KeyValue } from "../backend/backend.ts";
-import { SLICE } from "../model.ts";
+import { READ_SLICE } from "../model.ts";
 import type { Names } from "./names.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import { KEY_BUCKET, readChange } from "./storage.ts";
@@ -47,7 +47,7 @@ export async function hashOf(state: HashedState, pause: PauseWhileThere): Promis
   let from: Uint8Array = new Uint8Array(0);
   const to = revisionKey(revision + 1, 0, false);
   for (;;) {
-    const last = storage.scan(KEY_BUCKET, { from, to, ...SLICE }, (key, value) => {
+    const last = storage.scan(KEY_BUCKET, { from, to, ...READ_SLICE }, (key, value) => {
       if (mainOf(key) <= compactedRevision && !isKept(names, { key, value }, keptAt)) return;
       hash = crc32c(value, crc32c(key, hash));
     });

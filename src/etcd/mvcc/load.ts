@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
-import { SLICE, type StoredKeyValue } from "../model.ts";
+import { READ_SLICE, type StoredKeyValue } from "../model.ts";
 import type { Names } from "./names.ts";
 import { mainOf, subOf } from "./revision-key.ts";
 import { KEY_BUCKET, readWithoutValue, type StoreStorage } from "./storage.ts";
@@ -19,7 +19,7 @@ export async function loadNames(storage: StoreStorage, names: Names, options: Lo
   let from: Uint8Array = new Uint8Array(0);
   let revision = 0 as Revision;
   for (;;) {
-    const last = storage.scan(KEY_BUCKET, { from, ...SLICE }, (key, value) => {
+    const last = storage.scan(KEY_BUCKET, { from, ...READ_SLICE }, (key, value) => {
       const change = readWithoutValue({ key, value });
       const isFirst = addChange(names, change, subOf(key));
       if (!isFirst || change.lease !== 0n) options.changed?.(change.key, change.lease);

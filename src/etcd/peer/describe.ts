@@ -30,17 +30,17 @@ export function serveDescription(server: GrpcServer, describe: () => Description
 }
 
 /** What the member at this address answers; null when there is no answer in time. */
-export function askForDescription(
+export function fetchDescription(
   { network, clock }: { readonly network: StreamNetwork; readonly clock: Clock },
   address: StreamAddress,
   timeoutMs: number,
 ): Promise<Description | null> {
   const connection = new GrpcConnection(network.connect(address), { clock });
   return new Promise((resolve) => {
-    connection.unary(Peer.Describe, {}, { timeoutMs }, (_, answer) => {
+    connection.unary(Peer.Describe, {}, { timeoutMs }, (_, response) => {
       connection.close();
-      if (answer === null) return resolve(null);
-      const members = answer.members.map(
+      if (response === null) return resolve(null);
+      const members = response.members.map(
         ({ id, raftAttributes, memberAttributes }): ClusterMember => ({
           id: id as MemberId,
           name: memberAttributes?.name ?? "",
@@ -49,7 +49,7 @@ export function askForDescription(
           isLearner: raftAttributes?.isLearner ?? false,
         }),
       );
-      resolve({ cluster: answer.clusterId as ClusterId, members, initialState: answer.initialState });
+      resolve({ cluster: response.clusterId as ClusterId, members, initialState: response.initialState });
     });
   });
 }

@@ -23,7 +23,7 @@ const URGENT: ReadonlySet<Message["kind"]> = new Set([
 /** Beyond so many unanswered calls nothing is sent, or the detour would jam, too. */
 const CALLS_MAX = 16;
 
-export interface DetourOptions {
+export interface PriorityConnectionOptions {
   readonly dial: () => ByteStream;
   readonly hello: Hello;
   readonly clock: Clock;
@@ -31,19 +31,19 @@ export interface DetourOptions {
   readonly timeoutMs: number;
 }
 
-export class Detour {
-  readonly #options: DetourOptions;
+export class PriorityConnection {
+  readonly #options: PriorityConnectionOptions;
   #connection: GrpcConnection | null = null;
   #isNeeded = false;
 
-  constructor(options: DetourOptions) {
+  constructor(options: PriorityConnectionOptions) {
     this.#options = options;
   }
 
   /** Called once a heartbeat interval, which also limits how often it dials. The connection stays for the next jam. */
-  beat(isJammed: boolean): void {
-    this.#isNeeded = isJammed;
-    if (!isJammed || (this.#connection !== null && this.#connection.state !== "closed")) return;
+  tick(isCongested: boolean): void {
+    this.#isNeeded = isCongested;
+    if (!isCongested || (this.#connection !== null && this.#connection.state !== "closed")) return;
     const { dial, clock } = this.#options;
     this.#connection = new GrpcConnection(dial(), { clock });
   }

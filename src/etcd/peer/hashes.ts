@@ -9,21 +9,21 @@ import { Maintenance } from "../../proto/gen/rpc.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
 
 /** A member may take long to hash its data, but not to say hello. */
-const DIAL_MS = 3_000;
+const DIAL_TIMEOUT_MS = 3_000;
 
 export function serveHashes(
   server: GrpcServer,
   hash: (request: HashKVRequest) => Promise<HashKVResponse | EtcdError>,
 ): void {
   server.unary(Maintenance.HashKV, async (request) => {
-    const answer = await hash(request);
-    if (isEtcdError(answer)) throw new GrpcError(answer.code, answer.message);
-    return answer;
+    const response = await hash(request);
+    if (isEtcdError(response)) throw new GrpcError(response.code, response.message);
+    return response;
   });
 }
 
 /** What the member at the first of these addresses that answers says; null when none does in time. */
-export async function askForHash(
+export async function fetchHash(
   { network, clock }: { readonly network: StreamNetwork; readonly clock: Clock },
   addresses: readonly StreamAddress[],
   revision: number,
@@ -31,15 +31,15 @@ export async function askForHash(
 ): Promise<HashKVResponse | null> {
   for (const address of addresses) {
     const connection = new GrpcConnection(network.connect(address), { clock });
-    const dialling = clock.after(DIAL_MS, () => {
+    const dialTimer = clock.after(DIAL_TIMEOUT_MS, () => {
       if (connection.state === "connecting") connection.close();
     });
-    const answer = await new Promise<HashKVResponse | null>((resolve) => {
+    const response = await new Promise<HashKVResponse | null>((resolve) => {
       connection.unary(Maintenance.HashKV, { revision }, { timeoutMs }, (_, found) => resolve(found));
     });
-    dialling.cancel();
+    dialTimer.cancel();
     connection.close();
-    if (answer !== null) return answer;
+    if (response !== null) return response;
   }
   return null;
 }

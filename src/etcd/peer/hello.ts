@@ -11,14 +11,14 @@ export const OLDEST_NESTING_MAX = 100;
 const REMOVED = "this member has been removed from the cluster";
 
 /** Who introduces itself, and where it can be dialled. */
-export interface Introduced {
+export interface HelloSender {
   readonly identity: Identity;
   readonly peerUrls: readonly string[];
   /** What its store held when the cluster was created. Absent or "": unknown. */
   readonly initialState?: string | undefined;
 }
 
-export function makeHello({ identity, peerUrls, initialState = "" }: Introduced, to: MemberId): Hello {
+export function makeHello({ identity, peerUrls, initialState = "" }: HelloSender, to: MemberId): Hello {
   return {
     protocolVersion: PROTOCOL_VERSION,
     clusterId: identity.cluster,
@@ -31,15 +31,15 @@ export function makeHello({ identity, peerUrls, initialState = "" }: Introduced,
 }
 
 /** Who may speak to a member. */
-export interface Acquaintances {
+export interface AdmissionPolicy {
   readonly identity: Identity;
   /** Whether it is a peer, or may become one as far as this member can tell. */
-  isWelcome(id: MemberId): boolean;
+  isAllowed(id: MemberId): boolean;
   isRemoved(id: MemberId): boolean;
 }
 
 /** Null: welcome. Otherwise why not. Only a member of the very same cluster hears that it was removed. */
-export function refusalOf(hello: Hello | null, { identity, isWelcome, isRemoved }: Acquaintances): string | null {
+export function whyRejected(hello: Hello | null, { identity, isAllowed, isRemoved }: AdmissionPolicy): string | null {
   if (hello === null) return "the first frame of a peer's stream says who sends it";
   const { protocolVersion, clusterId, to } = hello;
   const from = hello.from as MemberId;
@@ -49,7 +49,7 @@ export function refusalOf(hello: Hello | null, { identity, isWelcome, isRemoved 
     return `cluster ID mismatch: peer ${hex(from)} belongs to ${hex(clusterId)}, this member to ${hex(identity.cluster)}`;
   if (isRemoved(from)) return REMOVED;
   if (to !== identity.member) return `peer ${hex(from)} looks for member ${hex(to)}, this is ${hex(identity.member)}`;
-  return isWelcome(from) ? null : `member ${hex(from)} is not part of this cluster`;
+  return isAllowed(from) ? null : `member ${hex(from)} is not part of this cluster`;
 }
 
 /** For a peer that is welcome otherwise: why the two logs must not be mixed. Null: the states are equal, or one is unknown. */
@@ -61,6 +61,6 @@ export function initialStateMismatch({ from, initialState: theirs }: Hello, ours
   );
 }
 
-export function saysRemoved(refusal: string): boolean {
-  return refusal === REMOVED;
+export function isRemovedReason(reason: string): boolean {
+  return reason === REMOVED;
 }

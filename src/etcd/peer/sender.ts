@@ -18,17 +18,17 @@ import { Frame } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
 import type { Message } from "../model.ts";
 import type { PeerCounts } from "./counts.ts";
-import { Detour } from "./detour.ts";
-import { isOfGoEtcd, tellOtherKind } from "./go-etcd-peer.ts";
-import { type Introduced, makeHello, saysRemoved } from "./hello.ts";
+import { PriorityConnection } from "./detour.ts";
+import { isGoEtcdError, logGoEtcdPeer } from "./go-etcd-peer.ts";
+import { type HelloSender, isRemovedReason, makeHello } from "./hello.ts";
 import { sizeOf, toWire } from "./wire.ts";
 
-export interface PeerTimes {
+export interface PeerTiming {
   readonly heartbeatMs: number;
   readonly electionMs: number;
 }
 
-export interface SenderOptions extends PeerTimes, Introduced {
+export interface SenderOptions extends PeerTiming, HelloSender {
   readonly peer: MemberId;
   /** Tried in turn; at least one. */
   readonly addresses: readonly StreamAddress[];
@@ -54,7 +54,7 @@ const REASONS_MAX = 16;
 /** Of an election time-out: a peer that is back must not lose its first elections, or what it forwards, to our waiting. */
 const BACKOFF_MAX_SHARE = 1 / 4;
 /** A connection on which no ping has come through for so many heartbeat intervals is jammed. */
-export const JAM_BEATS = 2;
+export const CONGESTED_HEARTBEATS = 2;
 
 export class PeerSender {
   readonly #options: SenderOptions;
@@ -64,9 +64,9 @@ export class PeerSender {
   #connectedSinceMs: number | null = null;
   #closed = false;
   /** Why it could not be reached since it was last. */
-  readonly #toldReasons = new Set<string>();
+  readonly #loggedReasons = new Set<string>();
   /** That the peer is a member of Go etcd's. */
-  #isTold = false;
+  #isGoEtcdLogged = false;
 
   constructor(options: SenderOptions) {
     this.#options = options;
@@ -89,8 +89,8 @@ export class PeerSender {
   }
 
   /** The answer, or null: no connection, none in time, or the peer has none. Asked at most once. */
-  ask(question: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
-    return this.#link?.ask(question, timeoutMs) ?? Promise.resolve(null);
+  request(question: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
+    return this.#link?.request(question, timeoutMs) ?? Promise.resolve(null);
   }
 
   /** The peer has dialled us, so it is there: no more waiting. Once for each of its connections, so a one-way cut makes no storm. */
@@ -113,7 +113,7 @@ export class PeerSender {
       welcomed: () => {
         this.#options.trace.info("established connection to peer", this.#fields(address));
         this.#failures = 0;
-        this.#toldReasons.clear();
+        this.#loggedReasons.clear();
         this.#connectedSinceMs = this.#options.clock.monotonicMs();
       },
       broken: (reason) => this.#broken(address, reason),
@@ -127,13 +127,13 @@ export class PeerSender {
     counts.sendFailures++;
     this.#connectedSinceMs = null;
     const fields = { ...this.#fields(address), error: reason };
-    if (!this.#isTold && isOfGoEtcd(reason)) {
-      this.#isTold = true;
-      tellOtherKind(trace, fields);
+    if (!this.#isGoEtcdLogged && isGoEtcdError(reason)) {
+      this.#isGoEtcdLogged = true;
+      logGoEtcdPeer(trace, fields);
     }
     // A failure is news, and so is another reason; that it goes on is not.
-    if (!this.#toldReasons.has(reason) && this.#toldReasons.size < REASONS_MAX) {
-      this.#toldReasons.add(reason);
+    if (!this.#loggedReasons.has(reason) && this.#loggedReasons.size < REASONS_MAX) {
+      this.#loggedReasons.add(reason);
       trace.warn("lost connection to peer", fields);
     } else trace.debug("failed to connect to peer", fields);
     // At first as often as heartbeats, then more slowly, never all at the same moment.
@@ -143,7 +143,7 @@ export class PeerSender {
     this.#failures++;
     this.#backoffTimer = clock.after(delayMs, () => this.#redial());
     unreachable(peer);
-    if (saysRemoved(reason)) this.#options.removed();
+    if (isRemovedReason(reason)) this.#options.removed();
   }
 
   #redial(): void {
@@ -168,16 +168,16 @@ class Link {
   readonly #events: LinkEvents;
   readonly #connection: GrpcConnection;
   readonly #stream: ClientStream<Frame>;
-  readonly #detour: Detour;
+  readonly #priority: PriorityConnection;
   #waiting: Message[] = [];
   #waitingBytes = 0;
   #blocked = false;
-  #over = false;
+  #isClosed = false;
   #timer: Timer | null = null;
   /** Beats since the peer's last byte. Counted, not measured: time in which this process did not run is no evidence against a peer. */
-  #silent = 0;
+  #silentIntervals = 0;
   /** Beats since a ping was last answered. */
-  #unanswered = 0;
+  #unansweredPings = 0;
 
   constructor(options: SenderOptions, address: StreamAddress, events: LinkEvents) {
     this.#options = options;
@@ -185,7 +185,7 @@ class Link {
     const { network, clock, peer, electionMs } = options;
     const hello = makeHello(options, peer);
     const dial = (): ByteStream => network.connect(address);
-    this.#detour = new Detour({ dial, hello, clock, timeoutMs: electionMs });
+    this.#priority = new PriorityConnection({ dial, hello, clock, timeoutMs: electionMs });
     this.#connection = new GrpcConnection(dial(), { clock });
     this.#connection.onClosed((error) => this.#break(error?.message ?? "closed by peer"));
     this.#stream = this.#connection.stream(
@@ -202,8 +202,8 @@ class Link {
   }
 
   send(messages: readonly Message[]): void {
-    if (this.#over) return;
-    this.#detour.offer(messages);
+    if (this.#isClosed) return;
+    this.#priority.offer(messages);
     if (!this.#blocked) {
       this.#writeBatch(messages);
       return;
@@ -223,7 +223,7 @@ class Link {
     this.#options.unreachable(this.#options.peer);
   }
 
-  ask(question: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
+  request(question: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
     const hello = makeHello(this.#options, this.#options.peer);
     return new Promise((resolve) => {
       this.#connection.unary(Peer.Ask, { hello, question }, { timeoutMs }, (_, reply) =>
@@ -233,9 +233,9 @@ class Link {
   }
 
   close(): void {
-    this.#over = true;
+    this.#isClosed = true;
     this.#timer?.cancel();
-    this.#detour.close();
+    this.#priority.close();
     this.#connection.close();
   }
 
@@ -265,7 +265,7 @@ class Link {
 
   #drained(): void {
     this.#blocked = false;
-    if (this.#over || this.#waiting.length === 0) return;
+    if (this.#isClosed || this.#waiting.length === 0) return;
     const messages = this.#waiting;
     this.#waiting = [];
     this.#waitingBytes = 0;
@@ -276,24 +276,24 @@ class Link {
   #schedulePing(): void {
     const { clock, heartbeatMs, electionMs } = this.#options;
     this.#timer = clock.after(heartbeatMs, () => {
-      this.#silent = this.#connection.takeHeard() ? 1 : this.#silent + 1;
-      if (this.#silent * heartbeatMs > electionMs) this.#break("ping unanswered");
+      this.#silentIntervals = this.#connection.takeHeard() ? 1 : this.#silentIntervals + 1;
+      if (this.#silentIntervals * heartbeatMs > electionMs) this.#break("ping unanswered");
       else this.#schedulePing();
     });
     if (this.#connection.state !== "ready") return;
     // Pings pass what waits for the stream's window, so they alone do not tell.
-    this.#detour.beat(++this.#unanswered >= JAM_BEATS || this.#stream.queuedBytes > 0);
+    this.#priority.tick(++this.#unansweredPings >= CONGESTED_HEARTBEATS || this.#stream.queuedBytes > 0);
     const { answered, peer } = this.#options;
     const sentMs = clock.monotonicMs();
     this.#connection.ping((error) => {
       if (error !== null) return;
-      this.#unanswered = 0;
+      this.#unansweredPings = 0;
       answered?.(peer, (clock.monotonicMs() - sentMs) / 1000);
     });
   }
 
   #break(reason: string): void {
-    if (this.#over) return;
+    if (this.#isClosed) return;
     this.close();
     this.#events.broken(reason);
   }

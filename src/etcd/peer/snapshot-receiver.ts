@@ -18,7 +18,7 @@ export interface SnapshotReceiverOptions {
   readonly clock: Clock;
   readonly trace: Trace;
   /** Null: welcome. */
-  readonly refusal: (start: SnapshotStart) => string | null;
+  readonly whyRejected: (start: SnapshotStart) => string | null;
   /** Null: it is not wanted. */
   readonly open: (from: MemberId, header: Uint8Array, bytes: number) => Promise<SnapshotSink | null>;
   /** Whether what was offered is here. */
@@ -26,10 +26,10 @@ export interface SnapshotReceiverOptions {
 }
 
 /** Without a byte from the sender. */
-const IDLE_MAX_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 
 /** Why a stream ends without a snapshot. */
-class SnapshotRefused extends Error {
+class SnapshotRejected extends Error {
   override readonly name = "SnapshotRefused";
 }
 
@@ -72,7 +72,7 @@ class Incoming {
   readonly #options: SnapshotReceiverOptions;
   #resolveStarted: (start: SnapshotStart | null) => void = () => {};
   #begun = false;
-  #pieces: Uint8Array[] = [];
+  #chunks: Uint8Array[] = [];
   #checksum: number | null = null;
   #broken: string | null = null;
   #wake: (() => void) | null = null;
@@ -84,7 +84,7 @@ class Incoming {
     this.started = new Promise((resolve) => {
       this.#resolveStarted = resolve;
     });
-    this.#await();
+    this.#startIdleTimer();
   }
 
   take(part: SnapshotPart["part"]): void {
@@ -95,14 +95,14 @@ class Incoming {
     else if (part.kind === "start") this.#begin(part.value);
     else if (part.kind === "end") this.#checksum = part.value.checksum;
     else {
-      this.#pieces.push(part.value);
+      this.#chunks.push(part.value);
       this.#stream.pause();
     }
     this.#notify();
   }
 
   #begin(start: SnapshotStart): void {
-    const refusal = this.#options.refusal(start);
+    const refusal = this.#options.whyRejected(start);
     if (refusal === null) {
       this.#begun = true;
       this.#resolveStarted(start);
@@ -117,7 +117,7 @@ class Incoming {
     this.#broken = reason;
     this.#timer?.cancel();
     this.#resolveStarted(null);
-    if (!this.#begun) this.#refuse(reason);
+    if (!this.#begun) this.#reject(reason);
     this.#notify();
   }
 
@@ -133,15 +133,15 @@ class Incoming {
     const { trace } = this.#options;
     let sink: SnapshotSink | null = null;
     try {
-      if (this.#broken !== null) throw new SnapshotRefused(this.#broken);
+      if (this.#broken !== null) throw new SnapshotRejected(this.#broken);
       sink = await this.#options.open(from, start.header.slice(), start.bytes);
-      if (sink === null) throw new SnapshotRefused("the snapshot is not wanted");
+      if (sink === null) throw new SnapshotRejected("the snapshot is not wanted");
       await this.#fill(sink, start.bytes);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       trace.warn("failed to receive database snapshot", { ...fields, error: reason });
       await sink?.discard().catch(() => {});
-      this.#refuse(reason);
+      this.#reject(reason);
       return false;
     }
     return this.#finish(sink, fields);
@@ -151,15 +151,15 @@ class Incoming {
     let bytes = 0;
     let checksum = 0;
     for (;;) {
-      const piece = await this.#next();
-      if (piece === null) break;
-      bytes += piece.length;
-      if (bytes > announcedBytes) throw new SnapshotRefused("the snapshot is longer than announced");
-      checksum = crc32c(piece, checksum);
-      await sink.write(piece);
+      const chunk = await this.#next();
+      if (chunk === null) break;
+      bytes += chunk.length;
+      if (bytes > announcedBytes) throw new SnapshotRejected("the snapshot is longer than announced");
+      checksum = crc32c(chunk, checksum);
+      await sink.write(chunk);
     }
-    if (bytes !== announcedBytes) throw new SnapshotRefused("the snapshot is shorter than announced");
-    if (checksum !== this.#checksum) throw new SnapshotRefused("the snapshot's checksum is wrong");
+    if (bytes !== announcedBytes) throw new SnapshotRejected("the snapshot is shorter than announced");
+    if (checksum !== this.#checksum) throw new SnapshotRejected("the snapshot's checksum is wrong");
   }
 
   async #finish(sink: SnapshotSink, fields: Record<string, unknown>): Promise<boolean> {
@@ -172,7 +172,7 @@ class Incoming {
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       this.#options.trace.warn("failed to receive database snapshot", { ...fields, error: reason });
-      this.#refuse(reason);
+      this.#reject(reason);
       return false;
     }
   }
@@ -180,20 +180,20 @@ class Incoming {
   /** The next piece; null after the last. */
   async #next(): Promise<Uint8Array | null> {
     for (;;) {
-      if (this.#broken !== null) throw new SnapshotRefused(this.#broken);
-      const piece = this.#pieces.shift();
-      if (piece !== undefined) return piece;
+      if (this.#broken !== null) throw new SnapshotRejected(this.#broken);
+      const chunk = this.#chunks.shift();
+      if (chunk !== undefined) return chunk;
       if (this.#checksum !== null) return null;
       this.#stream.resume();
-      this.#await();
+      this.#startIdleTimer();
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
   }
 
-  #await(): void {
-    this.#timer = this.#options.clock.after(IDLE_MAX_MS, () => this.break("nothing comes any more"));
+  #startIdleTimer(): void {
+    this.#timer = this.#options.clock.after(IDLE_TIMEOUT_MS, () => this.break("nothing comes any more"));
   }
 
   #notify(): void {
@@ -202,7 +202,7 @@ class Incoming {
     wake?.();
   }
 
-  #refuse(reason: string): void {
+  #reject(reason: string): void {
     this.#stream.end(new GrpcError(StatusCode.FAILED_PRECONDITION, reason));
   }
 }

@@ -12,10 +12,10 @@ import type { SnapshotSource } from "../../env/transport.ts";
 import { type ClientStream, GrpcConnection } from "../../grpc/connection.ts";
 import type { SnapshotPart } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
-import { type Introduced, makeHello } from "./hello.ts";
-import type { PeerTimes } from "./sender.ts";
+import { type HelloSender, makeHello } from "./hello.ts";
+import type { PeerTiming } from "./sender.ts";
 
-export interface SnapshotSenderOptions extends PeerTimes, Introduced {
+export interface SnapshotSenderOptions extends PeerTiming, HelloSender {
   readonly peer: MemberId;
   readonly address: StreamAddress;
   readonly network: StreamNetwork;
@@ -23,14 +23,14 @@ export interface SnapshotSenderOptions extends PeerTimes, Introduced {
   readonly trace: Trace;
 }
 
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 /** A slow way has a window's bytes under way: an election time-out alone would be too short for it. */
 const SILENT_MAX_ELECTIONS = 3;
 /** The peer's last step is to sync all of the file. */
-const STILL_MAX_MS = 120_000;
+const STALL_TIMEOUT_MS = 120_000;
 
 /** How an await in the middle of the stream ends when the stream has. */
-class StreamOver extends Error {
+class StreamEnded extends Error {
   override readonly name = "StreamOver";
 }
 
@@ -44,11 +44,11 @@ export class SnapshotSender {
   #sentBytes = 0;
   #seenBytes = 0;
   /** Beats since the last sign of life, and since the last byte that left. */
-  #silent = 0;
-  #still = 0;
+  #silentIntervals = 0;
+  #stalledIntervals = 0;
   #taken = false;
   /** Why it is over; null while it is not. */
-  #over: string | null = null;
+  #endReason: string | null = null;
   #resume: (() => void) | null = null;
 
   constructor(options: SnapshotSenderOptions, source: SnapshotSource) {
@@ -68,7 +68,7 @@ export class SnapshotSender {
         closed: (error) => this.#end(error?.message ?? "the peer has answered"),
       },
     );
-    this.#watch();
+    this.#checkLiveness();
   }
 
   /** Sends all of it: whether the peer has taken it. Never rejects; called once. */
@@ -82,7 +82,8 @@ export class SnapshotSender {
     this.#timer?.cancel();
     this.#connection.close();
     await this.#source.close().catch(() => {});
-    if (!this.#taken) trace.warn("a snapshot's stream ended early", { "remote-peer-id": hex(peer), error: this.#over });
+    if (!this.#taken)
+      trace.warn("a snapshot's stream ended early", { "remote-peer-id": hex(peer), error: this.#endReason });
     return this.#taken;
   }
 
@@ -93,26 +94,26 @@ export class SnapshotSender {
   async #send(): Promise<void> {
     const { peer } = this.#options;
     const { header, bytes } = this.#source;
-    await this.#part({ kind: "start", value: { hello: makeHello(this.#options, peer), header, bytes } });
+    await this.#sendPart({ kind: "start", value: { hello: makeHello(this.#options, peer), header, bytes } });
     let checksum = 0;
     for (let at = 0; at < bytes; ) {
-      const piece = await this.#source.read(at, Math.min(PIECE_BYTES, bytes - at));
-      if (piece.length === 0) throw new StreamOver("the snapshot's file is shorter than it was");
-      at += piece.length;
-      checksum = crc32c(piece, checksum);
-      await this.#part({ kind: "bytes", value: piece });
+      const chunk = await this.#source.read(at, Math.min(CHUNK_BYTES, bytes - at));
+      if (chunk.length === 0) throw new StreamEnded("the snapshot's file is shorter than it was");
+      at += chunk.length;
+      checksum = crc32c(chunk, checksum);
+      await this.#sendPart({ kind: "bytes", value: chunk });
     }
-    await this.#part({ kind: "end", value: { checksum } });
+    await this.#sendPart({ kind: "end", value: { checksum } });
     this.#stream.end();
-    while (this.#over === null) await this.#woken();
+    while (this.#endReason === null) await this.#woken();
   }
 
   /** Resolves when there is room for the next. */
-  async #part(part: NonNullable<SnapshotPart["part"]>): Promise<void> {
-    if (this.#over !== null) throw new StreamOver(this.#over);
+  async #sendPart(part: NonNullable<SnapshotPart["part"]>): Promise<void> {
+    if (this.#endReason !== null) throw new StreamEnded(this.#endReason);
     if (part.kind === "bytes") this.#sentBytes += part.value.length;
     if (!this.#stream.send({ part })) await this.#woken();
-    if (this.#over !== null) throw new StreamOver(this.#over);
+    if (this.#endReason !== null) throw new StreamEnded(this.#endReason);
   }
 
   #woken(): Promise<void> {
@@ -128,25 +129,26 @@ export class SnapshotSender {
   }
 
   #end(reason: string): void {
-    if (this.#over !== null) return;
-    this.#over = reason;
+    if (this.#endReason !== null) return;
+    this.#endReason = reason;
     this.#timer?.cancel();
     this.#stream.cancel();
     this.#wake();
   }
 
   /** Beats are counted, not measured: time in which this process did not run is no evidence against a peer. */
-  #watch(): void {
+  #checkLiveness(): void {
     const { clock, heartbeatMs, electionMs } = this.#options;
     this.#timer = clock.after(heartbeatMs, () => {
       const bytes = this.#sentBytes - this.#stream.queuedBytes;
       const isMoving = bytes > this.#seenBytes;
       this.#seenBytes = Math.max(this.#seenBytes, bytes);
-      this.#silent = this.#connection.takeHeard() || isMoving ? 0 : this.#silent + 1;
-      this.#still = isMoving ? 0 : this.#still + 1;
-      if (this.#silent * heartbeatMs > SILENT_MAX_ELECTIONS * electionMs) this.#end("the peer gives no sign of life");
-      else if (this.#still * heartbeatMs > STILL_MAX_MS) this.#end("the stream stands still");
-      else this.#watch();
+      this.#silentIntervals = this.#connection.takeHeard() || isMoving ? 0 : this.#silentIntervals + 1;
+      this.#stalledIntervals = isMoving ? 0 : this.#stalledIntervals + 1;
+      if (this.#silentIntervals * heartbeatMs > SILENT_MAX_ELECTIONS * electionMs)
+        this.#end("the peer gives no sign of life");
+      else if (this.#stalledIntervals * heartbeatMs > STALL_TIMEOUT_MS) this.#end("the stream stands still");
+      else this.#checkLiveness();
     });
     if (this.#connection.state === "ready") this.#connection.ping(() => {});
   }

@@ -14,13 +14,13 @@ import { Peer } from "../../proto/gen/rpc.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
 import type { Message } from "../model.ts";
 import { PeerCounts } from "./counts.ts";
-import { type Introduced, initialStateMismatch, makeHello, OLDEST_NESTING_MAX, refusalOf } from "./hello.ts";
-import { JAM_BEATS, PeerSender, type PeerTimes } from "./sender.ts";
+import { type HelloSender, initialStateMismatch, makeHello, OLDEST_NESTING_MAX, whyRejected } from "./hello.ts";
+import { CONGESTED_HEARTBEATS, PeerSender, type PeerTiming } from "./sender.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import { fromWire } from "./wire.ts";
 
-export interface PeerTransportOptions extends PeerTimes, Introduced {
+export interface PeerTransportOptions extends PeerTiming, HelloSender {
   /** Where to dial a member that has these peer URLs; none: it cannot be dialled. */
   readonly addressesOf: (peer: MemberId, peerUrls: readonly string[]) => readonly StreamAddress[];
   readonly network: StreamNetwork;
@@ -34,7 +34,7 @@ export interface PeerTransportOptions extends PeerTimes, Introduced {
 }
 
 /** Members that others have added while this one lagged behind. */
-const NEWCOMERS_MAX = 16;
+const UNLISTED_PEERS_MAX = 16;
 /** Holds the largest entry (`ENTRY_MAX_BYTES`) with its envelope. */
 const FRAME_MAX_BYTES = 64 * 1024 * 1024;
 /** Half a million entries. A frame is decoded before its sender is known, and 64 MiB of empty messages would take gigabytes. */
@@ -42,7 +42,7 @@ const FRAME_FIELDS_MAX = 2_000_000;
 
 type MessageStream = ServerStream<Frame, Welcome>;
 
-interface Known {
+interface PeerState {
   readonly peerUrls: readonly string[];
   readonly counts: PeerCounts;
   /** Null before the member receives, and for a peer that cannot be dialled. */
@@ -51,12 +51,12 @@ interface Known {
 
 export class PeerTransport implements ClusterTransport<Message> {
   readonly #options: PeerTransportOptions;
-  readonly #peers = new Map<MemberId, Known>();
+  readonly #peers = new Map<MemberId, PeerState>();
   /**
    * Members of this cluster by their own word, of which this one was not told yet. One of them may lead: unanswered it could never
    * bring the entries that tell of it. Each is forgotten with the stream on which it introduced itself.
    */
-  readonly #newcomers = new Map<MemberId, Known>();
+  readonly #unlisted = new Map<MemberId, PeerState>();
   #removed: ReadonlySet<MemberId> = new Set();
   /** The stream on which each peer talks; a newer one ends the one before, which a cut may have left. */
   readonly #incoming = new Map<MemberId, MessageStream>();
@@ -65,14 +65,14 @@ export class PeerTransport implements ClusterTransport<Message> {
   readonly #snapshots = new Set<SnapshotSender>();
   readonly #receiver: SnapshotReceiver;
   #handler: ClusterTransportHandler<Message> | null = null;
-  #toldRemoved = false;
+  #isRemovalReported = false;
   #closed = false;
 
   constructor(options: PeerTransportOptions) {
     this.#options = options;
     this.#receiver = new SnapshotReceiver({
       ...options,
-      refusal: ({ hello }) => this.#refusal(hello),
+      whyRejected: ({ hello }) => this.#whyRejected(hello),
       open: async (from, header, bytes) => this.#handler?.snapshot(from, header, bytes) ?? null,
       ended: (from, taken) => {
         const counts = this.#peers.get(from)?.counts;
@@ -86,12 +86,12 @@ export class PeerTransport implements ClusterTransport<Message> {
   /** A server for peers alone: clients have no business there. The caller gives it connections, and closes it. */
   makeServer(): GrpcServer {
     const { trace, clock, heartbeatMs } = this.#options;
-    const receiptEveryMs = JAM_BEATS * heartbeatMs;
+    const receiptEveryMs = CONGESTED_HEARTBEATS * heartbeatMs;
     const server = new GrpcServer({ trace, clock, maxRequestBytes: FRAME_MAX_BYTES, receiptEveryMs });
     server.streaming(bounded(Peer.Messages, Frame), (stream) => this.#accept(stream));
-    server.unary(bounded(Peer.Overtake, Frame), (frame) => this.#overtake(frame));
+    server.unary(bounded(Peer.Overtake, Frame), (frame) => this.#receivePriority(frame));
     server.streaming(bounded(Peer.Snapshot, SnapshotPart), (stream) => this.#receiver.accept(stream));
-    server.unary(bounded(Peer.Ask, Question), (question) => this.#answer(question));
+    server.unary(bounded(Peer.Ask, Question), (question) => this.#handleRequest(question));
     return server;
   }
 
@@ -113,12 +113,12 @@ export class PeerTransport implements ClusterTransport<Message> {
     }
     for (const [peer, peerUrls] of peers) {
       if (peer === this.#options.identity.member || this.#peers.has(peer)) continue;
-      this.#forgetNewcomer(peer);
-      this.#peers.set(peer, this.#meet(peer, peerUrls));
+      this.#forgetUnlisted(peer);
+      this.#peers.set(peer, this.#makePeer(peer, peerUrls));
     }
     for (const [peer, stream] of this.#incoming) {
-      const refusal = this.#refusalOfMember(peer);
-      if (refusal !== null) this.#refuse(stream, refusal);
+      const reason = this.#whyMemberRejected(peer);
+      if (reason !== null) this.#reject(stream, reason);
     }
   }
 
@@ -166,12 +166,12 @@ export class PeerTransport implements ClusterTransport<Message> {
   }
 
   async request(to: MemberId, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
-    return this.#known(to)?.sender?.ask(request, timeoutMs) ?? null;
+    return this.#known(to)?.sender?.request(request, timeoutMs) ?? null;
   }
 
   async close(): Promise<void> {
     this.#closed = true;
-    for (const known of [this.#peers, this.#newcomers]) {
+    for (const known of [this.#peers, this.#unlisted]) {
       for (const { sender } of known.values()) sender?.close();
       known.clear();
     }
@@ -179,23 +179,23 @@ export class PeerTransport implements ClusterTransport<Message> {
     await this.#receiver.close();
   }
 
-  #known(peer: MemberId): Known | undefined {
-    return this.#peers.get(peer) ?? this.#newcomers.get(peer);
+  #known(peer: MemberId): PeerState | undefined {
+    return this.#peers.get(peer) ?? this.#unlisted.get(peer);
   }
 
-  #forgetNewcomer(peer: MemberId): void {
-    this.#newcomers.get(peer)?.sender?.close();
-    this.#newcomers.delete(peer);
+  #forgetUnlisted(peer: MemberId): void {
+    this.#unlisted.get(peer)?.sender?.close();
+    this.#unlisted.delete(peer);
   }
 
-  #meet(peer: MemberId, peerUrls: readonly string[]): Known {
-    const known: Known = { peerUrls, counts: new PeerCounts(), sender: null };
+  #makePeer(peer: MemberId, peerUrls: readonly string[]): PeerState {
+    const known: PeerState = { peerUrls, counts: new PeerCounts(), sender: null };
     known.sender = this.#dial(peer, known);
     return known;
   }
 
   /** Null before this member receives, and where there is no address. */
-  #dial(peer: MemberId, { peerUrls, counts }: Known): PeerSender | null {
+  #dial(peer: MemberId, { peerUrls, counts }: PeerState): PeerSender | null {
     const handler = this.#handler;
     if (handler === null) return null;
     const addresses = this.#options.addressesOf(peer, peerUrls);
@@ -209,8 +209,8 @@ export class PeerTransport implements ClusterTransport<Message> {
       prng: this.#options.prng.fork(),
       unreachable: () => handler.unreachable(peer),
       removed: () => {
-        if (!this.#toldRemoved) handler.removed();
-        this.#toldRemoved = true;
+        if (!this.#isRemovalReported) handler.removed();
+        this.#isRemovalReported = true;
       },
     });
   }
@@ -222,13 +222,13 @@ export class PeerTransport implements ClusterTransport<Message> {
     const forget = (): void => {
       if (from === null || this.#incoming.get(from) !== stream) return;
       this.#incoming.delete(from);
-      this.#forgetNewcomer(from);
+      this.#forgetUnlisted(from);
     };
     stream.receive({
       message: (frame) => {
         if (from === null) {
-          const refusal = this.#refusal(frame.hello);
-          if (refusal !== null) return this.#refuse(stream, refusal);
+          const reason = this.#whyRejected(frame.hello);
+          if (reason !== null) return this.#reject(stream, reason);
           from = frame.hello?.from as MemberId;
           this.#welcome(from, frame.hello as Hello, stream);
         }
@@ -252,8 +252,8 @@ export class PeerTransport implements ClusterTransport<Message> {
     before?.end(new GrpcError(StatusCode.ABORTED, "the peer has dialled again"));
     stream.send(Welcome.create());
     if (!this.#peers.has(from)) {
-      this.#forgetNewcomer(from);
-      this.#newcomers.set(from, this.#meet(from, peerUrls));
+      this.#forgetUnlisted(from);
+      this.#unlisted.set(from, this.#makePeer(from, peerUrls));
     }
     this.#nestingMax.set(from, nestingMax);
     for (const peer of this.#nestingMax.keys()) if (this.#known(peer) === undefined) this.#nestingMax.delete(peer);
@@ -261,7 +261,7 @@ export class PeerTransport implements ClusterTransport<Message> {
   }
 
   /** Its messages count as those of the sender's stream: without one they are dropped. */
-  #overtake(frame: Frame): Welcome {
+  #receivePriority(frame: Frame): Welcome {
     const from = this.#admit(frame.hello);
     const stream = this.#incoming.get(from);
     if (stream !== undefined) this.#deliver(from, frame, stream);
@@ -270,8 +270,8 @@ export class PeerTransport implements ClusterTransport<Message> {
 
   /** Who makes a call. Throws the refusal for a stranger. */
   #admit(hello: Hello | null): MemberId {
-    const refusal = this.#refusal(hello);
-    if (refusal !== null) throw new GrpcError(StatusCode.FAILED_PRECONDITION, refusal);
+    const reason = this.#whyRejected(hello);
+    if (reason !== null) throw new GrpcError(StatusCode.FAILED_PRECONDITION, reason);
     return hello?.from as MemberId;
   }
 
@@ -284,47 +284,47 @@ export class PeerTransport implements ClusterTransport<Message> {
       );
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      this.#refuse(stream, error.message);
+      this.#reject(stream, error.message);
     }
   }
 
-  async #answer({ hello, question }: Question): Promise<Reply> {
+  async #handleRequest({ hello, question }: Question): Promise<Reply> {
     const from = this.#admit(hello);
     const answer = (await this.#handler?.request(from, question.slice())) ?? null;
     return { answered: answer !== null, answer: answer ?? new Uint8Array() };
   }
 
-  #refuse(stream: MessageStream, reason: string): void {
+  #reject(stream: MessageStream, reason: string): void {
     for (const [peer, incoming] of this.#incoming) {
       if (incoming !== stream) continue;
       this.#incoming.delete(peer);
-      this.#forgetNewcomer(peer);
+      this.#forgetUnlisted(peer);
     }
     this.#options.trace.warn("rejected connection on peer endpoint", { "remote-addr": stream.remote, error: reason });
     stream.end(new GrpcError(StatusCode.FAILED_PRECONDITION, reason));
   }
 
-  #refusal(hello: Hello | null): string | null {
-    const refusal = refusalOf(hello, {
+  #whyRejected(hello: Hello | null): string | null {
+    const reason = whyRejected(hello, {
       identity: this.#options.identity,
-      isWelcome: (id) => this.#known(id) !== undefined || (hello !== null && this.#mayCome(hello)),
+      isAllowed: (id) => this.#known(id) !== undefined || (hello !== null && this.#admitsUnlisted(hello)),
       isRemoved: (id) => this.#removed.has(id),
     });
-    if (refusal !== null || hello === null) return refusal;
+    if (reason !== null || hello === null) return reason;
     const mismatch = initialStateMismatch(hello, this.#options.initialState);
     if (mismatch !== null) this.#options.mismatched?.(mismatch);
     return mismatch;
   }
 
   /** Whoever says where it can be dialled, as long as there are few of them. */
-  #mayCome({ peerUrls }: Hello): boolean {
-    return peerUrls.length > 0 && this.#newcomers.size < NEWCOMERS_MAX;
+  #admitsUnlisted({ peerUrls }: Hello): boolean {
+    return peerUrls.length > 0 && this.#unlisted.size < UNLISTED_PEERS_MAX;
   }
 
   /** As if it introduced itself now. */
-  #refusalOfMember(from: MemberId): string | null {
+  #whyMemberRejected(from: MemberId): string | null {
     const identity = { cluster: this.#options.identity.cluster, member: from };
-    return this.#refusal(makeHello({ identity, peerUrls: [] }, this.#options.identity.member));
+    return this.#whyRejected(makeHello({ identity, peerUrls: [] }, this.#options.identity.member));
   }
 }
 

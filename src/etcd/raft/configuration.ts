@@ -9,7 +9,7 @@ import type { Change, ChangeRefusal, Configuration, Entry } from "../model.ts";
  * configuration that it makes, so that a log is readable from any place.
  */
 
-export const NOBODY: Configuration = { voters: [], learners: [] };
+export const EMPTY_CONFIGURATION: Configuration = { voters: [], learners: [] };
 
 /** Voters and learners together; more are refused. etcd recommends seven at most. */
 export const MEMBERS_MAX = 32;
@@ -37,7 +37,7 @@ export function membersOf({ voters, learners }: Configuration): readonly MemberI
 }
 
 /** The configuration after a change, or why there is none: it would change nothing, or leave nobody to decide. */
-export function changed(configuration: Configuration, { kind, member }: Change): Configuration | ChangeRefusal {
+export function applyChange(configuration: Configuration, { kind, member }: Change): Configuration | ChangeRefusal {
   const { voters, learners } = configuration;
   const others = (list: readonly MemberId[]): MemberId[] => list.filter((id) => id !== member);
   if (kind === "add-voter" || kind === "add-learner") {
@@ -59,9 +59,9 @@ export function changed(configuration: Configuration, { kind, member }: Change):
 
 /** Whether every majority of one shares a member with every majority of the other: at most one voter came or went. */
 export function isSingleStep(from: Configuration, to: Configuration): boolean {
-  const came = to.voters.filter((id) => !from.voters.includes(id)).length;
-  const went = from.voters.filter((id) => !to.voters.includes(id)).length;
-  return came + went <= 1;
+  const added = to.voters.filter((id) => !from.voters.includes(id)).length;
+  const removed = from.voters.filter((id) => !to.voters.includes(id)).length;
+  return added + removed <= 1;
 }
 
 /** What a config entry carries: `[format, voters, learners]` a byte each, the ids, then the proposer's own bytes (`context`). */
@@ -104,7 +104,7 @@ function idsIn(data: Uint8Array): MemberId[] {
   return Array.from({ length }, (_, i) => view.getBigUint64(HEADER_BYTES + i * ID_BYTES) as MemberId);
 }
 
-interface Since {
+interface HistoryItem {
   /** 0 or the snapshot's index for the one that the log begins with. */
   readonly index: LogIndex;
   readonly configuration: Configuration;
@@ -112,10 +112,10 @@ interface Since {
 
 /** Every configuration that the log holds, oldest first; the last one is in effect. */
 export class ConfigurationHistory {
-  #since: Since[];
+  #items: HistoryItem[];
 
   constructor(index: LogIndex, configuration: Configuration) {
-    this.#since = [{ index, configuration: makeConfiguration(configuration.voters, configuration.learners) }];
+    this.#items = [{ index, configuration: makeConfiguration(configuration.voters, configuration.learners) }];
   }
 
   get latest(): Configuration {
@@ -129,11 +129,11 @@ export class ConfigurationHistory {
 
   /** The one before the latest, as long as the log holds it. */
   get previous(): Configuration | null {
-    return this.#since.at(-2)?.configuration ?? null;
+    return this.#items.at(-2)?.configuration ?? null;
   }
 
-  get #last(): Since {
-    const last = this.#since.at(-1);
+  get #last(): HistoryItem {
+    const last = this.#items.at(-1);
     assert(last !== undefined, "some configuration is always in effect");
     return last;
   }
@@ -143,28 +143,28 @@ export class ConfigurationHistory {
     assert(entry.index > this.latestIndex, "configurations follow one another", { index: entry.index });
     const { configuration } = decodeConfigEntry(entry);
     // A joining member begins with nobody: whatever comes first is its founding.
-    const isFounding = this.latest.voters.length === 0;
-    assert(isFounding || isSingleStep(this.latest, configuration), "voters change one at a time", {
+    const isFirst = this.latest.voters.length === 0;
+    assert(isFirst || isSingleStep(this.latest, configuration), "voters change one at a time", {
       index: entry.index,
     });
-    this.#since.push({ index: entry.index, configuration });
+    this.#items.push({ index: entry.index, configuration });
   }
 
   /** The log was cut from this entry on. */
   truncate(from: LogIndex): void {
-    while (this.latestIndex >= from) this.#since.pop();
+    while (this.latestIndex >= from) this.#items.pop();
   }
 
   /** As of the entry at `index`, which the log must not begin behind. */
   at(index: LogIndex): Configuration {
-    const since = this.#since.findLast((candidate) => candidate.index <= index);
-    assert(since !== undefined, "a configuration is known for every place of the log", { index });
-    return since.configuration;
+    const item = this.#items.findLast((candidate) => candidate.index <= index);
+    assert(item !== undefined, "a configuration is known for every place of the log", { index });
+    return item.configuration;
   }
 
   /** The log begins behind this entry now. */
   compact(index: LogIndex): void {
     const configuration = this.at(index);
-    this.#since = [{ index, configuration }, ...this.#since.filter((since) => since.index > index)];
+    this.#items = [{ index, configuration }, ...this.#items.filter((item) => item.index > index)];
   }
 }

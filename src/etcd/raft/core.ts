@@ -2,12 +2,12 @@ import { assert, unreachable } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Configuration, Leadership, LogBase, Message, RaftInput, Ready } from "../model.ts";
 import { Election, type VoteRequest, type VoteResponse } from "./election.ts";
-import { acknowledgeCommitted, refuseLeader, takeAppend, takeHeartbeat, takeSnapshot } from "./follower.ts";
+import { acknowledgeCommitted, handleAppend, handleHeartbeat, handleSnapshot, rejectStaleLeader } from "./follower.ts";
 import { Intake } from "./intake.ts";
 import { ForwardedProposals } from "./proposals.ts";
 import type { VoteResult } from "./quorum.ts";
 import { ReadIndex } from "./read-index.ts";
-import { Readies } from "./readies.ts";
+import { ReadyBuilder } from "./readies.ts";
 import { Replication } from "./replication.ts";
 import { type RaftOptions, RaftState } from "./state.ts";
 import { type RaftStatus, statusOf } from "./status.ts";
@@ -27,7 +27,7 @@ export class RaftCore {
   readonly #proposals: ForwardedProposals;
   readonly #transfer: Transfer;
   readonly #intake: Intake;
-  readonly #readies: Readies;
+  readonly #readyBuilder: ReadyBuilder;
   readonly #heartbeatTicks: number;
   #ticksSinceHeartbeat = 0;
   #heartbeatDue = false;
@@ -42,7 +42,7 @@ export class RaftCore {
     this.#proposals = new ForwardedProposals(this.#state, options.firstSequence);
     this.#transfer = new Transfer(this.#state, this.#replication, options.electionTicks);
     this.#intake = new Intake(this.#state, this.#replication, this.#transfer, this.#proposals);
-    this.#readies = new Readies(this.#state, options.hardState);
+    this.#readyBuilder = new ReadyBuilder(this.#state, options.hardState);
     this.#heartbeatTicks = options.heartbeatTicks;
     // Alone there is nobody to wait for.
     if (this.#state.isVoter && this.#state.voters.length === 1) this.#campaign();
@@ -125,7 +125,7 @@ export class RaftCore {
   /** Everything that has become due since the last call; null when nothing has. Its contents belong to the caller. */
   takeReady(): Ready | null {
     this.#flush();
-    return this.#readies.take();
+    return this.#readyBuilder.take();
   }
 
   // ------------------------------------------------------------------------------------------------------------- inputs
@@ -147,7 +147,7 @@ export class RaftCore {
     if (this.#ticksSinceHeartbeat < this.#heartbeatTicks) return;
     this.#ticksSinceHeartbeat = 0;
     this.#heartbeatDue = true;
-    this.#replication.beat();
+    this.#replication.heartbeatElapsed();
   }
 
   /** Of no use when this member is as far already: then its leader does not know it. A leader has all that is committed anyway. */
@@ -160,12 +160,12 @@ export class RaftCore {
     if (snapshot.term > term) this.#becomeFollower(snapshot.term, NO_MEMBER);
     else if (role === "leader") return;
     else if (role !== "follower") this.#becomeFollower(term, NO_MEMBER);
-    if (!takeSnapshot(this.#state, snapshot)) return;
-    this.#readies.install(snapshot);
+    if (!handleSnapshot(this.#state, snapshot)) return;
+    this.#readyBuilder.install(snapshot);
   }
 
   #persisted(number: number): void {
-    const batch = this.#readies.persisted(number);
+    const batch = this.#readyBuilder.persisted(number);
     if (batch === null) return;
     const { log, term, role, id } = this.#state;
     log.persistedTo(batch.index);
@@ -180,13 +180,13 @@ export class RaftCore {
     // Whoever sends is heard, member or not: its configuration may be ahead of ours, or behind (D 4.1).
     if (message.from === id) return;
     if ((message.kind === "vote" || message.kind === "pre-vote") && !message.transfer) {
-      if (message.term > term && this.#election.leaderIsFresh) return;
+      if (message.term > term && this.#election.hasRecentLeader) return;
     }
     if (message.term > term && !isAboutNextTerm(message)) {
       const fromLeader = message.kind === "append" || message.kind === "heartbeat";
       this.#becomeFollower(message.term, fromLeader ? message.from : NO_MEMBER);
     }
-    if (message.term < term) this.#refuseStale(message);
+    if (message.term < term) this.#handleStale(message);
     else this.#dispatch(message);
   }
 
@@ -195,29 +195,29 @@ export class RaftCore {
     switch (message.kind) {
       case "append":
       case "heartbeat":
-        this.#hearLeader(message);
+        this.#handleLeaderMessage(message);
         break;
       case "append-response":
         if (leads) this.#replication.acknowledged(message);
         break;
       case "heartbeat-response":
         if (!leads) break;
-        this.#replication.alive(message.from);
+        this.#replication.heartbeatAcknowledged(message.from);
         this.#reads.confirm(message.from, message.readRound);
         break;
       case "vote":
       case "pre-vote":
-        this.#answerVote(message);
+        this.#handleVoteRequest(message);
         break;
       case "vote-response":
       case "pre-vote-response":
         this.#countResponse(message);
         break;
       case "propose":
-        this.#intake.takeForwarded(message);
+        this.#intake.handleForwarded(message);
         break;
       case "propose-change":
-        this.#intake.takeForwardedChange(message);
+        this.#intake.handleForwardedChange(message);
         break;
       case "propose-refused":
         this.#proposals.refused(message);
@@ -226,7 +226,7 @@ export class RaftCore {
         this.#proposals.changeRefused(message);
         break;
       case "timeout-now":
-        this.#campaignAtOnce(message.from);
+        this.#campaignForTransfer(message.from);
         break;
       case "read-index":
         this.#reads.request(message);
@@ -243,14 +243,14 @@ export class RaftCore {
    * Whoever acts on an earlier term and waits for an answer learns of the later. What became of a proposal is true in any term. All
    * else of an earlier term is void.
    */
-  #refuseStale(message: Message): void {
-    if (message.kind === "append" || message.kind === "heartbeat") refuseLeader(this.#state, message);
-    if (message.kind === "vote" || message.kind === "pre-vote") this.#election.refuse(message);
+  #handleStale(message: Message): void {
+    if (message.kind === "append" || message.kind === "heartbeat") rejectStaleLeader(this.#state, message);
+    if (message.kind === "vote" || message.kind === "pre-vote") this.#election.rejectStale(message);
     if (message.kind === "propose" || message.kind === "propose-change") this.#dispatch(message);
     if (message.kind === "propose-refused" || message.kind === "change-refused") this.#dispatch(message);
   }
 
-  #hearLeader(message: Extract<Message, { readonly kind: "append" | "heartbeat" }>): void {
+  #handleLeaderMessage(message: Extract<Message, { readonly kind: "append" | "heartbeat" }>): void {
     const { role, leader, term } = this.#state;
     assert(role !== "leader", "a term has one leader", { term, other: message.from });
     assert(leader === NO_MEMBER || leader === message.from, "a term has one leader", {
@@ -259,22 +259,22 @@ export class RaftCore {
       leader,
     });
     if (leader === NO_MEMBER) this.#becomeFollower(term, message.from);
-    this.#election.heard();
-    if (message.kind === "heartbeat") takeHeartbeat(this.#state, message);
-    else takeAppend(this.#state, message);
-    this.#readies.truncated();
+    this.#election.heardFromLeader();
+    if (message.kind === "heartbeat") handleHeartbeat(this.#state, message);
+    else handleAppend(this.#state, message);
+    this.#readyBuilder.truncated();
   }
 
   // -------------------------------------------------------------------------------------------------------------- roles
 
-  #answerVote(request: VoteRequest): void {
+  #handleVoteRequest(request: VoteRequest): void {
     const granted = this.#election.answer(request);
     // Its own campaign would only get in the way of the one it has just supported.
     if (granted && request.kind === "vote") this.#becomeFollower(this.#state.term, NO_MEMBER);
   }
 
   #countResponse(response: VoteResponse): void {
-    if (this.#election.concerns(response)) this.#count(response.from, response.granted);
+    if (this.#election.isForCurrentCampaign(response)) this.#count(response.from, response.granted);
   }
 
   #count(voter: MemberId, granted: boolean): void {
@@ -300,7 +300,7 @@ export class RaftCore {
   }
 
   /** The leader wants this member to take over, and has made sure that it can win (D 3.10). */
-  #campaignAtOnce(leader: MemberId): void {
+  #campaignForTransfer(leader: MemberId): void {
     if (this.#state.role === "follower" && this.#state.leader === leader && this.#state.isVoter)
       this.#becomeCandidate(true);
   }

@@ -33,7 +33,7 @@ export class Election {
   }
 
   /** The leader was heard. */
-  heard(): void {
+  heardFromLeader(): void {
     assert(this.#state.leader !== NO_MEMBER, "only a known leader is heard");
     this.#elapsed = 0;
   }
@@ -53,30 +53,36 @@ export class Election {
   }
 
   /** While this member leads, or heard a leader within the shortest election time, it helps no other to power. */
-  get leaderIsFresh(): boolean {
+  get hasRecentLeader(): boolean {
     return this.#state.leader !== NO_MEMBER && this.#elapsed < this.#electionTicks;
   }
 
   /** Asks every voter for its vote in this term, or whether it would give it in the next. */
   request(kind: VoteRequest["kind"], transfer: boolean): void {
-    const { log, peers, outbox, term, decisions } = this.#state;
+    const { log, peers, outbox, term, mutationPoints } = this.#state;
     const campaignTerm = (kind === "pre-vote" ? term + 1 : term) as Term;
     for (const to of peers) {
-      if (!decisions.voteCounts(log.configuration, to)) continue;
+      if (!mutationPoints.voteCounts(log.configuration, to)) continue;
       const address = { ...this.#state.address(to), term: campaignTerm };
-      outbox.promises.push({ kind, ...address, lastIndex: log.lastIndex, lastTerm: log.lastTerm, transfer });
+      outbox.messagesAfterPersist.push({
+        kind,
+        ...address,
+        lastIndex: log.lastIndex,
+        lastTerm: log.lastTerm,
+        transfer,
+      });
     }
   }
 
   /** Counts one voter's word; its first stands. Anybody else's does not count. */
   record(voter: MemberId, granted: boolean): VoteResult {
-    const { log, voters, decisions } = this.#state;
-    if (decisions.voteCounts(log.configuration, voter) && !this.#votes.has(voter)) this.#votes.set(voter, granted);
+    const { log, voters, mutationPoints } = this.#state;
+    if (mutationPoints.voteCounts(log.configuration, voter) && !this.#votes.has(voter)) this.#votes.set(voter, granted);
     return voteResult(voters.length, this.#votes);
   }
 
   /** Whether a response belongs to the campaign that is on. */
-  concerns(response: VoteResponse): boolean {
+  isForCurrentCampaign(response: VoteResponse): boolean {
     const { role, term } = this.#state;
     if (response.kind === "vote-response") return role === "candidate" && response.term === term;
     // A granted pre-vote repeats the term asked about, a refused one carries the voter's own.
@@ -98,11 +104,11 @@ export class Election {
   answer(request: VoteRequest): boolean {
     const state = this.#state;
     assert(request.kind === "pre-vote" || request.term === state.term, "votes are cast in one's own term");
-    const { vote, leader, decisions } = state;
-    const isFree = decisions.mayVote({ vote, leader, candidate: request.from });
+    const { vote, leader, mutationPoints } = state;
+    const isFree = mutationPoints.mayVote({ vote, leader, candidate: request.from });
     const mayVote = isFree || (request.kind === "pre-vote" && request.term > state.term);
     const candidate = { index: request.lastIndex, term: request.lastTerm };
-    const granted = mayVote && decisions.logUpToDate(candidate, state.log.last);
+    const granted = mayVote && mutationPoints.logUpToDate(candidate, state.log.last);
     if (granted && request.kind === "vote") {
       assert(state.role !== "leader" && state.role !== "candidate", "who campaigns votes for itself", {
         role: state.role,
@@ -115,14 +121,14 @@ export class Election {
   }
 
   /** Tells a candidate of an earlier term which term it is (Raft, section 5.1). */
-  refuse(request: VoteRequest): void {
+  rejectStale(request: VoteRequest): void {
     assert(request.term < this.#state.term, "only stale requests are refused unread");
     this.#respond(request, false, this.#state.term);
   }
 
   #respond(request: VoteRequest, granted: boolean, term: Term): void {
     const kind = request.kind === "vote" ? "vote-response" : "pre-vote-response";
-    this.#state.outbox.promises.push({ kind, ...this.#state.address(request.from), term, granted });
+    this.#state.outbox.messagesAfterPersist.push({ kind, ...this.#state.address(request.from), term, granted });
   }
 }
 

@@ -18,7 +18,7 @@ export class LostEntriesError extends Error {
  * A follower's half: takes entries that fit its log, or says where the two logs may still agree. The answer is a promise and
  * waits for the sync (D3). Throws LostEntriesError.
  */
-export function takeAppend(state: RaftState, message: Kind<"append">): void {
+export function handleAppend(state: RaftState, message: Kind<"append">): void {
   const { log, outbox, agreement } = state;
   assert(state.leader === message.from, "entries come from the leader of the term", { from: message.from });
   const previous = { index: message.previousIndex, term: message.previousTerm };
@@ -27,14 +27,21 @@ export function takeAppend(state: RaftState, message: Kind<"append">): void {
   if (matched === null) {
     // The leader ignores a rejection of what it has seen acknowledged, so this member would never catch up.
     if (previous.index <= agreement.acknowledged) throw new LostEntriesError(previous.index);
-    const hint = log.lastNotAbove(message.previousIndex, message.previousTerm);
+    const hint = log.findConflictByTerm(message.previousIndex, message.previousTerm);
     const rejected = { hintIndex: hint.index, hintTerm: hint.term };
-    outbox.promises.push({ kind: "append-response", from, to, term, index: message.previousIndex, rejected });
+    outbox.messagesAfterPersist.push({
+      kind: "append-response",
+      from,
+      to,
+      term,
+      index: message.previousIndex,
+      rejected,
+    });
     return;
   }
   if (matched > agreement.matched) agreement.matched = matched;
   log.commitTo(Math.min(message.commit, matched) as LogIndex);
-  outbox.promises.push({ kind: "append-response", from, to, term, index: matched, rejected: null });
+  outbox.messagesAfterPersist.push({ kind: "append-response", from, to, term, index: matched, rejected: null });
 }
 
 /**
@@ -42,7 +49,7 @@ export function takeAppend(state: RaftState, message: Kind<"append">): void {
  * A heartbeat commits only what this member has acknowledged. If the WAL has since lost its end, the entries are
  * missing, or those that they had overwritten are back. Throws LostEntriesError.
  */
-export function takeHeartbeat(state: RaftState, message: Kind<"heartbeat">): void {
+export function handleHeartbeat(state: RaftState, message: Kind<"heartbeat">): void {
   assert(state.leader === message.from, "heartbeats come from the leader of the term", { from: message.from });
   const { log, agreement } = state;
   if (message.commit > log.lastIndex) throw new LostEntriesError(message.commit);
@@ -58,7 +65,7 @@ export function takeHeartbeat(state: RaftState, message: Kind<"heartbeat">): voi
  * A leader of an earlier term learns which term it is. Without an answer a member whose term has run ahead could neither win (others
  * hear the leader) nor follow.
  */
-export function refuseLeader(state: RaftState, message: Kind<"append" | "heartbeat">): void {
+export function rejectStaleLeader(state: RaftState, message: Kind<"append" | "heartbeat">): void {
   assert(message.term < state.term, "only a stale leader is refused", { term: message.term });
   const address = state.address(message.from);
   if (message.kind === "heartbeat") {
@@ -66,28 +73,43 @@ export function refuseLeader(state: RaftState, message: Kind<"append" | "heartbe
     return;
   }
   const rejected = { hintIndex: state.log.lastIndex, hintTerm: state.log.lastTerm };
-  state.outbox.promises.push({ kind: "append-response", ...address, index: message.previousIndex, rejected });
+  state.outbox.messagesAfterPersist.push({
+    kind: "append-response",
+    ...address,
+    index: message.previousIndex,
+    rejected,
+  });
 }
 
 /** A leader that sends a snapshot in vain has not heard how far this member is: everything committed here is in its log, too. */
 export function acknowledgeCommitted(state: RaftState): void {
   const { log, leader, role, outbox } = state;
   if (role !== "follower" || leader === NO_MEMBER) return;
-  outbox.promises.push({ kind: "append-response", ...state.address(leader), index: log.committed, rejected: null });
+  outbox.messagesAfterPersist.push({
+    kind: "append-response",
+    ...state.address(leader),
+    index: log.committed,
+    rejected: null,
+  });
 }
 
 /**
  * A snapshot that lies beyond what is committed here (Raft, section 7). A log that holds its place already only learns that everything
  * up to it is committed; any other begins anew behind it. True when it does: the snapshot is to be installed.
  */
-export function takeSnapshot(state: RaftState, snapshot: LogBase): boolean {
-  const { log, leader, decisions, outbox } = state;
+export function handleSnapshot(state: RaftState, snapshot: LogBase): boolean {
+  const { log, leader, mutationPoints, outbox } = state;
   assert(state.role === "follower", "only a follower takes a snapshot", { role: state.role });
   assert(snapshot.term <= state.term, "a snapshot is not ahead of the term", { term: state.term });
   const isHeld = log.termAt(snapshot.index) === snapshot.term;
   if (isHeld) log.commitTo(snapshot.index);
-  else log.restore({ ...snapshot, configuration: decisions.configurationOf(snapshot, log.configuration) });
+  else log.restore({ ...snapshot, configuration: mutationPoints.configurationOf(snapshot, log.configuration) });
   if (leader !== NO_MEMBER)
-    outbox.promises.push({ kind: "append-response", ...state.address(leader), index: snapshot.index, rejected: null });
+    outbox.messagesAfterPersist.push({
+      kind: "append-response",
+      ...state.address(leader),
+      index: snapshot.index,
+      rejected: null,
+    });
   return !isHeld;
 }

@@ -28,7 +28,7 @@ export class Intake {
     const { role, leader, outbox } = this.#state;
     if (term !== null && (role !== "leader" || term !== this.#state.term)) outbox.droppedProposals.push(id);
     else if (role === "leader") {
-      if (!this.#take(data)) outbox.droppedProposals.push(id);
+      if (!this.#append(data)) outbox.droppedProposals.push(id);
     } else if (leader === NO_MEMBER) outbox.droppedProposals.push(id);
     else this.#forwarded.gather(id, data);
   }
@@ -39,23 +39,23 @@ export class Intake {
       this.#forwarded.forwardChange(id, change, context);
       return;
     }
-    const reason = role === "leader" ? this.#takeChange(change, context) : "no-leader";
+    const reason = role === "leader" ? this.#appendChange(change, context) : "no-leader";
     if (reason !== null) outbox.refusedChanges.push({ id, reason });
   }
 
   /** From the first that finds no room on, the sender gets them back; all of them when this member leads no more. */
-  takeForwarded(message: Kind<"propose">): void {
+  handleForwarded(message: Kind<"propose">): void {
     if (!this.#forwarded.accept(message)) return;
     const { data, sequence, from } = message;
     let taken = 0;
-    while (taken < data.length && this.#leads(message) && this.#take(data[taken] as Uint8Array)) taken++;
+    while (taken < data.length && this.#leads(message) && this.#append(data[taken] as Uint8Array)) taken++;
     if (taken === data.length) return;
     this.#state.outbox.messages.push({ kind: "propose-refused", ...this.#state.address(from), sequence, taken });
   }
 
-  takeForwardedChange(message: Kind<"propose-change">): void {
+  handleForwardedChange(message: Kind<"propose-change">): void {
     if (!this.#forwarded.accept(message)) return;
-    const reason = this.#leads(message) ? this.#takeChange(message.change, message.context) : "no-leader";
+    const reason = this.#leads(message) ? this.#appendChange(message.change, message.context) : "no-leader";
     if (reason === null) return;
     const { outbox } = this.#state;
     const address = this.#state.address(message.from);
@@ -67,11 +67,11 @@ export class Intake {
   }
 
   /** As leader: false when it is full, or on its way out. */
-  #take(data: Uint8Array): boolean {
+  #append(data: Uint8Array): boolean {
     return this.#transfer.target === NO_MEMBER && this.#replication.propose(data);
   }
 
-  #takeChange(change: Change, context: Uint8Array): ChangeRefusal | null {
+  #appendChange(change: Change, context: Uint8Array): ChangeRefusal | null {
     return this.#transfer.target === NO_MEMBER ? this.#replication.change(change, context) : "change-pending";
   }
 }

@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type { LogIndex, Term } from "../../base/ids.ts";
 import type { Configuration, Entry, LogBase } from "../model.ts";
 import { ConfigurationHistory } from "./configuration.ts";
-import type { LogPosition, RaftDecisions } from "./mutation-points.ts";
+import type { LogPosition, RaftMutationPoints } from "./mutation-points.ts";
 
 export function plus(index: LogIndex, count: number): LogIndex {
   const sum = index + count;
@@ -29,7 +29,7 @@ export interface RestoredLog {
  * Entries beyond `committed` may be replaced; `persisted` and `handedOut` then fall back to where the replacement begins.
  */
 export class RaftLog {
-  readonly #decisions: RaftDecisions;
+  readonly #mutationPoints: RaftMutationPoints;
   #base: LogPosition;
   #entries: Entry[];
   #history: ConfigurationHistory;
@@ -39,8 +39,8 @@ export class RaftLog {
   #applied: LogIndex;
 
   /** `restored` comes from this member's disk and is persisted. */
-  constructor({ base, entries, committed, applied }: RestoredLog, decisions: RaftDecisions) {
-    this.#decisions = decisions;
+  constructor({ base, entries, committed, applied }: RestoredLog, mutationPoints: RaftMutationPoints) {
+    this.#mutationPoints = mutationPoints;
     this.#base = { index: base.index, term: base.term };
     this.#entries = [];
     this.#history = new ConfigurationHistory(base.index, base.configuration);
@@ -171,14 +171,14 @@ export class RaftLog {
       const rest = entries.filter((entry) => entry.index > this.#base.index);
       return rest.length === 0 ? this.#base.index : this.tryAppend(this.#base, rest);
     }
-    if (!this.#decisions.matches(this.termAt(previous.index), previous.term)) {
+    if (!this.#mutationPoints.matches(this.termAt(previous.index), previous.term)) {
       assert(previous.index > this.#committed, "no leader contradicts a committed entry", { ...previous });
       return null;
     }
     for (const [offset, entry] of entries.entries()) {
       assert(entry.index === previous.index + 1 + offset, "entries follow one another", { offset, previous });
       const own = this.termAt(entry.index);
-      if (own !== null && !this.#decisions.conflicts(own, entry.term)) continue;
+      if (own !== null && !this.#mutationPoints.conflicts(own, entry.term)) continue;
       if (own !== null) this.#truncate(entry.index);
       this.append(entry);
     }
@@ -189,7 +189,7 @@ export class RaftLog {
    * The last position at or before `index` whose term is not above `term`: where two logs may still agree. One before the base
    * stands for all of what is no longer known.
    */
-  lastNotAbove(index: LogIndex, term: Term): LogPosition {
+  findConflictByTerm(index: LogIndex, term: Term): LogPosition {
     const { index: base } = this.#base;
     for (let at = Math.min(index, this.lastIndex) as LogIndex; at >= base; at = plus(at, -1)) {
       const own = this.termAt(at) as Term;

@@ -19,7 +19,7 @@ export interface Ballot {
  * The core's safety, one question each. A member is started with `CORRECT`; servers that are broken on purpose (mutants) replace one
  * entry, so that everything else of them is the production code. All are pure.
  */
-export interface RaftDecisions {
+export interface RaftMutationPoints {
   /** One vote a term, and none once the term's leader is known (P 5.2). */
   readonly mayVote: (ballot: Ballot) => boolean;
   /** Whether a candidate's log holds all that may be committed: the last entries' terms decide, then the lengths (P 5.4.1). */
@@ -42,7 +42,7 @@ export interface RaftDecisions {
   readonly configurationOf: (snapshot: LogBase, before: Configuration) => Configuration;
 }
 
-export const CORRECT: RaftDecisions = {
+export const CORRECT_RAFT: RaftMutationPoints = {
   mayVote: ({ vote, leader, candidate }) => vote === candidate || (vote === NO_MEMBER && leader === NO_MEMBER),
   logUpToDate: (candidate, own) =>
     candidate.term > own.term || (candidate.term === own.term && candidate.index >= own.index),

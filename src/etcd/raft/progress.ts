@@ -23,7 +23,7 @@ export class Progress {
   #inFlight: LogIndex[] = [];
   #advanced = false;
   #stalled = false;
-  #nudged = false;
+  #needsEmptyAppend = false;
   #active = false;
   #wasActive = false;
   /** In `snapshot`: a match from here on is what appends can build on. */
@@ -66,14 +66,14 @@ export class Progress {
 
   /** Whether an append should go even without entries: to probe, or to find out if what was sent has arrived. */
   get mustSend(): boolean {
-    return this.#nudged || (this.#state === "probe" && !this.#probeSent);
+    return this.#needsEmptyAppend || (this.#state === "probe" && !this.#probeSent);
   }
 
   /** An append up to `last` is on its way; `last` is `next - 1` when it carries no entry. */
   sent(last: LogIndex): void {
     assert(last >= this.#next - 1, "appends go forward", { last, next: this.#next });
     assert(this.#state !== "snapshot", "no append passes a snapshot");
-    this.#nudged = false;
+    this.#needsEmptyAppend = false;
     if (this.#state === "probe") {
       assert(!this.#probeSent || last < this.#next, "one probe with entries at a time");
       this.#probeSent = true;
@@ -87,7 +87,7 @@ export class Progress {
 
   /** The peer holds everything up to `index`. Answers may come late, twice and out of order. */
   accepted(index: LogIndex): void {
-    this.heard();
+    this.markActive();
     if (index > this.#match) {
       this.#match = index;
       this.#advanced = true;
@@ -103,14 +103,14 @@ export class Progress {
   #replicate(): void {
     this.#state = "replicate";
     this.#probeSent = false;
-    this.#nudged = false;
+    this.#needsEmptyAppend = false;
     this.#inFlight = [];
     this.#next = plus(this.#match, 1);
   }
 
   /** The peer has no match at `index`; the logs may agree at `hint`. False when that is old news. */
   rejected(index: LogIndex, hint: LogIndex): boolean {
-    this.heard();
+    this.markActive();
     if (index <= this.#match || this.#state === "snapshot") return false;
     if (this.#state === "replicate") {
       this.probe();
@@ -153,16 +153,16 @@ export class Progress {
     this.#probeSent = isSent;
     this.#next = next;
     this.#inFlight = [];
-    this.#nudged = false;
+    this.#needsEmptyAppend = false;
   }
 
   /** A heartbeat interval has passed: has anything unanswered been answered in it? */
-  beat(): void {
+  heartbeatElapsed(): void {
     this.#stalled = !this.#advanced && (this.#probeSent || this.#match < this.#next - 1);
     this.#advanced = false;
   }
 
-  heard(): void {
+  markActive(): void {
     this.#active = true;
   }
 
@@ -177,10 +177,10 @@ export class Progress {
    * The peer lives. If it has answered no append for a whole heartbeat interval, the append or its answer may be lost. An empty one
    * finds out: the first may as well be on a narrow line still, which copies of its entries would fill for good.
    */
-  alive(): void {
-    this.heard();
+  heartbeatAcknowledged(): void {
+    this.markActive();
     if (!this.#stalled || this.#state === "snapshot") return;
     this.#stalled = false;
-    this.#nudged = true;
+    this.#needsEmptyAppend = true;
   }
 }

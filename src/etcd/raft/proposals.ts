@@ -27,7 +27,7 @@ export class ForwardedProposals {
   readonly #sent = new Map<number, { readonly to: MemberId; readonly ids: readonly number[] }>();
   /** The last term that this member led, and the last sequence taken from each peer in it. */
   #ledTerm = 0 as Term;
-  readonly #taken = new Map<MemberId, number>();
+  readonly #lastSequences = new Map<MemberId, number>();
 
   constructor(state: RaftState, firstSequence: number) {
     this.#state = state;
@@ -57,13 +57,13 @@ export class ForwardedProposals {
   begin(): void {
     assert(this.#state.term > this.#ledTerm, "a term is led once", { term: this.#state.term });
     this.#ledTerm = this.#state.term;
-    this.#taken.clear();
+    this.#lastSequences.clear();
   }
 
   /** A change goes to the leader at once. */
   forwardChange(id: number, change: Change, context: Uint8Array): void {
     const address = this.#state.address(this.#state.leader);
-    const sequence = this.#number([id]);
+    const sequence = this.#nextSequence([id]);
     this.#state.outbox.messages.push({ kind: "propose-change", ...address, sequence, change, context });
   }
 
@@ -103,12 +103,12 @@ export class ForwardedProposals {
 
   #send(proposals: readonly Proposal[]): void {
     const address = this.#state.address(this.#state.leader);
-    const sequence = this.#number(proposals.map(({ id }) => id));
+    const sequence = this.#nextSequence(proposals.map(({ id }) => id));
     const data = proposals.map((proposal) => proposal.data);
     this.#state.outbox.messages.push({ kind: "propose", ...address, sequence, data });
   }
 
-  #number(ids: readonly number[]): number {
+  #nextSequence(ids: readonly number[]): number {
     assert(Number.isSafeInteger(this.#sequence), "sequences are safe integers", { sequence: this.#sequence });
     this.#sequence++;
     if (this.#sent.size >= SENT_MAX) this.#sent.delete(this.#sent.keys().next().value as number);
@@ -118,8 +118,9 @@ export class ForwardedProposals {
 
   /** Whether this message comes for the first time, to the leader that it is meant for, in office or not any more. */
   accept(message: ProposeMessage): boolean {
-    if (message.term !== this.#ledTerm || message.sequence <= (this.#taken.get(message.from) ?? 0)) return false;
-    this.#taken.set(message.from, message.sequence);
+    if (message.term !== this.#ledTerm || message.sequence <= (this.#lastSequences.get(message.from) ?? 0))
+      return false;
+    this.#lastSequences.set(message.from, message.sequence);
     return true;
   }
 }

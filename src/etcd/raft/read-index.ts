@@ -140,7 +140,7 @@ export class ReadIndex {
   }
 
   #isMajority(answered: ReadonlySet<MemberId>): boolean {
-    return this.#state.decisions.readConfirmed(this.#state.voters, answered);
+    return this.#state.mutationPoints.readConfirmed(this.#state.voters, answered);
   }
 
   #answer(reader: Reader, index: LogIndex | null): void {

@@ -1,15 +1,15 @@
 import { assert } from "../../base/assert.ts";
 import type { HardState, Leadership, LogBase, Ready } from "../model.ts";
 import { emptyOutbox, type RaftState } from "./state.ts";
-import { type Batch, Unsynced } from "./unsynced.ts";
+import { type Batch, UnsyncedBatches } from "./unsynced.ts";
 
 /**
  * Makes Readys out of what the core has become since the last one, and numbers them. A Ready comes back by its number once it is
  * durable, and then says what may be relied on.
  */
-export class Readies {
+export class ReadyBuilder {
   readonly #state: RaftState;
-  readonly #unsynced = new Unsynced();
+  readonly #unsynced = new UnsyncedBatches();
   #number = 0;
   #snapshot: LogBase | null = null;
   #savedHardState: HardState;
@@ -57,7 +57,7 @@ export class Readies {
       hardState,
       mustSync,
       entriesToPersist,
-      messagesAfterPersist: outbox.promises,
+      messagesAfterPersist: outbox.messagesAfterPersist,
       entriesToApply: log.takeEntriesToApply(),
       readStates: outbox.readStates,
       droppedProposals: outbox.droppedProposals,

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { Change, ChangeRefusal, Entry, Message } from "../model.ts";
-import { changed, encodeConfigData } from "./configuration.ts";
+import { applyChange, encodeConfigData } from "./configuration.ts";
 import { plus } from "./log.ts";
 import { Progress } from "./progress.ts";
 import { isMajority, majorityIndex } from "./quorum.ts";
@@ -38,7 +38,7 @@ export class Replication {
     assert(this.#state.role === "leader", "only a leader replicates");
     this.end();
     this.#uncommittedBytes = log.bytesBetween(log.committed, log.lastIndex);
-    this.#follow();
+    this.#syncProgress();
     this.#append("normal", EMPTY);
   }
 
@@ -48,7 +48,7 @@ export class Replication {
   }
 
   /** The configuration in effect has changed: a progress for each peer, and for who leaves as long as it is to be told. */
-  #follow(): void {
+  #syncProgress(): void {
     const { log, peers, limits } = this.#state;
     const before = this.#progress;
     const after = new Map(
@@ -82,18 +82,18 @@ export class Replication {
    * before an entry of this term is committed, since a leader may not know before which change was the last.
    */
   change(change: Change, context: Uint8Array): ChangeRefusal | null {
-    const { log, term, decisions, review } = this.#state;
+    const { log, term, mutationPoints, validateChange } = this.#state;
     const committed = { index: log.committed, term: log.termAt(log.committed) as Term };
-    if (!decisions.mayChange(log.configurationIndex, committed, term)) return "change-pending";
-    const configuration = changed(log.configuration, change);
+    if (!mutationPoints.mayChange(log.configurationIndex, committed, term)) return "change-pending";
+    const configuration = applyChange(log.configuration, change);
     if (typeof configuration === "string") return configuration;
     if (change.kind === "promote" && !this.#hasCaughtUp(change.member)) return "learner-behind";
-    const refusal = review(change, context, log.configurationIndex);
+    const refusal = validateChange(change, context, log.configurationIndex);
     if (refusal !== null) return refusal;
     this.#append("config", encodeConfigData(configuration, context));
-    this.#follow();
+    this.#syncProgress();
     // Who is new gets an election time to say a word before its silence counts.
-    this.#progress.get(change.member)?.heard();
+    this.#progress.get(change.member)?.markActive();
     this.maybeCommit();
     return null;
   }
@@ -111,11 +111,11 @@ export class Replication {
    * section 5.4.2, figure 8). This member counts with what it has synced itself (D3).
    */
   maybeCommit(): void {
-    const { log, term, role, id, voters, decisions } = this.#state;
+    const { log, term, role, id, voters, mutationPoints } = this.#state;
     assert(role === "leader", "only a leader commits by counting");
     const reached = voters.map((voter) => (voter === id ? log.persisted : this.#matchOf(voter)));
-    const index = Math.max(majorityIndex(reached), this.#decidedAlone()) as LogIndex;
-    if (index <= log.committed || !decisions.mayCommit(log.termAt(index) as Term, term)) return;
+    const index = Math.max(majorityIndex(reached), this.#committedBySoleVoter()) as LogIndex;
+    if (index <= log.committed || !mutationPoints.mayCommit(log.termAt(index) as Term, term)) return;
     this.#uncommittedBytes -= log.bytesBetween(log.committed, index);
     assert(this.#uncommittedBytes >= 0, "uncommitted bytes are never negative");
     log.commitTo(index);
@@ -125,7 +125,7 @@ export class Replication {
    * A single voter decides by itself that another decides with it from then on: nobody is elected without its vote before or
    * after. Waiting for both would be waiting for a member that cannot come before it is known to belong here.
    */
-  #decidedAlone(): LogIndex {
+  #committedBySoleVoter(): LogIndex {
     const { log, id } = this.#state;
     const before = log.previousConfiguration?.voters;
     const isAlone = before?.length === 1 && before[0] === id;
@@ -150,12 +150,12 @@ export class Replication {
     }
     // Where the peer's log has a lower term than ours at the hint, ours cannot match before it reaches that term.
     const { hintIndex, hintTerm } = message.rejected;
-    progress.rejected(message.index, log.lastNotAbove(hintIndex, hintTerm).index);
+    progress.rejected(message.index, log.findConflictByTerm(hintIndex, hintTerm).index);
   }
 
   /** The peer answered a heartbeat. */
-  alive(peer: MemberId): void {
-    this.#progress.get(peer)?.alive();
+  heartbeatAcknowledged(peer: MemberId): void {
+    this.#progress.get(peer)?.heartbeatAcknowledged();
   }
 
   /** What was in flight to the peer may be lost. */
@@ -184,8 +184,8 @@ export class Replication {
   }
 
   /** A heartbeat interval has passed. */
-  beat(): void {
-    for (const progress of this.#progress.values()) progress.beat();
+  heartbeatElapsed(): void {
+    for (const progress of this.#progress.values()) progress.heartbeatElapsed();
   }
 
   /** A heartbeat never tells a peer to commit what it is not known to hold. */

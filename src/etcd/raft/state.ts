@@ -2,20 +2,20 @@ import { assert } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type {
+  AfterSyncMessage,
   Change,
   ChangeRefusal,
   Entry,
   HardState,
+  ImmediateMessage,
   LogBase,
-  PromiseMessage,
-  PromptMessage,
   ReadState,
   Ready,
   Role,
 } from "../model.ts";
 import { membersOf } from "./configuration.ts";
 import { RaftLog } from "./log.ts";
-import type { RaftDecisions } from "./mutation-points.ts";
+import type { RaftMutationPoints } from "./mutation-points.ts";
 
 export interface RaftLimits {
   /** Data in one append or forwarded proposal; a single larger entry still travels alone. */
@@ -35,7 +35,7 @@ export interface RaftLimits {
  * What the state says against a change, asked by a leader before it appends it: it has to hold all up to `since`, the change before.
  * So the answer follows from the log alone, and no two changes are allowed that exclude each other.
  */
-export type ReviewChange = (change: Change, context: Uint8Array, since: LogIndex) => ChangeRefusal | null;
+export type ValidateChange = (change: Change, context: Uint8Array, since: LogIndex) => ChangeRefusal | null;
 
 export interface RaftOptions {
   readonly id: MemberId;
@@ -60,15 +60,15 @@ export interface RaftOptions {
    */
   readonly firstSequence: number;
   readonly limits: RaftLimits;
-  readonly decisions: RaftDecisions;
+  readonly mutationPoints: RaftMutationPoints;
   /** Default: nothing. */
-  readonly review?: ReviewChange;
+  readonly validateChange?: ValidateChange;
 }
 
 /** What goes into the next Ready. */
 export interface Outbox {
-  messages: PromptMessage[];
-  promises: PromiseMessage[];
+  messages: ImmediateMessage[];
+  messagesAfterPersist: AfterSyncMessage[];
   readStates: ReadState[];
   droppedProposals: number[];
   droppedReads: number[];
@@ -79,7 +79,7 @@ export interface Outbox {
 export function emptyOutbox(): Outbox {
   return {
     messages: [],
-    promises: [],
+    messagesAfterPersist: [],
     readStates: [],
     droppedProposals: [],
     droppedReads: [],
@@ -102,8 +102,8 @@ export class RaftState {
   readonly id: MemberId;
   readonly log: RaftLog;
   readonly limits: RaftLimits;
-  readonly decisions: RaftDecisions;
-  readonly review: ReviewChange;
+  readonly mutationPoints: RaftMutationPoints;
+  readonly validateChange: ValidateChange;
   term: Term;
   vote: MemberId;
   role: Role = "follower";
@@ -120,15 +120,15 @@ export class RaftState {
     });
     this.id = options.id;
     this.limits = options.limits;
-    this.decisions = options.decisions;
-    this.review = options.review ?? (() => null);
+    this.mutationPoints = options.mutationPoints;
+    this.validateChange = options.validateChange ?? (() => null);
     const { base, entries, appliedIndex: applied, hardState } = options;
     // A crash may have kept a snapshot's record without the hard state behind it: nobody got a vote in that later term.
     const isBehind = hardState.term < base.term;
     this.term = isBehind ? base.term : hardState.term;
     this.vote = isBehind ? NO_MEMBER : hardState.vote;
     const committed = Math.max(options.hardState.commit, applied) as LogIndex;
-    this.log = new RaftLog({ base, entries, committed, applied }, options.decisions);
+    this.log = new RaftLog({ base, entries, committed, applied }, options.mutationPoints);
     assert(this.log.lastTerm <= this.term, "the log is not ahead of the term", { term: this.term });
   }
 

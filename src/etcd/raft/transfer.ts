@@ -14,7 +14,7 @@ export class Transfer {
   readonly #electionTicks: number;
   #target: MemberId = NO_MEMBER;
   #ticks = 0;
-  #isAsked = false;
+  #isTimeoutNowSent = false;
 
   constructor(state: RaftState, replication: Replication, electionTicks: number) {
     this.#state = state;
@@ -34,7 +34,7 @@ export class Transfer {
     if (target === id || target === this.#target || !voters.includes(target)) return;
     this.#target = target;
     this.#ticks = 0;
-    this.#isAsked = false;
+    this.#isTimeoutNowSent = false;
   }
 
   end(): void {
@@ -48,20 +48,20 @@ export class Transfer {
 
   /** At the end of a turn: is it time to ask? */
   flush(): void {
-    if (this.#target === NO_MEMBER || this.#isAsked) return;
+    if (this.#target === NO_MEMBER || this.#isTimeoutNowSent) return;
     assert(this.#state.voters.includes(this.#target), "members do not change during a transfer");
-    this.#isAsked = this.#ask(this.#target);
+    this.#isTimeoutNowSent = this.#trySendTimeoutNow(this.#target);
   }
 
   /** A leader that was removed leaves to the first voter that can follow it at once, if there is one. */
   leave(): void {
-    for (const voter of this.#state.voters) if (this.#ask(voter)) return;
+    for (const voter of this.#state.voters) if (this.#trySendTimeoutNow(voter)) return;
   }
 
-  #ask(target: MemberId): boolean {
-    const { log, decisions, outbox } = this.#state;
+  #trySendTimeoutNow(target: MemberId): boolean {
+    const { log, mutationPoints, outbox } = this.#state;
     const match = this.#replication.progress.get(target)?.match ?? (0 as LogIndex);
-    if (!decisions.transferReady(match, log.lastIndex)) return false;
+    if (!mutationPoints.transferReady(match, log.lastIndex)) return false;
     outbox.messages.push({ kind: "timeout-now", ...this.#state.address(target) });
     return true;
   }

@@ -13,7 +13,7 @@ export interface Batch {
  * What was handed out to be persisted and has not come back yet, oldest first. When the log is cut, older batches no longer
  * vouch for what was cut: an entry of the same index and term may return later, written anew and not yet synced.
  */
-export class Unsynced {
+export class UnsyncedBatches {
   #batches: Batch[] = [];
 
   handOut(batch: Batch): void {

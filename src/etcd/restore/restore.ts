@@ -17,7 +17,7 @@ import { SCHEDULED_COMPACTION } from "../backup/schema.ts";
 import { EnvironmentError, isNoSpace, isSystemError, messageOf } from "../boot/environment.ts";
 import { MEMBER_FOLDER, STORE_FILE, UNFINISHED_FOLDER } from "../boot/folders.ts";
 import { foundersIdentity, foundersOf } from "../boot/origin.ts";
-import { foundingOf } from "../cluster/bootstrap.ts";
+import { bootstrapStateOf } from "../cluster/bootstrap.ts";
 import { type ClusterConfig, checkInitialCluster, clusterConfig } from "../config/cluster.ts";
 import { ConfigError, type GivenFlags, settleFlags } from "../config/flags.ts";
 import { Values } from "../config/values.ts";
@@ -93,8 +93,15 @@ async function make(
   const changes = isEtcds ? changesOfEtcd(contents) : changesOfStore(contents);
   const filling = fill(store, changes, bumpRevision, (bytes) => checkRoom(disk, bytes));
   const revision = await filling.finally(() => store.close());
-  const [identity, founding] = [foundersIdentity(cluster), foundingOf(foundersOf(cluster))];
-  const storage = await openStorage({ disk, identity, founding, clock: nodeClock, openBackend, failed: () => {} });
+  const [identity, founding] = [foundersIdentity(cluster), bootstrapStateOf(foundersOf(cluster))];
+  const storage = await openStorage({
+    disk,
+    identity,
+    bootstrap: founding,
+    clock: nodeClock,
+    openBackend,
+    failed: () => {},
+  });
   await storage.close();
   return revision;
 }

@@ -11,15 +11,15 @@ import { EnvironmentError, messageOf } from "../boot/environment.ts";
 import type { AuthConfig, JwtConfig } from "../config/auth.ts";
 import type { Member } from "../member/member.ts";
 import type { Caller } from "../model.ts";
-import { AuthRequests } from "../service/auth.ts";
-import { Callers } from "../service/auth-info.ts";
+import { AuthService } from "../service/auth.ts";
+import { AuthInfo } from "../service/auth-info.ts";
 
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const LETTERS_PER_TOKEN = 16;
 
 export interface Auth {
-  readonly callers: Callers;
-  readonly requests: AuthRequests;
+  readonly callers: AuthInfo;
+  readonly requests: AuthService;
 }
 
 /** Throws `EnvironmentError`. */
@@ -29,13 +29,13 @@ export function makeAuth({ tokens, bcryptCost, certificatesCount }: AuthConfig, 
   if (tokens?.kind === "simple") {
     const simple = new SimpleTokens(nodeClock, tokens.ttlMs, () => member.users.revision);
     member.users.watch(simple);
-    return { callers: new Callers(member, simple, certificatesCount), requests: new AuthRequests(member, options) };
+    return { callers: new AuthInfo(member, simple, certificatesCount), requests: new AuthService(member, options) };
   }
   const jwt = tokens === null ? null : makeJwt(tokens);
   const issue = (caller: Caller): string | null => jwt?.issue(caller) ?? null;
   return {
-    callers: new Callers(member, jwt ?? undefined, certificatesCount),
-    requests: new AuthRequests(member, { ...options, issue }),
+    callers: new AuthInfo(member, jwt ?? undefined, certificatesCount),
+    requests: new AuthService(member, { ...options, issue }),
   };
 }
 

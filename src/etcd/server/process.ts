@@ -11,7 +11,7 @@ import { type Config, type ConfigResult, parseConfig } from "../config/config.ts
 import { ConfigError } from "../config/flags.ts";
 import { CONFIG_FILE_MAX_BYTES } from "../config/table.ts";
 import { LostEntriesError } from "../raft/follower.ts";
-import type { Wraps } from "../service/mutation-hooks.ts";
+import type { MutationHooks } from "../service/mutation-hooks.ts";
 import { type RunningServer, startServer } from "./server.ts";
 import { startFields } from "./start-line.ts";
 
@@ -21,11 +21,11 @@ const EXIT_BUG = 70;
 const SIGNAL_EXITS = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /** Does what the command line asks for: this process is the server's alone. `wraps`: for servers that are broken on purpose. */
-export function serve(words: readonly string[], environment: NodeJS.ProcessEnv, wraps: Wraps = {}): void {
+export function serve(words: readonly string[], environment: NodeJS.ProcessEnv, wraps: MutationHooks = {}): void {
   start(parseConfig(words, environment), wraps);
 }
 
-function start(parsed: ConfigResult, wraps: Wraps): void {
+function start(parsed: ConfigResult, wraps: MutationHooks): void {
   switch (parsed.kind) {
     case "help":
       process.stdout.write(parsed.text);
@@ -87,7 +87,7 @@ function openTrace({ logLevel, logOutputs, logRotation }: Config): Trace {
   }
 }
 
-async function run(config: Config, trace: Trace, wraps: Wraps): Promise<void> {
+async function run(config: Config, trace: Trace, wraps: MutationHooks): Promise<void> {
   keepCollectionsShort();
   const { dataDir } = config;
   trace.info("starting etcd-ts", startFields(config));

@@ -11,8 +11,8 @@ import { type DataEvents, lockDataDirectory, openData } from "../boot/data-direc
 import { messageOf } from "../boot/environment.ts";
 import { describeState } from "../boot/initial-state.ts";
 import { type Network, networkOf } from "../boot/network.ts";
-import { EMPTY_STATE, FOUNDED } from "../cluster/bootstrap.ts";
-import { foundingMember } from "../cluster/members.ts";
+import { BOOTSTRAP_ENTRY, EMPTY_STATE } from "../cluster/bootstrap.ts";
+import { initialMember } from "../cluster/members.ts";
 import type { Config } from "../config/config.ts";
 import { addressesOf } from "../config/dialling.ts";
 import { Member } from "../member/member.ts";
@@ -20,12 +20,12 @@ import type { MemberOptions } from "../member/options.ts";
 import type { Storage } from "../member/storage.ts";
 import type { Identity } from "../model.ts";
 import { type Description, serveDescription } from "../peer/describe.ts";
-import { answerGoEtcd } from "../peer/go-etcd-peer.ts";
-import { askForHash, serveHashes } from "../peer/hashes.ts";
+import { rejectGoEtcd } from "../peer/go-etcd-peer.ts";
+import { fetchHash, serveHashes } from "../peer/hashes.ts";
 import { PeerTransport, type PeerTransportOptions } from "../peer/transport.ts";
 import { CorruptionCheck } from "../service/corruption-check.ts";
-import { Requests } from "../service/kv.ts";
-import type { Wraps } from "../service/mutation-hooks.ts";
+import { KvService } from "../service/kv.ts";
+import type { MutationHooks } from "../service/mutation-hooks.ts";
 import { withFounders } from "./discovery.ts";
 import { listenAll } from "./listeners.ts";
 import { makeServices, type Services } from "./services.ts";
@@ -50,7 +50,12 @@ export interface RunningServer {
 }
 
 /** Resolves when it listens; it serves when its member does. Rejects with `EnvironmentError`. */
-export async function startServer(given: Config, trace: Trace, wraps: Wraps, end: ServerEnd): Promise<RunningServer> {
+export async function startServer(
+  given: Config,
+  trace: Trace,
+  wraps: MutationHooks,
+  end: ServerEnd,
+): Promise<RunningServer> {
   const lock = await lockDataDirectory(given);
   const config = await withFounders(given, trace);
   const durations = new Durations(config.extensiveMetrics);
@@ -73,7 +78,7 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
     identity,
     name: config.name,
     clientUrls: config.advertiseClientUrls,
-    founders: members,
+    initialMembers: members,
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,
     requestMaxBytes: config.requestMaxBytes,
@@ -106,10 +111,10 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
   const requests = makeRequests(config, member, transport);
   const corruption = makeCorruptionCheck(config, member, requests, peerNetwork, trace);
   const peerServer = makePeerServer(transport, member, initialState, trace);
-  serveHashes(peerServer, ({ revision }) => corruption.answer(revision));
+  serveHashes(peerServer, ({ revision }) => corruption.hashForPeer(revision));
   const served = {
     member,
-    requests: wraps.requests === undefined ? requests : withMethods<Requests>(requests, wraps.requests(requests)),
+    requests: wraps.requests === undefined ? requests : withMethods<KvService>(requests, wraps.requests(requests)),
     lessor: wraps.lessor?.(member) ?? member,
     ...{ transport, durations },
   };
@@ -119,7 +124,7 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
   member.start();
   const stop = async (): Promise<void> => {
     corruption.stop();
-    await member.leave();
+    await member.prepareShutdown();
     await Promise.all(listeners.map((listener) => listener.close()));
     await services.stop();
     await member.stop();
@@ -136,12 +141,12 @@ export async function startServer(given: Config, trace: Trace, wraps: Wraps, end
  */
 function isLeftOut(initialState: string, member: Member, { buffer }: Storage): boolean {
   if (initialState !== EMPTY_STATE) return false;
-  if (!member.isServing) return buffer.appliedIndex <= FOUNDED.index;
+  if (!member.isServing) return buffer.appliedIndex <= BOOTSTRAP_ENTRY.index;
   return describeState(member.store.revision, member.users.revision) === EMPTY_STATE;
 }
 
-function makeRequests({ quotaBytes, txnOperationsMax }: Config, member: Member, transport: PeerTransport): Requests {
-  return new Requests(member, quotaBytes, { txnOperationsMax, allDecode: (nesting) => transport.allDecode(nesting) });
+function makeRequests({ quotaBytes, txnOperationsMax }: Config, member: Member, transport: PeerTransport): KvService {
+  return new KvService(member, quotaBytes, { txnOperationsMax, allDecode: (nesting) => transport.allDecode(nesting) });
 }
 
 /** In the words that scripts wait for. */
@@ -210,14 +215,14 @@ function makeTransport(
 function makeCorruptionCheck(
   config: Config,
   member: Member,
-  requests: Requests,
+  requests: KvService,
   network: Network,
   trace: Trace,
 ): CorruptionCheck {
   const check = new CorruptionCheck({
     ...{ member, requests, clock: nodeClock, trace },
-    ask: ({ id, peerUrls }, revision) =>
-      askForHash({ network, clock: nodeClock }, addressesOf(config, id, peerUrls), revision, HASH_MS),
+    fetchHash: ({ id, peerUrls }, revision) =>
+      fetchHash({ network, clock: nodeClock }, addressesOf(config, id, peerUrls), revision, HASH_MS),
   });
   const { everyMs, afterCompactionsMs } = config.corruption;
   if (everyMs !== null) check.watch(everyMs, false);
@@ -227,7 +232,7 @@ function makeCorruptionCheck(
 
 function makePeerServer(transport: PeerTransport, member: Member, initialState: string, trace: Trace): GrpcServer {
   const server = transport.makeServer();
-  server.http1(answerGoEtcd(trace));
+  server.http1(rejectGoEtcd(trace));
   serveDescription(server, () => describe(transport, member, initialState));
   return server;
 }
@@ -238,6 +243,6 @@ function describe(transport: PeerTransport, { members }: Member, initialState: s
   return {
     cluster: members.identity.cluster,
     initialState,
-    members: [...members.list(), ...added.map(([id, peerUrls]) => foundingMember(id, peerUrls))],
+    members: [...members.list(), ...added.map(([id, peerUrls]) => initialMember(id, peerUrls))],
   };
 }

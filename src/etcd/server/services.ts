@@ -14,7 +14,7 @@ import { gatewayBodyMaxBytes, withGateway } from "../api/gateway.ts";
 import { serveHealth } from "../api/health.ts";
 import { clientPages, monitoringPages, servePages } from "../api/http.ts";
 import { serveKv } from "../api/kv.ts";
-import { LeaseService } from "../api/lease.ts";
+import { LeaseService as LeaseApi } from "../api/lease.ts";
 import { serveLock } from "../api/lock.ts";
 import { serveMaintenance } from "../api/maintenance.ts";
 import { Metrics } from "../api/metrics.ts";
@@ -24,9 +24,9 @@ import type { Config } from "../config/config.ts";
 import type { Member } from "../member/member.ts";
 import type { PeerTransport } from "../peer/transport.ts";
 import { AutoCompaction } from "../service/auto-compaction.ts";
-import { Membership } from "../service/cluster.ts";
-import type { Requests } from "../service/kv.ts";
-import { LeaseRequests } from "../service/lease.ts";
+import { ClusterService } from "../service/cluster.ts";
+import type { KvService } from "../service/kv.ts";
+import { LeaseService } from "../service/lease.ts";
 import { makeAuth } from "./auth.ts";
 import { ownProcess } from "./own-process.ts";
 
@@ -48,7 +48,7 @@ export interface Served {
   readonly member: Member;
   /** The member as those see it who count the time of leases. */
   readonly lessor: Member;
-  readonly requests: Requests;
+  readonly requests: KvService;
   readonly transport: PeerTransport;
   readonly durations: Durations;
 }
@@ -73,10 +73,10 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
   const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer(options);
   const monitoring = new GrpcServer({ ...options, maxBodyBytes: maxRequestBytes });
   const metrics = new Metrics({ member, quotaBytes, durations, process: ownProcess });
-  const leases = new LeaseRequests(lessor, {
+  const leases = new LeaseService(lessor, {
     clock: nodeClock,
     electionMs: config.electionMs,
-    spaceRefusal: () => requests.leaseRefusal(),
+    checkQuota: () => requests.checkLeaseQuota(),
   });
   metrics.leases(leases);
   metrics.keys(() => member.store.counts);
@@ -92,7 +92,7 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
   serveElection(clients, line);
   serveHealth(clients);
   const watchService = new WatchService(clients, member, callers);
-  const leaseService = new LeaseService(clients, leases, callers);
+  const leaseService = new LeaseApi(clients, leases, callers);
   durations.served(clients.calls.map(({ method }) => method));
   const pages = monitoringPages(member, requests, metrics);
   monitoring.http1(servePages(pages));
@@ -120,8 +120,8 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
   };
 }
 
-function membershipOf(config: Config, member: Member, transport: PeerTransport): Membership {
+function membershipOf(config: Config, member: Member, transport: PeerTransport): ClusterService {
   const connectedSince = (peer: MemberId): number | null => transport.connectedSinceMs(peer);
   const { strictReconfigCheck: isStrict, learnersMax } = config;
-  return new Membership({ member, clock: nodeClock, connectedSince, isStrict, learnersMax });
+  return new ClusterService({ member, clock: nodeClock, connectedSince, isStrict, learnersMax });
 }

@@ -3,7 +3,7 @@ import type { WatchCreateRequest } from "../../proto/gen/etcdserverpb.ts";
 import { NO_TOKENS, namedCaller, type Tokens } from "../auth/tokens.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { Member } from "../member/member.ts";
-import { type Caller, NOBODY } from "../model.ts";
+import { ANONYMOUS, type Caller } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import { watchRange } from "../watch/watcher.ts";
 
@@ -16,23 +16,23 @@ export interface Credentials {
 }
 
 /** Whom a method is for: those who have logged in, or those who have the role `root`. Null: the keys that it touches tell. */
-export type Rank = "user" | "root" | null;
+export type RequiredAccess = "user" | "root" | null;
 
-export class Callers {
+export class AuthInfo {
   readonly #member: Member;
   readonly #tokens: Tokens;
-  readonly #certificatesCount: boolean;
+  readonly #usesCertificates: boolean;
 
   /** `certificatesCount`: a client without a token is the user that its certificate names. */
-  constructor(member: Member, tokens: Tokens = NO_TOKENS, certificatesCount = false) {
+  constructor(member: Member, tokens: Tokens = NO_TOKENS, usesCertificates = false) {
     this.#member = member;
     this.#tokens = tokens;
-    this.#certificatesCount = certificatesCount;
+    this.#usesCertificates = usesCertificates;
   }
 
   of(call: Credentials): Caller {
-    const caller = this.#member.users.isEnabled ? this.#find(call) : NOBODY;
-    return isEtcdError(caller) ? NOBODY : caller;
+    const caller = this.#member.users.isEnabled ? this.#find(call) : ANONYMOUS;
+    return isEtcdError(caller) ? ANONYMOUS : caller;
   }
 
   /**
@@ -40,26 +40,32 @@ export class Callers {
    * be missing or outdated then, and for a login that it has not applied yet. With `isLinearizable`, an accepted caller is checked
    * again after a read barrier.
    */
-  refusal(call: Credentials, rank: Rank, isLinearizable = false): EtcdError | null | Promise<EtcdError | null> {
+  authorize(
+    call: Credentials,
+    required: RequiredAccess,
+    isLinearizable = false,
+  ): EtcdError | null | Promise<EtcdError | null> {
     const member = this.#member;
     if (!member.isServing)
-      return Promise.resolve(member.whenServing()).then((error) => error ?? this.refusal(call, rank, isLinearizable));
+      return Promise.resolve(member.whenServing()).then(
+        (error) => error ?? this.authorize(call, required, isLinearizable),
+      );
     // Every call comes by here: the member's status, which is put together each time, is for those few that need it.
     if (!member.users.isEnabled) return null;
     const caller = this.#find(call);
     if (!isEtcdError(caller))
-      return this.#check(caller, rank) ?? (isLinearizable ? this.#afterBarrier(call, rank) : null);
+      return this.#check(caller, required) ?? (isLinearizable ? this.#afterBarrier(call, required) : null);
     const index = Number(/\.(\d+)$/.exec(tokenOf(call) ?? "")?.[1] ?? 0);
-    return index <= member.status.appliedIndex ? caller : this.#afterBarrier(call, rank);
+    return index <= member.status.appliedIndex ? caller : this.#afterBarrier(call, required);
   }
 
-  watchRefusal(call: Credentials, request: WatchCreateRequest): EtcdError | null {
-    return this.#rangeRefusal(call, "read", watchRange(request));
+  authorizeWatch(call: Credentials, request: WatchCreateRequest): EtcdError | null {
+    return this.#authorizeRange(call, "read", watchRange(request));
   }
 
   /** Why the call may not read or write these keys now; null: it may. */
-  accessRefusal(call: Credentials, access: "read" | "write", key: Uint8Array, rangeEnd: Uint8Array): EtcdError | null {
-    return this.#rangeRefusal(call, access, keyRange(key, rangeEnd));
+  authorizeRange(call: Credentials, access: "read" | "write", key: Uint8Array, rangeEnd: Uint8Array): EtcdError | null {
+    return this.#authorizeRange(call, access, keyRange(key, rangeEnd));
   }
 
   /** Calls `action` whenever tokens or permissions may have changed. Returns a function that unregisters it. */
@@ -67,31 +73,31 @@ export class Callers {
     return this.#member.users.whenChanged(action);
   }
 
-  #rangeRefusal(call: Credentials, access: "read" | "write", range: KeyRange): EtcdError | null {
+  #authorizeRange(call: Credentials, access: "read" | "write", range: KeyRange): EtcdError | null {
     const { users } = this.#member;
     if (!users.isEnabled) return null;
     const caller = this.#find(call);
     return isEtcdError(caller) ? caller : users.check(caller, access, range);
   }
 
-  async #afterBarrier(call: Credentials, rank: Rank): Promise<EtcdError | null> {
-    const barrier = await this.#member.read(false, () => NOBODY);
+  async #afterBarrier(call: Credentials, required: RequiredAccess): Promise<EtcdError | null> {
+    const barrier = await this.#member.read(false, () => ANONYMOUS);
     if (isEtcdError(barrier)) return barrier;
     if (!this.#member.users.isEnabled) return null;
     const caller = this.#find(call);
-    return isEtcdError(caller) ? caller : this.#check(caller, rank);
+    return isEtcdError(caller) ? caller : this.#check(caller, required);
   }
 
-  #check(caller: Caller, rank: Rank): EtcdError | null {
-    if (rank === null) return null;
-    if (rank === "root") return this.#member.users.checkAdmin(caller);
+  #check(caller: Caller, required: RequiredAccess): EtcdError | null {
+    if (required === null) return null;
+    if (required === "root") return this.#member.users.checkAdmin(caller);
     return caller.authRevision === 0 ? ETCD_ERRORS.userEmpty : null;
   }
 
   #find(call: Credentials): Caller | EtcdError {
     const token = tokenOf(call);
     if (token !== null) return this.#tokens.callerOf(token) ?? ETCD_ERRORS.invalidAuthToken;
-    if (!this.#certificatesCount || call.commonName === null) return NOBODY;
+    if (!this.#usesCertificates || call.commonName === null) return ANONYMOUS;
     return namedCaller(call.commonName, () => this.#member.users.revision);
   }
 }

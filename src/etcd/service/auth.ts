@@ -19,7 +19,7 @@ import type {
 } from "../../proto/gen/etcdserverpb.ts";
 import type { AuditLog } from "../auth/audit.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
-import type { Answer, Member } from "../member/member.ts";
+import type { Member, Result } from "../member/member.ts";
 import type { Command } from "../member/proposals.ts";
 import type { Caller, Cancellable } from "../model.ts";
 
@@ -28,7 +28,7 @@ export interface AuthCall extends Cancellable {
   readonly remote: string;
 }
 
-export interface AuthRequestsOptions {
+export interface AuthServiceOptions {
   readonly audit: AuditLog;
   readonly passwords: {
     hash(password: string, call: Cancellable): Promise<string | EtcdError>;
@@ -55,11 +55,11 @@ export type AuthChange = Pick<
   | "authRoleRevokePermission"
 >;
 
-export class AuthRequests {
+export class AuthService {
   readonly #member: Member;
-  readonly #options: AuthRequestsOptions;
+  readonly #options: AuthServiceOptions;
 
-  constructor(member: Member, options: AuthRequestsOptions) {
+  constructor(member: Member, options: AuthServiceOptions) {
     this.#member = member;
     this.#options = options;
     member.users.whenChanged((command) => {
@@ -68,11 +68,11 @@ export class AuthRequests {
   }
 
   /** All changes answer with a header alone. */
-  async change(change: AuthChange, caller: Caller, call: AuthCall): Promise<Answer<AuthUserAddResponse>> {
+  async change(change: AuthChange, caller: Caller, call: AuthCall): Promise<Result<AuthUserAddResponse>> {
     return this.#audited(Object.keys(change).join(), caller, call, await this.#write(change, caller));
   }
 
-  async addUser(request: AuthUserAddRequest, caller: Caller, call: AuthCall): Promise<Answer<AuthUserAddResponse>> {
+  async addUser(request: AuthUserAddRequest, caller: Caller, call: AuthCall): Promise<Result<AuthUserAddResponse>> {
     const hashedPassword = request.options?.noPassword ? "" : await this.#hash(request.password, caller, call);
     if (typeof hashedPassword !== "string") return this.#audited("authUserAdd", caller, call, hashedPassword);
     return this.change({ authUserAdd: { ...request, password: "", hashedPassword } }, caller, call);
@@ -82,7 +82,7 @@ export class AuthRequests {
     request: AuthUserChangePasswordRequest,
     caller: Caller,
     call: AuthCall,
-  ): Promise<Answer<AuthUserAddResponse>> {
+  ): Promise<Result<AuthUserAddResponse>> {
     // As in etcd, an empty password with an empty hash locks the user out.
     const hashedPassword =
       request.password === ""
@@ -94,15 +94,15 @@ export class AuthRequests {
   }
 
   /** Resolves with a token. A login whose call is cancelled is neither hashed nor written to the log from then on. */
-  async authenticate(request: AuthenticateRequest, call: AuthCall): Promise<Answer<AuthenticateResponse>> {
-    const answer = await this.#authenticate(request, call);
+  async authenticate(request: AuthenticateRequest, call: AuthCall): Promise<Result<AuthenticateResponse>> {
+    const result = await this.#authenticate(request, call);
     // A client with credentials always tries them, also where authentication is disabled.
-    if (isEtcdError(answer) && answer !== ETCD_ERRORS.authNotEnabled)
-      this.#options.audit.loginFailed(request.name, call.remote, answer);
-    return answer;
+    if (isEtcdError(result) && result !== ETCD_ERRORS.authNotEnabled)
+      this.#options.audit.loginFailed(request.name, call.remote, result);
+    return result;
   }
 
-  async #authenticate({ name, password }: AuthenticateRequest, call: AuthCall): Promise<Answer<AuthenticateResponse>> {
+  async #authenticate({ name, password }: AuthenticateRequest, call: AuthCall): Promise<Result<AuthenticateResponse>> {
     for (;;) {
       const user = await this.#read(() => this.#userToLogIn(name));
       if (isEtcdError(user)) return user;
@@ -110,47 +110,47 @@ export class AuthRequests {
       if (typeof isRight !== "boolean") return isRight;
       if (!isRight) return ETCD_ERRORS.authFailed;
       if (call.cancelled) return ETCD_ERRORS.requestCanceled;
-      const answer = await this.#logIn(name);
+      const result = await this.#logIn(name);
       // It may have been changed while it was compared.
-      if (isEtcdError(answer) || this.#member.users.user(name)?.password === user.password) return answer;
+      if (isEtcdError(result) || this.#member.users.user(name)?.password === user.password) return result;
     }
   }
 
   /** Of anybody, also of who has not logged in. */
-  status(): Promise<Answer<AuthStatusResponse>> {
+  status(): Promise<Result<AuthStatusResponse>> {
     return this.#read(() => {
       const { isEnabled: enabled, revision: authRevision } = this.#member.users;
       return { header: this.#header(), enabled, authRevision };
     });
   }
 
-  users(caller: Caller): Promise<Answer<AuthUserListResponse>> {
+  users(caller: Caller): Promise<Result<AuthUserListResponse>> {
     const { users } = this.#member;
     return this.#read(() => users.checkAdmin(caller) ?? { header: this.#header(), users: users.userNames });
   }
 
-  roles(caller: Caller): Promise<Answer<AuthRoleListResponse>> {
+  roles(caller: Caller): Promise<Result<AuthRoleListResponse>> {
     const { users } = this.#member;
     return this.#read(() => users.checkAdmin(caller) ?? { header: this.#header(), roles: users.roleNames });
   }
 
   /** Everybody may look at himself. */
-  user(name: string, caller: Caller): Promise<Answer<AuthUserGetResponse>> {
+  user(name: string, caller: Caller): Promise<Result<AuthUserGetResponse>> {
     const { users } = this.#member;
     return this.#read(() => {
-      const refusal = users.checkAdmin(caller);
-      if (refusal !== null && name !== caller.username) return refusal;
+      const error = users.checkAdmin(caller);
+      if (error !== null && name !== caller.username) return error;
       const user = users.user(name);
       return user === null ? ETCD_ERRORS.userNotFound : { header: this.#header(), roles: user.roles };
     });
   }
 
   /** And at his own roles. */
-  role(name: string, caller: Caller): Promise<Answer<AuthRoleGetResponse>> {
+  role(name: string, caller: Caller): Promise<Result<AuthRoleGetResponse>> {
     const { users } = this.#member;
     return this.#read(() => {
-      const refusal = users.checkAdmin(caller);
-      if (refusal !== null && !users.user(caller.username)?.roles.includes(name)) return refusal;
+      const error = users.checkAdmin(caller);
+      if (error !== null && !users.user(caller.username)?.roles.includes(name)) return error;
       const perm = users.permissionsOf(name);
       return perm === null ? ETCD_ERRORS.roleNotFound : { header: this.#header(), perm };
     });
@@ -164,7 +164,7 @@ export class AuthRequests {
     return user.options?.noPassword ? ETCD_ERRORS.noPasswordUser : user;
   }
 
-  async #logIn(name: string): Promise<Answer<AuthenticateResponse>> {
+  async #logIn(name: string): Promise<Result<AuthenticateResponse>> {
     const { issue, newToken } = this.#options;
     if (issue === undefined) {
       const command = { authenticate: { name, password: "", simpleToken: newToken() } };
@@ -200,18 +200,18 @@ export class AuthRequests {
     request: string,
     caller: Caller,
     call: AuthCall,
-    answer: Answer<Response>,
-  ): Answer<Response> {
-    if (isEtcdError(answer)) this.#options.audit.changeFailed(request, caller.username, call.remote, answer);
-    return answer;
+    result: Result<Response>,
+  ): Result<Response> {
+    if (isEtcdError(result)) this.#options.audit.changeFailed(request, caller.username, call.remote, result);
+    return result;
   }
 
-  async #read<Response extends object>(run: () => Answer<Response>): Promise<Answer<Response>> {
+  async #read<Response extends object>(run: () => Result<Response>): Promise<Result<Response>> {
     const read = await this.#member.read(false, run);
     return typeof read === "function" ? read() : read;
   }
 
-  async #write(command: Command, caller: Caller): Promise<Answer<AuthUserAddResponse>> {
+  async #write(command: Command, caller: Caller): Promise<Result<AuthUserAddResponse>> {
     const outcome = await this.#member.write({ ...command, header: caller });
     if (outcome.kind === "refused") return outcome.error;
     assert(outcome.kind === "auth", "a command has the outcome of its kind");

@@ -7,11 +7,11 @@ import { ETCD_ERRORS, isEtcdError } from "../errors.ts";
 import type { Member } from "../member/member.ts";
 import type { Retention } from "../model.ts";
 import { type CompactionSchedule, scheduleOf } from "./compaction-schedule.ts";
-import type { Requests } from "./kv.ts";
+import type { KvService } from "./kv.ts";
 
 export interface AutoCompactionOptions {
   readonly member: Pick<Member, "serving" | "status">;
-  readonly requests: Pick<Requests, "compact">;
+  readonly requests: Pick<KvService, "compact">;
   readonly clock: Clock;
   readonly trace: Trace;
   readonly retention: Retention;
@@ -37,7 +37,7 @@ export class AutoCompaction {
     if (this.#isStopped) return;
     this.#timer = this.#options.clock.after(schedule.everyMs, () => {
       const { revision: newest, role } = this.#options.member.status;
-      const due = schedule.look(newest, role === "leader");
+      const due = schedule.poll(newest, role === "leader");
       if (due === null) this.#wait(schedule);
       else void this.#compact(schedule, due).then(() => this.#wait(schedule));
     });
@@ -46,10 +46,10 @@ export class AutoCompaction {
   async #compact(schedule: CompactionSchedule, revision: Revision): Promise<void> {
     const { requests, trace, retention } = this.#options;
     const kind = retention.kind === "time" ? "periodic" : "revision";
-    const answer = await requests.compact(CompactionRequest.create({ revision }));
+    const result = await requests.compact(CompactionRequest.create({ revision }));
     // Another leader may have done it before.
-    if (isEtcdError(answer) && answer !== ETCD_ERRORS.compacted) {
-      trace.warn(`failed auto ${kind} compaction`, { revision, error: answer.message });
+    if (isEtcdError(result) && result !== ETCD_ERRORS.compacted) {
+      trace.warn(`failed auto ${kind} compaction`, { revision, error: result.message });
       return;
     }
     schedule.compacted(revision);

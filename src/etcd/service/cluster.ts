@@ -9,30 +9,30 @@ import { addedMemberIdOf } from "../cluster/ids.ts";
 import { encodeMember } from "../cluster/member-codec.ts";
 import type { MembersView } from "../cluster/members.ts";
 import {
-  addRefusal,
   type ConnectedSinceMs,
   parsePeerUrls,
-  promoteRefusal,
-  removeRefusal,
-  strictAddRefusal,
-  strictPromoteRefusal,
-  strictRemoveRefusal,
-  updateRefusal,
+  strictCheckAdd,
+  strictCheckPromote,
+  strictCheckRemove,
+  validateAdd,
+  validatePromote,
+  validateRemove,
+  validateUpdate,
 } from "../cluster/validate.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
-import type { Answer, Reading } from "../member/member.ts";
+import type { DeferredRead, Result } from "../member/member.ts";
 import type { Change, ClusterMember } from "../model.ts";
 
 /** `Member` is one. */
-export interface ChangingMember {
+export interface LocalMember {
   readonly members: MembersView;
-  read<Response>(serializable: boolean, run: Reading<Response>): Promise<EtcdError | Reading<Response>>;
+  read<Response>(serializable: boolean, run: DeferredRead<Response>): Promise<EtcdError | DeferredRead<Response>>;
   /** Null once it is applied here. */
   changeMembers(change: Change, context: Uint8Array): Promise<EtcdError | null>;
 }
 
-export interface MembershipOptions {
-  readonly member: ChangingMember;
+export interface ClusterServiceOptions {
+  readonly member: LocalMember;
   readonly clock: Clock;
   /** Of the others; this member itself is always up. */
   readonly connectedSince: ConnectedSinceMs;
@@ -41,7 +41,7 @@ export interface MembershipOptions {
   readonly learnersMax: number;
 }
 
-export interface Membered {
+export interface AddedMember {
   readonly member: ClusterMember;
   readonly members: readonly ClusterMember[];
 }
@@ -50,18 +50,18 @@ export interface Membered {
 const WAITING_MAX = 100;
 const NO_CONTEXT = new Uint8Array(0);
 
-type Refusal = EtcdError | null;
+type MaybeError = EtcdError | null;
 
-export class Membership {
-  readonly #options: MembershipOptions;
+export class ClusterService {
+  readonly #options: ClusterServiceOptions;
   #waiting = 0;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(options: MembershipOptions) {
+  constructor(options: ClusterServiceOptions) {
     this.#options = options;
   }
 
-  async add(urls: readonly string[], isLearner: boolean): Promise<Answer<Membered>> {
+  async add(urls: readonly string[], isLearner: boolean): Promise<Result<AddedMember>> {
     const peerUrls = parsePeerUrls(urls);
     if (peerUrls === null) return ETCD_ERRORS.invalidMemberUrls;
     const { clock, member: local, learnersMax } = this.#options;
@@ -70,74 +70,74 @@ export class Membership {
     const members = await this.#change({
       change: { kind: isLearner ? "add-learner" : "add-voter", member: id },
       context: encodeMember(member),
-      strictly: (nowMs, connected) => strictAddRefusal(local.members, isLearner, nowMs, connected),
-      refusal: () => addRefusal(local.members, member, learnersMax),
+      strictCheck: (nowMs, connected) => strictCheckAdd(local.members, isLearner, nowMs, connected),
+      validate: () => validateAdd(local.members, member, learnersMax),
     });
     return isEtcdError(members) ? members : { member, members };
   }
 
-  remove(id: MemberId): Promise<Answer<readonly ClusterMember[]>> {
+  remove(id: MemberId): Promise<Result<readonly ClusterMember[]>> {
     const { member } = this.#options;
     return this.#change({
       change: { kind: "remove", member: id },
       context: NO_CONTEXT,
-      strictly: (nowMs, connected) => strictRemoveRefusal(member.members, id, nowMs, connected),
-      refusal: () => removeRefusal(member.members, id),
+      strictCheck: (nowMs, connected) => strictCheckRemove(member.members, id, nowMs, connected),
+      validate: () => validateRemove(member.members, id),
     });
   }
 
-  promote(id: MemberId): Promise<Answer<readonly ClusterMember[]>> {
+  promote(id: MemberId): Promise<Result<readonly ClusterMember[]>> {
     const { member } = this.#options;
     return this.#change({
       change: { kind: "promote", member: id },
       context: NO_CONTEXT,
       // Whom nobody could promote is told so rather than that too few have started.
-      strictly: () => (promoteRefusal(member.members, id) === null ? strictPromoteRefusal(member.members) : null),
-      refusal: () => promoteRefusal(member.members, id),
+      strictCheck: () => (validatePromote(member.members, id) === null ? strictCheckPromote(member.members) : null),
+      validate: () => validatePromote(member.members, id),
     });
   }
 
-  async update(id: MemberId, urls: readonly string[]): Promise<Answer<readonly ClusterMember[]>> {
+  async update(id: MemberId, urls: readonly string[]): Promise<Result<readonly ClusterMember[]>> {
     const { member: local } = this.#options;
     const peerUrls = parsePeerUrls(urls);
     if (peerUrls === null) return ETCD_ERRORS.invalidMemberUrls;
     return this.#change({
       change: { kind: "update", member: id },
       context: encodeMember({ id, name: "", peerUrls, clientUrls: [], isLearner: false }),
-      strictly: () => null,
-      refusal: () => updateRefusal(local.members, id, peerUrls),
+      strictCheck: () => null,
+      validate: () => validateUpdate(local.members, id, peerUrls),
     });
   }
 
   /** One after the other: raft takes no second change before the first is committed. */
-  async #change(wanted: Wanted): Promise<Answer<readonly ClusterMember[]>> {
+  async #change(request: ChangeRequest): Promise<Result<readonly ClusterMember[]>> {
     if (this.#waiting >= WAITING_MAX) return ETCD_ERRORS.tooManyRequests;
     this.#waiting++;
-    const done = this.#last.then(() => this.#carryOut(wanted));
+    const done = this.#last.then(() => this.#propose(request));
     // An exception fails this change only, not those that queue behind it.
     this.#last = done.catch(() => null);
-    const refusal = await done.finally(() => this.#waiting--);
-    return refusal ?? this.#options.member.members.list();
+    const error = await done.finally(() => this.#waiting--);
+    return error ?? this.#options.member.members.list();
   }
 
-  async #carryOut({ change, context, strictly, refusal }: Wanted): Promise<Refusal> {
+  async #propose({ change, context, strictCheck, validate }: ChangeRequest): Promise<MaybeError> {
     const { member, clock, isStrict, connectedSince } = this.#options;
     if (isStrict) {
       const self = member.members.identity.member;
-      const strict = strictly(clock.monotonicMs(), (id) =>
+      const strict = strictCheck(clock.monotonicMs(), (id) =>
         id === self ? Number.NEGATIVE_INFINITY : connectedSince(id),
       );
       if (strict !== null) return strict;
     }
     const read = await member.read(false, () => null);
     if (typeof read !== "function") return read;
-    return refusal() ?? member.changeMembers(change, context);
+    return validate() ?? member.changeMembers(change, context);
   }
 }
 
-interface Wanted {
+interface ChangeRequest {
   readonly change: Change;
   readonly context: Uint8Array;
-  readonly strictly: (nowMs: number, connectedSince: ConnectedSinceMs) => Refusal;
-  readonly refusal: () => Refusal;
+  readonly strictCheck: (nowMs: number, connectedSince: ConnectedSinceMs) => MaybeError;
+  readonly validate: () => MaybeError;
 }

@@ -9,28 +9,28 @@ import { AlarmAction, AlarmRequest, AlarmType, type HashKVResponse } from "../..
 import { type EtcdError, isEtcdError } from "../errors.ts";
 import type { Member } from "../member/member.ts";
 import type { ClusterMember } from "../model.ts";
-import type { Requests } from "./kv.ts";
+import type { KvService } from "./kv.ts";
 
 export interface CorruptionCheckOptions {
   readonly member: Member;
-  readonly requests: Pick<Requests, "alarm" | "hashOwn">;
+  readonly requests: Pick<KvService, "alarm" | "hashOwn">;
   readonly clock: Clock;
   readonly trace: Trace;
   /** Another member's hash at a revision, once it has come that far; null when there is none in time. */
-  readonly ask: (peer: ClusterMember, revision: number) => Promise<Hash | null>;
+  readonly fetchHash: (peer: ClusterMember, revision: number) => Promise<Hash | null>;
 }
 
 /** Between two looks whether a revision has come. */
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 type Hash = Pick<HashKVResponse, "hash" | "compactRevision">;
 
 /** Who is not of the majority's opinion; `NO_MEMBER` when there is no majority to believe. None: nobody differs. */
-export function dissenters(hashes: ReadonlyMap<MemberId, number>, members: number): readonly MemberId[] {
-  const opinions = new Set(hashes.values());
-  if (opinions.size <= 1) return [];
-  const voices = (opinion: number): number => [...hashes.values()].filter((hash) => hash === opinion).length;
-  const majority = [...opinions].find((opinion) => 2 * voices(opinion) > members);
+export function corruptMembers(hashes: ReadonlyMap<MemberId, number>, members: number): readonly MemberId[] {
+  const distinct = new Set(hashes.values());
+  if (distinct.size <= 1) return [];
+  const countOf = (candidate: number): number => [...hashes.values()].filter((hash) => hash === candidate).length;
+  const majority = [...distinct].find((candidate) => 2 * countOf(candidate) > members);
   return majority === undefined ? [NO_MEMBER] : [...hashes].flatMap(([id, hash]) => (hash === majority ? [] : [id]));
 }
 
@@ -44,11 +44,11 @@ export class CorruptionCheck {
   }
 
   /** What another member is told that asks for this one's hash at a revision: once it has been applied here, or it is too late. */
-  async answer(revision: number): Promise<HashKVResponse | EtcdError> {
+  async hashForPeer(revision: number): Promise<HashKVResponse | EtcdError> {
     const { member, requests, clock } = this.#options;
-    const limitMs = clock.monotonicMs() + member.requestTimeoutMs;
-    while (member.store.revision < revision && clock.monotonicMs() < limitMs)
-      await new Promise<void>((resolve) => void clock.after(LOOK_MS, resolve));
+    const deadlineMs = clock.monotonicMs() + member.requestTimeoutMs;
+    while (member.store.revision < revision && clock.monotonicMs() < deadlineMs)
+      await new Promise<void>((resolve) => void clock.after(POLL_MS, resolve));
     return requests.hashOwn(revision);
   }
 
@@ -62,11 +62,11 @@ export class CorruptionCheck {
   watch(everyMs: number, afterCompactions: boolean): void {
     const { clock, member } = this.#options;
     let compared = member.store.compactedRevision;
-    const look = async (): Promise<void> => {
+    const check = async (): Promise<void> => {
       const { compactedRevision } = member.store;
       if (member.status.role === "leader" && !(afterCompactions && compactedRevision === compared)) {
         const found = await this.#compare();
-        if (found !== null) await this.#tell(found);
+        if (found !== null) await this.#raiseAlarms(found);
         if (found?.size === member.members.list().length) compared = compactedRevision;
       }
       wait();
@@ -75,7 +75,7 @@ export class CorruptionCheck {
       if (this.#isStopped) return;
       const timer = clock.after(everyMs, () => {
         this.#timers.delete(timer);
-        void look();
+        void check();
       });
       this.#timers.add(timer);
     };
@@ -89,25 +89,25 @@ export class CorruptionCheck {
 
   /** The hashes that can be compared, this member's own among them; null: it has none now. */
   async #compare(): Promise<ReadonlyMap<MemberId, number> | null> {
-    const { member, requests, ask, trace } = this.#options;
+    const { member, requests, fetchHash, trace } = this.#options;
     const own = await requests.hashOwn(0);
     if (isEtcdError(own)) return null;
     const self = member.status.identity.member;
     const peers = member.members.list().filter(({ id }) => id !== self);
-    const answers = await Promise.all(peers.map((peer) => ask(peer, own.hashRevision)));
+    const answers = await Promise.all(peers.map((peer) => fetchHash(peer, own.hashRevision)));
     const hashes = new Map([[self, own.hash]]);
-    for (const [i, answer] of answers.entries()) {
+    for (const [i, response] of answers.entries()) {
       const { id } = peers[i] as ClusterMember;
-      if (answer?.compactRevision === own.compactRevision) hashes.set(id, answer.hash);
+      if (response?.compactRevision === own.compactRevision) hashes.set(id, response.hash);
       else trace.warn("a member's data cannot be compared now", { "remote-peer-id": hex(id) });
     }
     trace.info("compared the members' data", { revision: own.hashRevision, members: hashes.size });
     return hashes;
   }
 
-  async #tell(hashes: ReadonlyMap<MemberId, number>): Promise<void> {
+  async #raiseAlarms(hashes: ReadonlyMap<MemberId, number>): Promise<void> {
     const { member, requests, trace } = this.#options;
-    for (const memberId of dissenters(hashes, member.members.list().length)) {
+    for (const memberId of corruptMembers(hashes, member.members.list().length)) {
       const shown = Object.fromEntries([...hashes].map(([id, hash]) => [hex(id), hash]));
       trace.error("found data inconsistency with peers", { "corrupted-member-id": hex(memberId), hashes: shown });
       const alarm = { action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.CORRUPT };

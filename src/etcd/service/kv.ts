@@ -43,12 +43,12 @@ import {
 } from "../apply/validate.ts";
 import type { Backup } from "../backup/save.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
-import type { Answer, Member, Reading } from "../member/member.ts";
+import type { DeferredRead, Member, Result } from "../member/member.ts";
 import type { Command } from "../member/proposals.ts";
-import { type Caller, type ClusterMember, NOBODY } from "../model.ts";
+import { ANONYMOUS, type Caller, type ClusterMember } from "../model.ts";
 
 /** An answer that is there already, or one to wait for: of a read, what makes it, because only the caller knows when there is room. */
-export type Soon<Response> = Answer<Response> | Promise<Answer<Response> | Reading<Response>>;
+export type PendingResult<Response> = Result<Response> | Promise<Result<Response> | DeferredRead<Response>>;
 
 interface WriteResponses {
   readonly put: PutResponse;
@@ -68,7 +68,7 @@ export interface RequestLimits {
 /** What a chunk of a streamed range comes near to: one is read in some milliseconds. */
 const CHUNK_BYTES = 96 * 1024;
 
-export class Requests {
+export class KvService {
   readonly #member: Member;
   readonly #quotaBytes: number | null;
   readonly #limits: RequestLimits;
@@ -84,23 +84,23 @@ export class Requests {
   }
 
   /** A serializable read is answered at once from what is here, and costs nothing but the reading. */
-  range(request: RangeRequest, caller: Caller = NOBODY): Soon<RangeResponse> {
-    const refusal = validateRange(request);
-    if (refusal !== null) return refusal;
+  range(request: RangeRequest, caller: Caller = ANONYMOUS): PendingResult<RangeResponse> {
+    const error = validateRange(request);
+    if (error !== null) return error;
     const member = this.#member;
     if (isLargeRange(member.store, request)) return this.#largeRange(request, caller);
     const encodes = isPassedOn(request);
-    const answer = (): Answer<RangeResponse> =>
+    const answer = (): Result<RangeResponse> =>
       refuseRange(member, caller, request) ??
       (encodes ? encodeRange : answerRange)(member.store, request, member.makeHeader);
     return request.serializable && member.isServing ? answer() : member.read(request.serializable, answer);
   }
 
-  async #largeRange(request: RangeRequest, caller: Caller): Promise<Answer<RangeResponse>> {
+  async #largeRange(request: RangeRequest, caller: Caller): Promise<Result<RangeResponse>> {
     const member = this.#member;
     const read = await member.read(request.serializable, () => refuseRange(member, caller, request) ?? {});
-    const refusal = typeof read === "function" ? read() : read;
-    if (isEtcdError(refusal)) return refusal;
+    const error = typeof read === "function" ? read() : read;
+    if (isEtcdError(error)) return error;
     const { contents } = member.store;
     const answer = await answerLargeRange(member.store, request, member.makeHeader, () => this.#turn());
     // If a snapshot replaced the store meanwhile, the range was read again from that newer state.
@@ -124,34 +124,34 @@ export class Requests {
     });
   }
 
-  async rangeStream(request: RangeRequest, caller: Caller = NOBODY): Promise<Answer<RangeChunks>> {
-    const refusal = validateRangeStream(request);
-    if (refusal !== null) return refusal;
+  async rangeStream(request: RangeRequest, caller: Caller = ANONYMOUS): Promise<Result<RangeChunks>> {
+    const error = validateRangeStream(request);
+    if (error !== null) return error;
     if (request.sortTarget !== SortTarget.KEY && !request.countOnly)
       return this.#sortedStreams.open(() => this.#largeRange(request, caller));
     const member = this.#member;
     const { store, makeHeader } = member;
     const options = { chunkBytes: CHUNK_BYTES, pause: () => this.#turn() };
-    const begin = (): Answer<RangeStream> =>
+    const begin = (): Result<RangeStream> =>
       refuseRange(member, caller, request) ?? new RangeStream(store, request, makeHeader, options);
     const read = await member.read(request.serializable, begin);
     return typeof read === "function" ? read() : read;
   }
 
-  put(request: PutRequest, caller: Caller = NOBODY): Soon<PutResponse> {
-    if (!this.#fits(costOfPut(request))) return this.#refuseForSpace();
+  put(request: PutRequest, caller: Caller = ANONYMOUS): PendingResult<PutResponse> {
+    if (!this.#fits(costOfPut(request))) return this.#raiseNoSpace();
     return validatePut(request) ?? this.#write({ put: request, header: caller }, "put");
   }
 
-  deleteRange(request: DeleteRangeRequest, caller: Caller = NOBODY): Soon<DeleteRangeResponse> {
+  deleteRange(request: DeleteRangeRequest, caller: Caller = ANONYMOUS): PendingResult<DeleteRangeResponse> {
     return validateDeleteRange(request) ?? this.#write({ deleteRange: request, header: caller }, "deleteRange");
   }
 
   /** A read-only transaction is a read: it never enters the log. */
-  txn(request: TxnRequest, caller: Caller = NOBODY): Soon<TxnResponse> {
-    if (!this.#fits(costOfTxn(request))) return this.#refuseForSpace();
-    const refusal = validateTxn(request, this.#limits.txnOperationsMax);
-    if (refusal !== null) return refusal;
+  txn(request: TxnRequest, caller: Caller = ANONYMOUS): PendingResult<TxnResponse> {
+    if (!this.#fits(costOfTxn(request))) return this.#raiseNoSpace();
+    const error = validateTxn(request, this.#limits.txnOperationsMax);
+    if (error !== null) return error;
     const member = this.#member;
     if (!isReadOnlyTxn(request)) return this.#writeTxn(request, caller);
     return member.read(
@@ -161,11 +161,11 @@ export class Requests {
     );
   }
 
-  #writeTxn(request: TxnRequest, caller: Caller): Soon<TxnResponse> {
+  #writeTxn(request: TxnRequest, caller: Caller): PendingResult<TxnResponse> {
     // The entry wraps the request in one more level. During a rolling upgrade, an older member would exit on it.
     if (this.#limits.allDecode?.(nestingOf(request) + 1) === false) return ETCD_ERRORS.notCapable;
-    const write = (): Promise<Answer<TxnResponse>> => this.#write({ txn: request, header: caller }, "txn");
-    return needsAdmission(request) ? this.#admit(request, caller).then((refusal) => refusal ?? write()) : write();
+    const write = (): Promise<Result<TxnResponse>> => this.#write({ txn: request, header: caller }, "txn");
+    return needsAdmission(request) ? this.#admit(request, caller).then((error) => error ?? write()) : write();
   }
 
   /** On an up-to-date state, and only for a permitted caller: the verdict tells how many keys a range has. */
@@ -178,24 +178,24 @@ export class Requests {
   }
 
   /** A physical one is answered when what it removes is gone from the store's file, too; also that it was compacted before. */
-  async compact(request: CompactionRequest): Promise<Answer<CompactionResponse>> {
+  async compact(request: CompactionRequest): Promise<Result<CompactionResponse>> {
     const response = await this.#write({ compaction: request }, "compaction");
     const removes = response === ETCD_ERRORS.compacted || !isEtcdError(response);
-    return (request.physical && removes ? await this.#member.whenRemoved(request.revision) : null) ?? response;
+    return (request.physical && removes ? await this.#member.whenCompactedOnDisk(request.revision) : null) ?? response;
   }
 
   /** Also asking for them goes through the log: it sees what was raised before. */
-  alarm(request: AlarmRequest): Promise<Answer<AlarmResponse>> {
+  alarm(request: AlarmRequest): Promise<Result<AlarmResponse>> {
     return this.#write({ alarm: request }, "alarm");
   }
 
   /** Of this member's own contents: nobody else is asked. */
-  async hashKv({ revision }: HashKVRequest): Promise<Answer<HashKVResponse>> {
+  async hashKv({ revision }: HashKVRequest): Promise<Result<HashKVResponse>> {
     return (await this.#member.whenServing()) ?? this.hashOwn(revision);
   }
 
   /** The same for the other members, who may ask before clients may. */
-  async hashOwn(revision: number): Promise<Answer<HashKVResponse>> {
+  async hashOwn(revision: number): Promise<Result<HashKVResponse>> {
     const member = this.#member;
     const found = await member.store.hashByRevision(revision, () => member.pause());
     if (isEtcdError(found)) return found;
@@ -204,23 +204,23 @@ export class Requests {
   }
 
   /** Of all that this member has stored: members that have applied and compacted alike agree. */
-  async hash(): Promise<Answer<HashResponse>> {
+  async hash(): Promise<Result<HashResponse>> {
     const member = this.#member;
-    const refusal = await member.whenServing();
-    if (refusal !== null) return refusal;
+    const error = await member.whenServing();
+    if (error !== null) return error;
     const hash = await member.hash();
     return { header: member.makeHeader(member.store.revision), hash };
   }
 
-  async defragment(): Promise<Answer<DefragmentResponse>> {
-    const refusal = await this.#member.whenServing();
-    if (refusal !== null) return refusal;
+  async defragment(): Promise<Result<DefragmentResponse>> {
+    const error = await this.#member.whenServing();
+    if (error !== null) return error;
     return (await this.#member.defragment()) ?? { header: null };
   }
 
-  async snapshot(isWanted: () => boolean): Promise<Answer<Backup>> {
-    const refusal = await this.#member.whenServing();
-    return refusal ?? this.#member.backup(isWanted);
+  async snapshot(isWanted: () => boolean): Promise<Result<Backup>> {
+    const error = await this.#member.whenServing();
+    return error ?? this.#member.backup(isWanted);
   }
 
   /** To which version the cluster goes back; null: to none. */
@@ -229,14 +229,14 @@ export class Requests {
     return outcome.kind === "refused" ? outcome.error : null;
   }
 
-  async members(options: { readonly linearizable: boolean }): Promise<Answer<readonly ClusterMember[]>> {
+  async members(options: { readonly linearizable: boolean }): Promise<Result<readonly ClusterMember[]>> {
     const read = await this.#member.read(!options.linearizable, () => this.#member.members.list());
     return typeof read === "function" ? read() : read;
   }
 
   /** Null: there is room for a lease. */
-  leaseRefusal(): Promise<EtcdError> | null {
-    return this.#fits(LEASE_COST_BYTES) ? null : this.#refuseForSpace();
+  checkLeaseQuota(): Promise<EtcdError> | null {
+    return this.#fits(LEASE_COST_BYTES) ? null : this.#raiseNoSpace();
   }
 
   /** At the door and not in apply: members may differ in size (D1). */
@@ -245,7 +245,7 @@ export class Requests {
   }
 
   /** And tells the cluster, so that every member refuses. */
-  async #refuseForSpace(): Promise<EtcdError> {
+  async #raiseNoSpace(): Promise<EtcdError> {
     const memberId = this.#member.status.identity.member;
     const alarm = { action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.NOSPACE };
     const isKnown = this.#member.alarms.raised.some(
@@ -255,7 +255,7 @@ export class Requests {
     return ETCD_ERRORS.noSpace;
   }
 
-  #write<Kind extends keyof WriteResponses>(command: Command, kind: Kind): Promise<Answer<WriteResponses[Kind]>> {
+  #write<Kind extends keyof WriteResponses>(command: Command, kind: Kind): Promise<Result<WriteResponses[Kind]>> {
     return this.#member.write(command).then((outcome) => {
       if (outcome.kind === "refused") return outcome.error;
       if (outcome.kind === "over-budget") return ETCD_ERRORS.appliedWithoutResponse;

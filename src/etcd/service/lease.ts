@@ -18,33 +18,33 @@ import type {
 } from "../../proto/gen/etcdserverpb.ts";
 import { refuseLease, refuseRange } from "../apply/permission.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
-import { Asks } from "../lease/forwarder.ts";
+import { LeaseForwarder } from "../lease/forwarder.ts";
 import { NO_LEASE } from "../lease/leases.ts";
 import { type LeaseCounts, Lessor } from "../lease/lessor.ts";
-import type { Answer, Member } from "../member/member.ts";
-import { type Caller, NOBODY, THE_SERVER } from "../model.ts";
+import type { Member, Result } from "../member/member.ts";
+import { ANONYMOUS, type Caller, SERVER_CALLER } from "../model.ts";
 
-export interface LeaseRequestsOptions {
+export interface LeaseServiceOptions {
   readonly clock: Clock;
   readonly electionMs: number;
   /** How often what is left of long leases is recorded for the next leader. Default: 5 minutes, as in etcd. */
   readonly checkpointSeconds?: number;
   /** Not null: a lease finds no room any more. */
-  readonly spaceRefusal: () => Promise<EtcdError> | EtcdError | null;
+  readonly checkQuota: () => Promise<EtcdError> | EtcdError | null;
 }
 
 /** Of an election time-out: a lease for less might run out while a leader is replaced. As in etcd. */
 const TTL_MIN_ELECTIONS = 1.5;
 /** Ids that are chosen here are tried so often: two members may give out the same ones. */
-const CHOICES_MAX = 3;
+const ID_ATTEMPTS_MAX = 3;
 
-export class LeaseRequests {
+export class LeaseService {
   readonly #member: Member;
-  readonly #options: LeaseRequestsOptions;
+  readonly #options: LeaseServiceOptions;
   readonly #lessor: Lessor;
-  readonly #asks: Asks;
+  readonly #forwarder: LeaseForwarder;
 
-  constructor(member: Member, options: LeaseRequestsOptions) {
+  constructor(member: Member, options: LeaseServiceOptions) {
     this.#member = member;
     this.#options = options;
     const { clock, electionMs, checkpointSeconds } = options;
@@ -55,34 +55,34 @@ export class LeaseRequests {
         nowMs,
         confirmLeadership: () => member.confirmLeadership(),
         proposeAsLeader: async (command, term) =>
-          (await member.proposeAsLeader({ ...command, header: THE_SERVER }, term)).kind !== "refused",
+          (await member.proposeAsLeader({ ...command, header: SERVER_CALLER }, term)).kind !== "refused",
       },
       electionMs,
       checkpointSeconds,
     );
-    const asks = new Asks(
+    const forwarder = new LeaseForwarder(
       lessor,
       {
         self: member.status.identity.member,
         nowMs,
         leader: () => member.leader,
-        request: (to, request, timeoutMs) => member.ask(to, request, timeoutMs),
+        request: (to, request, timeoutMs) => member.requestPeer(to, request, timeoutMs),
       },
       { timeoutMs: member.requestTimeoutMs, peerTimeoutMs: electionMs },
     );
     this.#lessor = lessor;
-    this.#asks = asks;
-    member.assign(
+    this.#forwarder = forwarder;
+    member.registerLeaderHooks(
       {
-        leaderSince: (term) => lessor.leaderSince(term),
-        follower: () => lessor.follower(),
-        due: (atMs) => {
-          lessor.due(atMs);
-          asks.due(atMs);
+        promote: (term) => lessor.promote(term),
+        demote: () => lessor.demote(),
+        tick: (atMs) => {
+          lessor.tick(atMs);
+          forwarder.tick(atMs);
         },
-        stop: () => asks.stop(),
+        stop: () => forwarder.stop(),
       },
-      (_, request) => asks.answer(request),
+      (_, request) => forwarder.handlePeerRequest(request),
     );
   }
 
@@ -91,11 +91,11 @@ export class LeaseRequests {
   }
 
   /** The id and the least time are chosen here, not where it is applied: members may differ in flags (D1). */
-  async grant(request: LeaseGrantRequest): Promise<Answer<LeaseGrantResponse>> {
-    const refusal = await this.#options.spaceRefusal();
-    if (refusal !== null) return refusal;
+  async grant(request: LeaseGrantRequest): Promise<Result<LeaseGrantResponse>> {
+    const error = await this.#options.checkQuota();
+    if (error !== null) return error;
     const ttl = Math.max(request.ttl, Math.ceil((TTL_MIN_ELECTIONS * this.#options.electionMs) / 1000));
-    for (let choice = 1; ; choice++) {
+    for (let attempt = 1; ; attempt++) {
       const id = request.id === NO_LEASE ? this.#chooseId() : request.id;
       const outcome = await this.#member.write({ leaseGrant: { id, ttl } });
       if (outcome.kind !== "refused") {
@@ -103,11 +103,11 @@ export class LeaseRequests {
         return outcome.response;
       }
       const isOurChoice = id !== request.id && outcome.error === ETCD_ERRORS.leaseExists;
-      if (!isOurChoice || choice === CHOICES_MAX) return outcome.error;
+      if (!isOurChoice || attempt === ID_ATTEMPTS_MAX) return outcome.error;
     }
   }
 
-  async revoke(request: LeaseRevokeRequest, caller: Caller = NOBODY): Promise<Answer<LeaseRevokeResponse>> {
+  async revoke(request: LeaseRevokeRequest, caller: Caller = ANONYMOUS): Promise<Result<LeaseRevokeResponse>> {
     const outcome = await this.#member.write({ leaseRevoke: request, header: caller });
     if (outcome.kind === "refused") return outcome.error;
     assert(outcome.kind === "leaseRevoke", "a command has the outcome of its kind");
@@ -115,50 +115,50 @@ export class LeaseRequests {
   }
 
   /** Its time to live is 0 when there is no such lease. The header is of a moment before the renewal. */
-  async keepAlive({ id }: LeaseKeepAliveRequest, caller: Caller = NOBODY): Promise<Answer<LeaseKeepAliveResponse>> {
-    const refusal = (await this.#member.whenServing()) ?? refuseLease(this.#member, caller, "write", id);
-    if (refusal !== null) return refusal;
+  async keepAlive({ id }: LeaseKeepAliveRequest, caller: Caller = ANONYMOUS): Promise<Result<LeaseKeepAliveResponse>> {
+    const error = (await this.#member.whenServing()) ?? refuseLease(this.#member, caller, "write", id);
+    if (error !== null) return error;
     const header = this.#header();
-    const renewed = await this.#asks.renew(id);
+    const renewed = await this.#forwarder.renew(id);
     return typeof renewed === "number" ? { header, id, ttl: renewed } : renewed;
   }
 
   /** Its time to live is -1 when there is no such lease. */
   async timeToLive(
     { id, keys }: LeaseTimeToLiveRequest,
-    caller: Caller = NOBODY,
-  ): Promise<Answer<LeaseTimeToLiveResponse>> {
-    const refusal = (await this.#member.whenServing()) ?? (keys ? refuseLease(this.#member, caller, "read", id) : null);
-    if (refusal !== null) return refusal;
-    const left = await this.#asks.timeLeft(id, keys);
+    caller: Caller = ANONYMOUS,
+  ): Promise<Result<LeaseTimeToLiveResponse>> {
+    const error = (await this.#member.whenServing()) ?? (keys ? refuseLease(this.#member, caller, "read", id) : null);
+    if (error !== null) return error;
+    const left = await this.#forwarder.timeLeft(id, keys);
     if (left !== null && isEtcdError(left)) return left;
-    const late = this.#member.users.isEnabled ? await this.#refuseAfterBarrier(caller, left?.keys ?? []) : null;
+    const late = this.#member.users.isEnabled ? await this.#authorizeAfterBarrier(caller, left?.keys ?? []) : null;
     if (late !== null) return late;
     if (left === null) return { header: this.#header(), id, ttl: -1, grantedTtl: 0, keys: [] };
     return { header: this.#header(), id, ttl: left.ttl, grantedTtl: left.grantedTtl, keys: left.keys };
   }
 
   /** The leader's state may be newer than this member's: the caller is checked against one at least as new, and the keys it sent. */
-  async #refuseAfterBarrier(caller: Caller, keys: readonly Uint8Array[]): Promise<EtcdError | null> {
+  async #authorizeAfterBarrier(caller: Caller, keys: readonly Uint8Array[]): Promise<EtcdError | null> {
     const member = this.#member;
-    const barrier = await member.read(false, () => NOBODY);
+    const barrier = await member.read(false, () => ANONYMOUS);
     if (isEtcdError(barrier)) return barrier;
     if (member.users.checkAdmin(caller) === null) return null;
     if (caller.isRevoked) return ETCD_ERRORS.invalidAuthToken;
     const rangeEnd = new Uint8Array(0);
     for (const key of keys) {
-      const refusal = refuseRange(member, caller, { key, rangeEnd });
-      if (refusal !== null) return refusal;
+      const error = refuseRange(member, caller, { key, rangeEnd });
+      if (error !== null) return error;
     }
     return null;
   }
 
   /** From this member's state, like a serializable read: the list is made when the client has room for it. */
-  list(caller: Caller = NOBODY): Promise<EtcdError | (() => Answer<LeaseLeasesResponse>)> {
+  list(caller: Caller = ANONYMOUS): Promise<EtcdError | (() => Result<LeaseLeasesResponse>)> {
     return this.#member.read(true, () => this.#list(caller));
   }
 
-  #list(caller: Caller): Answer<LeaseLeasesResponse> {
+  #list(caller: Caller): Result<LeaseLeasesResponse> {
     const ids = this.#lessor.list();
     for (const id of this.#member.users.isEnabled ? ids : []) {
       const hidden = refuseLease(this.#member, caller, "read", id);

@@ -2,10 +2,10 @@ import type { Disk } from "../../env/disk.ts";
 import type { BackendDecisions } from "../backend/mutation-points.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberOptions } from "../member/options.ts";
-import type { Requests } from "./kv.ts";
+import type { KvService } from "./kv.ts";
 
 /** How a server broken on purpose differs from the healthy one: what it is made of is wrapped as it is handed over. */
-export interface Wraps {
+export interface MutationHooks {
   readonly disk?: (disk: Disk) => Disk;
   /** Of the store's file: the simulator has none. */
   readonly backend?: BackendDecisions;
@@ -17,4 +17,4 @@ export interface Wraps {
 }
 
 /** What clients may ask of a member. */
-export type ClientRequests = Pick<Requests, "range" | "put" | "deleteRange" | "txn" | "compact">;
+export type ClientRequests = Pick<KvService, "range" | "put" | "deleteRange" | "txn" | "compact">;

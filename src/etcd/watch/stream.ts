@@ -4,7 +4,7 @@
  */
 import type { Revision } from "../../base/ids.ts";
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
-import { WATCH_REFUSALS } from "../errors.ts";
+import { WATCH_CANCEL_REASONS } from "../errors.ts";
 import { isEmptyRange } from "../mvcc/key.ts";
 import type { LiveGroup } from "./live.ts";
 import { type OutgoingResponse, plainResponse } from "./responses.ts";
@@ -130,9 +130,9 @@ export class WatchStream {
   }
 
   #refusal(request: WatchCreateRequest): string | null {
-    if (request.startRevision < 0) return WATCH_REFUSALS.compacted;
-    if (isEmptyRange(watchRange(request))) return WATCH_REFUSALS.emptyRange;
-    return request.watchId !== 0n && this.#watchers.has(request.watchId) ? WATCH_REFUSALS.duplicateId : null;
+    if (request.startRevision < 0) return WATCH_CANCEL_REASONS.compacted;
+    if (isEmptyRange(watchRange(request))) return WATCH_CANCEL_REASONS.emptyRange;
+    return request.watchId !== 0n && this.#watchers.has(request.watchId) ? WATCH_CANCEL_REASONS.duplicateId : null;
   }
 
   #remove(watcher: StreamWatcher): void {

@@ -1,13 +1,13 @@
 /** How a client reaches the process of a machine: its request and the answer take time, and either may be lost with the process. */
 import type { Prng } from "../../base/prng.ts";
-import type { Answer, Reading } from "../../etcd/member/member.ts";
-import type { Soon } from "../../etcd/service/kv.ts";
+import type { DeferredRead, Result } from "../../etcd/member/member.ts";
+import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { Door } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
 
 export type CallResult<Response> =
-  | { readonly kind: "answered"; readonly answer: Answer<Response> }
+  | { readonly kind: "answered"; readonly answer: Result<Response> }
   /** Nobody listens there. */
   | { readonly kind: "refused" }
   /** The process ended before the answer was here. */
@@ -29,7 +29,7 @@ export class Calls {
   /** `done` is called once. */
   call<Response>(
     machine: Machine,
-    ask: (door: Door) => Soon<Response>,
+    ask: (door: Door) => PendingResult<Response>,
     done: (result: CallResult<Response>) => void,
   ): void {
     this.#later(WAY_MS, () => {
@@ -44,13 +44,13 @@ export class Calls {
       };
       const lost = (): void => end({ kind: "lost" });
       process.onEnd.add(lost);
-      const answer = (made: Answer<Response> | Reading<Response>): void => {
+      const answer = (made: Result<Response> | DeferredRead<Response>): void => {
         if (typeof made !== "function") {
           end({ kind: "answered", answer: made });
           return;
         }
         this.#later(READING_MS, () =>
-          machine.run(process, () => end({ kind: "answered", answer: (made as Reading<Response>)() })),
+          machine.run(process, () => end({ kind: "answered", answer: (made as DeferredRead<Response>)() })),
         );
       };
       machine.run(process, () => {

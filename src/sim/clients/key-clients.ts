@@ -1,6 +1,6 @@
 /** The clients: each stays with one member, asks, waits for the answer or its deadline, thinks, and asks again. */
 import type { Prng } from "../../base/prng.ts";
-import type { Soon } from "../../etcd/service/kv.ts";
+import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { ClientRequests } from "../../etcd/service/mutation-hooks.ts";
 import {
   FINAL_PHASE,
@@ -224,7 +224,7 @@ export class Load {
 
 // ----------------------------------------------------------------------------------------------------------------- requests
 
-function send(requests: ClientRequests, question: Question, padding: number): Soon<ClientResponse> {
+function send(requests: ClientRequests, question: Question, padding: number): PendingResult<ClientResponse> {
   switch (question.kind) {
     case "get":
       return requests.range(RangeRequest.create({ key: bytesOf(question.key), serializable: question.serializable }));

@@ -1,6 +1,6 @@
 /** Questions that a run's history has no words for: what is answered is judged by the twin alone. */
 import { type EtcdError, isEtcdError } from "../../etcd/errors.ts";
-import type { Soon } from "../../etcd/service/kv.ts";
+import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { ResponseHeader } from "../../proto/gen/etcdserverpb.ts";
 import type { RaftSafety } from "../checkers/raft-safety.ts";
 import { type Answers, answerIn } from "../checkers/responses.ts";
@@ -21,7 +21,7 @@ export interface Probe<Response> {
   readonly text: string;
   /** Its answer may not lie behind what was shown before. */
   readonly isFresh: boolean;
-  readonly send: (door: Door) => Soon<Response>;
+  readonly send: (door: Door) => PendingResult<Response>;
   /** Says in words what the answer was. */
   readonly judge: (answer: Response, revision: number, span: Span) => string;
   readonly refused?: (error: EtcdError, span: Span) => void;

@@ -1,5 +1,5 @@
 /** How clients ask: every question has an answer in the end, if only that its time was up; counted, and told in the story. */
-import type { Soon } from "../../etcd/service/kv.ts";
+import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { Outcome } from "../../harness/model/history.ts";
 import type { Door } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
@@ -12,7 +12,7 @@ type NoAnswer = Exclude<Outcome, { readonly kind: "ok" }>;
 export interface Inquiry<Response, Taken extends { readonly kind: Outcome["kind"] }> {
   readonly machine: Machine;
   readonly text: string;
-  readonly send: (door: Door) => Soon<Response>;
+  readonly send: (door: Door) => PendingResult<Response>;
   readonly take: (result: CallResult<Response>) => Taken | NoAnswer;
   readonly describe: (taken: Taken) => string;
   readonly done: (taken: Taken | NoAnswer, id: number, startUs: number) => void;

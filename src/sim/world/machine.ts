@@ -7,16 +7,16 @@ import type { Prng } from "../../base/prng.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { ClusterTransport, ClusterTransportHandler } from "../../env/transport.ts";
 import { openMemoryBackend } from "../../etcd/backend/memory.ts";
-import { foundingOf } from "../../etcd/cluster/bootstrap.ts";
-import { foundingMember } from "../../etcd/cluster/members.ts";
+import { bootstrapStateOf } from "../../etcd/cluster/bootstrap.ts";
+import { initialMember } from "../../etcd/cluster/members.ts";
 import { Member } from "../../etcd/member/member.ts";
 import type { MemberOptions } from "../../etcd/member/options.ts";
 import { type MemberStorage, openStorage, storageWith } from "../../etcd/member/storage.ts";
 import type { ClusterMember, Configuration, Identity, Message } from "../../etcd/model.ts";
 import { AutoCompaction } from "../../etcd/service/auto-compaction.ts";
-import { Requests } from "../../etcd/service/kv.ts";
-import { LeaseRequests } from "../../etcd/service/lease.ts";
-import type { Wraps } from "../../etcd/service/mutation-hooks.ts";
+import { KvService } from "../../etcd/service/kv.ts";
+import { LeaseService } from "../../etcd/service/lease.ts";
+import type { MutationHooks } from "../../etcd/service/mutation-hooks.ts";
 import { takeStartNumber } from "../../etcd/wal/start-number.ts";
 import type { AppendDone } from "../../etcd/wal/wal.ts";
 import type { RaftSafety } from "../checkers/raft-safety.ts";
@@ -41,7 +41,7 @@ export interface MachineParts {
   readonly world: World;
   readonly safety: RaftSafety;
   readonly network: () => Network;
-  readonly breakage: Wraps;
+  readonly breakage: MutationHooks;
 }
 
 /** One life of the process. */
@@ -151,7 +151,7 @@ export class Machine implements NetworkPort {
   /** It will start as one that is to join these. */
   joins(others: readonly Machine[]): void {
     const all = [...others, this];
-    this.#told ??= all.map((machine) => foundingMember(memberId(machine.number), [machine.address]));
+    this.#told ??= all.map((machine) => initialMember(memberId(machine.number), [machine.address]));
   }
 
   /** It listens under one more address, which is the one to be known. */
@@ -271,7 +271,7 @@ export class Machine implements NetworkPort {
     const opened = await openStorage({
       disk,
       identity,
-      founding: this.number < world.scenario.members ? foundingOf(founders) : null,
+      bootstrap: this.number < world.scenario.members ? bootstrapStateOf(founders) : null,
       clock,
       openBackend: (name) => openMemoryBackend(disk, name),
       failed: (error) => process.member?.fail(error),
@@ -285,22 +285,28 @@ export class Machine implements NetworkPort {
       world.tell(this.name, () => `repairs the torn end of its log: ${opened.repaired?.droppedBytes} bytes`);
     }
     if (opened.existed) world.count("restarts");
-    const healthy = this.#options(process, { identity, founders, clock, startNumber, storage: this.#storage(opened) });
+    const healthy = this.#options(process, {
+      identity,
+      initialMembers: founders,
+      clock,
+      startNumber,
+      storage: this.#storage(opened),
+    });
     const options = this.cuts.within(breakage.member?.(healthy) ?? healthy);
     process.storage = opened;
     safety.restarted(this.number, options.storage);
     safety.storeFound(this.number, opened.buffer, opened.buffer.durableBase?.index ?? 0);
     const member = new Member(options);
-    const requests = new Requests(member, null);
+    const requests = new KvService(member, null);
     process.member = member;
     const { electionMs } = options;
     process.door = {
       kv: breakage.requests?.(requests) ?? requests,
-      leases: new LeaseRequests(breakage.lessor?.(member) ?? member, {
+      leases: new LeaseService(breakage.lessor?.(member) ?? member, {
         clock,
         electionMs,
         checkpointSeconds: world.scenario.leases?.checkpointSeconds ?? 300,
-        spaceRefusal: () => null,
+        checkQuota: () => null,
       }),
       maintenance: requests,
     };
@@ -312,7 +318,7 @@ export class Machine implements NetworkPort {
 
   #options(
     process: Process,
-    own: Pick<MemberOptions, "identity" | "founders" | "clock" | "startNumber" | "storage">,
+    own: Pick<MemberOptions, "identity" | "initialMembers" | "clock" | "startNumber" | "storage">,
   ): MemberOptions {
     const { world } = this.#parts;
     const { scenario, scheduler } = world;
@@ -422,5 +428,5 @@ function textOf({ voters, learners }: Configuration): string {
 }
 
 function foundersOf(count: number): readonly ClusterMember[] {
-  return Array.from({ length: count }, (_, i) => foundingMember(memberId(i), [`http://${machineName(i)}:2380`]));
+  return Array.from({ length: count }, (_, i) => initialMember(memberId(i), [`http://${machineName(i)}:2380`]));
 }

@@ -139,7 +139,7 @@ test("calls that act on the caller's rank and need a quorum check it after a rea
   // A lagging member, which learns of the token's end only from a barrier.
   const { call } = serve(context, {
     ...EVERYBODY,
-    refusal: (_call, _rank, isLinearizable) => (isLinearizable ? Promise.resolve(ended) : null),
+    authorize: (_call, _rank, isLinearizable) => (isLinearizable ? Promise.resolve(ended) : null),
   });
   assert.equal(await call(KV.Compact, { revision: 2, physical: false }), ended.message);
   assert.equal(await call(Auth.UserDelete, { name: "user" }), ended.message);

@@ -70,7 +70,7 @@ for (const method of [KV.Put, KV.DeleteRange, KV.Txn])
     const connection = server.connectLocally("client:1");
     for (let round = 0; round < 2; round++) {
       const calls = await stall(context, connection, method, 258);
-      assert.deepEqual(errorsOf(calls), Array(2).fill(ETCD_ERRORS.appliedWithoutRoom.message));
+      assert.deepEqual(errorsOf(calls), Array(2).fill(ETCD_ERRORS.appliedWithFullConnection.message));
       assert.deepEqual(errorsOf(await stall(context, server.connectLocally(`other:${round}`), method, 2)), []);
       for (const call of calls) call.close();
     }

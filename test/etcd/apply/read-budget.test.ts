@@ -96,14 +96,14 @@ test("each kind of read costs what the manual says, to the byte", () => {
 test("deleted keys are charged too", () => {
   const { store, apply } = stateWith(100);
   apply({ txn: txnOf([deleteOp()]) }, NO_READS);
-  assert.equal(answerTxn(store, txnOf([rangeOp()]), innerHeader, 1599), ETCD_ERRORS.readsTooMuch);
+  assert.equal(answerTxn(store, txnOf([rangeOp()]), innerHeader, 1599), ETCD_ERRORS.readLimitExceeded);
   assert.ok(!isEtcdError(answerTxn(store, txnOf([rangeOp()]), innerHeader, 1600)));
 });
 
 test("a read-only transaction's compares count against its limit", () => {
   const { store } = stateWith(10);
   const txn = txnOf([], [{ ...EVERYTHING, target: CompareTarget.VALUE, result: CompareResult.NOT_EQUAL }]);
-  assert.equal(answerTxn(store, txn, innerHeader, 1159), ETCD_ERRORS.readsTooMuch);
+  assert.equal(answerTxn(store, txn, innerHeader, 1159), ETCD_ERRORS.readLimitExceeded);
   assert.deepEqual(answerTxn(store, txn, innerHeader, 1160), {
     header: innerHeader(store.revision),
     succeeded: true,
@@ -123,7 +123,7 @@ test("many compares or range deletions are priced before they are proposed", () 
   ] as const) {
     assert.deepEqual([needsAdmission(make(most)), needsAdmission(make(most + 1))], [false, true]);
     assert.equal(admit(store, make(most + 1), (most + 1) * cost), null);
-    assert.equal(admit(store, make(most + 1), (most + 1) * cost - 1), ETCD_ERRORS.readsTooMuch);
+    assert.equal(admit(store, make(most + 1), (most + 1) * cost - 1), ETCD_ERRORS.readLimitExceeded);
   }
 });
 

@@ -173,7 +173,7 @@ async function open(folder: string): Promise<Storage> {
   return openStorage({
     disk,
     identity: { cluster: 1n as ClusterId, member: MEMBER },
-    founding: { base: baseOf(1), members: [] },
+    bootstrap: { base: baseOf(1), members: [] },
     clock: nodeClock,
     openBackend: (name) => openLmdbBackend(join(folder, name)),
     verifySnapshot: (name) => verifyLmdbFile(join(folder, name)),

@@ -5,7 +5,7 @@ import type { ClusterId, MemberId } from "../../../src/base/ids.ts";
 import { Users } from "../../../src/etcd/auth/users.ts";
 import type { WriteBuffer } from "../../../src/etcd/backend/write-buffer.ts";
 import { readInitialState, recordJoining, settleInitialState } from "../../../src/etcd/boot/initial-state.ts";
-import { foundingOf } from "../../../src/etcd/cluster/bootstrap.ts";
+import { bootstrapStateOf } from "../../../src/etcd/cluster/bootstrap.ts";
 import { clusterToJoin } from "../../../src/etcd/cluster/joining.ts";
 import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
 import { initialStateMismatch, makeHello } from "../../../src/etcd/peer/hello.ts";
@@ -19,7 +19,8 @@ const BACKUP = "a backup at revision 9, auth revision 1";
 
 /** `hasState` false: of a member that joins. */
 function storeOf(hasState = true): WriteBuffer {
-  return new ManualStorage(new ManualClock(), () => {}, hasState ? foundingOf([memberOf(MEMBER)]) : null, null).buffer;
+  return new ManualStorage(new ManualClock(), () => {}, hasState ? bootstrapStateOf([memberOf(MEMBER)]) : null, null)
+    .buffer;
 }
 
 test("the initial state tells an empty store from one with users, keys or a bumped revision", async () => {

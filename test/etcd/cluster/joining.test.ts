@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId, MemberId } from "../../../src/base/ids.ts";
-import { joinCluster, whyNotFound } from "../../../src/etcd/cluster/joining.ts";
+import { joinCluster, whyNotBootstrap } from "../../../src/etcd/cluster/joining.ts";
 import type { ClusterMember } from "../../../src/etcd/model.ts";
 
 const CLUSTER = 0xc1n as ClusterId;
@@ -42,7 +42,7 @@ test("flags that name other members than the cluster has are refused in etcd's w
 
 test("a member that has run, and has no data now, may not come back under its id", () => {
   assert.match(reasonOf("a", NAMED), /^member 1 has already been bootstrapped, /);
-  assert.match(whyNotFound(2n as MemberId, DESCRIPTION) ?? "", /^member 2 has already been bootstrapped, /);
-  assert.equal(whyNotFound(3n as MemberId, DESCRIPTION), null, "known, but never seen");
-  assert.equal(whyNotFound(9n as MemberId, DESCRIPTION), null);
+  assert.match(whyNotBootstrap(2n as MemberId, DESCRIPTION) ?? "", /^member 2 has already been bootstrapped, /);
+  assert.equal(whyNotBootstrap(3n as MemberId, DESCRIPTION), null, "known, but never seen");
+  assert.equal(whyNotBootstrap(9n as MemberId, DESCRIPTION), null);
 });

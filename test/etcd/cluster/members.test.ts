@@ -5,7 +5,7 @@ import { hex } from "../../../src/base/ids.ts";
 import type { KeyValue } from "../../../src/etcd/backend/backend.ts";
 import { clusterIdOf, memberIdOf } from "../../../src/etcd/cluster/ids.ts";
 import { encodeMember } from "../../../src/etcd/cluster/member-codec.ts";
-import { ClusterMembers, foundingMember, type MembersStorage } from "../../../src/etcd/cluster/members.ts";
+import { ClusterMembers, initialMember, type MembersStorage } from "../../../src/etcd/cluster/members.ts";
 import type { ClusterMember, Configuration } from "../../../src/etcd/model.ts";
 
 test("ids are those etcd computes from the same URLs and token", () => {
@@ -26,8 +26,8 @@ test("members are listed by id and nameless until they have published themselves
   const [low, high] = [1n as MemberId, (2n ** 64n - 1n) as MemberId];
   const identity = { cluster: clusterIdOf([low, high]), member: low };
   const members = new ClusterMembers(identity, [
-    foundingMember(high, ["http://b:1"]),
-    foundingMember(low, ["http://a:1"]),
+    initialMember(high, ["http://b:1"]),
+    initialMember(low, ["http://a:1"]),
   ]);
   assert.deepEqual(
     members.list().map((member) => [member.id, member.name]),
@@ -67,9 +67,9 @@ const IDENTITY = { cluster: clusterIdOf([A]), member: A };
 const NONE = new Uint8Array(0);
 
 function founded(): { members: ClusterMembers; bucket: Bucket } {
-  const members = new ClusterMembers(IDENTITY, [foundingMember(A, ["http://a:1"])]);
+  const members = new ClusterMembers(IDENTITY, [initialMember(A, ["http://a:1"])]);
   const bucket = new Bucket();
-  bucket.put("members", Buffer.from("0000000000000001", "hex"), encodeMember(foundingMember(A, ["http://a:1"])));
+  bucket.put("members", Buffer.from("0000000000000001", "hex"), encodeMember(initialMember(A, ["http://a:1"])));
   members.load(bucket);
   return { members, bucket };
 }
@@ -86,20 +86,26 @@ function configuration(voters: readonly MemberId[], learners: readonly MemberId[
 
 test("a config entry adds, promotes and removes one member, and what came of it is there after a restart", () => {
   const { members, bucket } = founded();
-  const b: ClusterMember = { ...foundingMember(B, ["http://b:1", "http://b:2"]), isLearner: true };
-  assert.deepEqual(members.configured(configuration([A], [B]), encodeMember(b)), { kind: "add-learner", member: B });
+  const b: ClusterMember = { ...initialMember(B, ["http://b:1", "http://b:2"]), isLearner: true };
+  assert.deepEqual(members.applyConfigEntry(configuration([A], [B]), encodeMember(b)), {
+    kind: "add-learner",
+    member: B,
+  });
   assert.deepEqual(members.get(B), b);
   const before = members.list();
-  assert.deepEqual(members.configured(configuration([A, B]), NONE), { kind: "promote", member: B });
+  assert.deepEqual(members.applyConfigEntry(configuration([A, B]), NONE), { kind: "promote", member: B });
   assert.notEqual(members.list(), before, "another list");
   assert.equal(members.get(B)?.isLearner, false);
-  const c = foundingMember(C, ["http://c:1"]);
-  assert.deepEqual(members.configured(configuration([A, B, C]), encodeMember(c)), { kind: "add-voter", member: C });
+  const c = initialMember(C, ["http://c:1"]);
+  assert.deepEqual(members.applyConfigEntry(configuration([A, B, C]), encodeMember(c)), {
+    kind: "add-voter",
+    member: C,
+  });
   members.setAttributes(C, "c", ["http://c:9"]);
   const moved = encodeMember({ ...c, peerUrls: ["http://c:2"], name: "nobody" });
-  assert.deepEqual(members.configured(configuration([A, B, C]), moved), { kind: "update", member: C });
-  assert.deepEqual(members.configured(configuration([A, C]), NONE), { kind: "remove", member: B });
-  assert.equal(members.configured(configuration([A, C]), NONE), null, "nothing changed");
+  assert.deepEqual(members.applyConfigEntry(configuration([A, B, C]), moved), { kind: "update", member: C });
+  assert.deepEqual(members.applyConfigEntry(configuration([A, C]), NONE), { kind: "remove", member: B });
+  assert.equal(members.applyConfigEntry(configuration([A, C]), NONE), null, "nothing changed");
   for (const view of [members, reloaded(bucket)]) {
     assert.deepEqual(
       view.list().map(({ id, name, peerUrls, clientUrls }) => [id, name, peerUrls, clientUrls]),
@@ -109,16 +115,16 @@ test("a config entry adds, promotes and removes one member, and what came of it 
       ],
     );
     assert.deepEqual([...view.removed], [B]);
-    assert.equal(view.configured(configuration([A, C]), encodeMember(b)), null, "news of one who is gone");
-    assert.throws(() => view.configured(configuration([A, B, C]), encodeMember(b)), /never comes back/);
+    assert.equal(view.applyConfigEntry(configuration([A, C]), encodeMember(b)), null, "news of one who is gone");
+    assert.throws(() => view.applyConfigEntry(configuration([A, B, C]), encodeMember(b)), /never comes back/);
   }
 });
 
 test("who joins knows whom it was told of until the leader's snapshot is there", () => {
   const bucket = new Bucket();
-  const members = new ClusterMembers({ cluster: IDENTITY.cluster, member: B }, [foundingMember(A, ["http://a:1"])]);
+  const members = new ClusterMembers({ cluster: IDENTITY.cluster, member: B }, [initialMember(A, ["http://a:1"])]);
   members.load(bucket);
-  assert.deepEqual(members.list(), [foundingMember(A, ["http://a:1"])]);
+  assert.deepEqual(members.list(), [initialMember(A, ["http://a:1"])]);
   assert.equal(bucket.values.size, 0, "what it was told is not what the log says");
   members.load(founded().bucket);
   assert.equal(members.setAttributes(A, "a", []), true);
@@ -127,7 +133,7 @@ test("who joins knows whom it was told of until the leader's snapshot is there",
 
 test("an entry that adds a member must say which, and no entry changes two", () => {
   const { members } = founded();
-  const b = encodeMember(foundingMember(B, ["http://b:1"]));
-  assert.throws(() => members.configured(configuration([A, C]), b), /says which/);
-  assert.throws(() => founded().members.configured(configuration([B]), b), /changes one member/);
+  const b = encodeMember(initialMember(B, ["http://b:1"]));
+  assert.throws(() => members.applyConfigEntry(configuration([A, C]), b), /says which/);
+  assert.throws(() => founded().members.applyConfigEntry(configuration([B]), b), /changes one member/);
 });

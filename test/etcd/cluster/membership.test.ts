@@ -7,7 +7,7 @@ import { decodeMember } from "../../../src/etcd/cluster/member-codec.ts";
 import { ClusterMembers } from "../../../src/etcd/cluster/members.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../../src/etcd/errors.ts";
 import type { Change, ClusterMember } from "../../../src/etcd/model.ts";
-import { type ChangingMember, Membership } from "../../../src/etcd/service/cluster.ts";
+import { ClusterService, type LocalMember } from "../../../src/etcd/service/cluster.ts";
 
 const A = 1n as MemberId;
 const B = 2n as MemberId;
@@ -22,9 +22,9 @@ function voter(id: MemberId, name: string): ClusterMember {
 }
 
 interface Puppet {
-  readonly membership: Membership;
+  readonly membership: ClusterService;
   readonly changes: [Change, Uint8Array][];
-  readonly member: ChangingMember & { answers: (EtcdError | null | Promise<null>)[]; quorum: EtcdError | null };
+  readonly member: LocalMember & { answers: (EtcdError | null | Promise<null>)[]; quorum: EtcdError | null };
 }
 
 function puppet(members: readonly ClusterMember[], isStrict = true, self = A): Puppet {
@@ -40,7 +40,11 @@ function puppet(members: readonly ClusterMember[], isStrict = true, self = A): P
     },
   };
   const connectedSince = (): number | null => 0;
-  return { membership: new Membership({ member, clock, connectedSince, isStrict, learnersMax: 1 }), changes, member };
+  return {
+    membership: new ClusterService({ member, clock, connectedSince, isStrict, learnersMax: 1 }),
+    changes,
+    member,
+  };
 }
 
 test("who is added has an id of its URLs, the second and the member that was asked, and is told to everybody in the entry", async () => {

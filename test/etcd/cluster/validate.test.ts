@@ -4,15 +4,15 @@ import type { ClusterId, MemberId } from "../../../src/base/ids.ts";
 import { encodeMember } from "../../../src/etcd/cluster/member-codec.ts";
 import { ClusterMembers } from "../../../src/etcd/cluster/members.ts";
 import {
-  addRefusal,
-  clash,
+  findConflict,
   parsePeerUrls,
-  promoteRefusal,
-  removeRefusal,
-  strictAddRefusal,
-  strictPromoteRefusal,
-  strictRemoveRefusal,
-  updateRefusal,
+  strictCheckAdd,
+  strictCheckPromote,
+  strictCheckRemove,
+  validateAdd,
+  validatePromote,
+  validateRemove,
+  validateUpdate,
 } from "../../../src/etcd/cluster/validate.ts";
 import type { Change, ClusterMember } from "../../../src/etcd/model.ts";
 import fc from "../../support/fast-check.ts";
@@ -40,18 +40,18 @@ function joining(number: number, peerUrls: readonly string[], isLearner = false)
 test("what clashes with the members that are there is refused in etcd's words", () => {
   const three = clusterOf("vvl");
   const cases: readonly (readonly [{ message: string } | null, string | undefined])[] = [
-    [addRefusal(three, joining(9, ["http://h9:1"]), 1), undefined],
-    [addRefusal(three, joining(9, ["http://h9:1", "http://h3:1"]), 1), "etcdserver: Peer URLs already exists"],
-    [addRefusal(three, joining(3, ["http://h9:1"]), 1), "etcdserver: member ID already exist"],
-    [addRefusal(three, joining(9, ["http://h9:1"], true), 1), "etcdserver: too many learner members in cluster"],
-    [removeRefusal(three, id(1)), undefined],
-    [removeRefusal(three, id(9)), "etcdserver: member not found"],
-    [promoteRefusal(three, id(3)), undefined],
-    [promoteRefusal(three, id(2)), "etcdserver: can only promote a learner member"],
-    [promoteRefusal(three, id(9)), "etcdserver: member not found"],
-    [updateRefusal(three, id(2), ["http://h2:1", "http://h2:2"]), undefined],
-    [updateRefusal(three, id(2), ["http://h1:1"]), "etcdserver: Peer URLs already exists"],
-    [updateRefusal(three, id(9), ["http://h9:1"]), "etcdserver: member not found"],
+    [validateAdd(three, joining(9, ["http://h9:1"]), 1), undefined],
+    [validateAdd(three, joining(9, ["http://h9:1", "http://h3:1"]), 1), "etcdserver: Peer URLs already exists"],
+    [validateAdd(three, joining(3, ["http://h9:1"]), 1), "etcdserver: member ID already exist"],
+    [validateAdd(three, joining(9, ["http://h9:1"], true), 1), "etcdserver: too many learner members in cluster"],
+    [validateRemove(three, id(1)), undefined],
+    [validateRemove(three, id(9)), "etcdserver: member not found"],
+    [validatePromote(three, id(3)), undefined],
+    [validatePromote(three, id(2)), "etcdserver: can only promote a learner member"],
+    [validatePromote(three, id(9)), "etcdserver: member not found"],
+    [validateUpdate(three, id(2), ["http://h2:1", "http://h2:2"]), undefined],
+    [validateUpdate(three, id(2), ["http://h1:1"]), "etcdserver: Peer URLs already exists"],
+    [validateUpdate(three, id(9), ["http://h9:1"]), "etcdserver: member not found"],
   ];
   for (const [refusal, expected] of cases) assert.equal(refusal?.message, expected);
 });
@@ -59,7 +59,7 @@ test("what clashes with the members that are there is refused in etcd's words", 
 test("what has come meanwhile is looked at once more before a change is appended", () => {
   const three = clusterOf("vvl");
   const look = (kind: Change["kind"], number: number, url: string, learnersMax = 2): string | null =>
-    clash(
+    findConflict(
       three,
       { kind, member: id(number) },
       encodeMember(joining(number, [url], kind === "add-learner")),
@@ -72,7 +72,7 @@ test("what has come meanwhile is looked at once more before a change is appended
   assert.equal(look("add-learner", 9, "http://h9:1"), null);
   assert.equal(look("add-learner", 9, "http://h9:1", 1), "too-many-learners");
   assert.equal(look("add-voter", 9, "http://h9:1", 1), null);
-  assert.equal(clash(three, { kind: "promote", member: id(3) }, new Uint8Array(0), 1), null);
+  assert.equal(findConflict(three, { kind: "promote", member: id(3) }, new Uint8Array(0), 1), null);
 });
 
 test("peer URLs are what etcd takes for such, sorted", () => {
@@ -96,9 +96,9 @@ test("the strict check keeps the quorum that works", () => {
   const notEnough = "etcdserver: re-configuration failed due to not enough started members";
   const unhealthy = "etcdserver: unhealthy cluster";
   const add = (kinds: string, down: readonly number[] = [], isLearner = false): string | undefined =>
-    strictAddRefusal(clusterOf(kinds), isLearner, now, without(...down))?.message;
+    strictCheckAdd(clusterOf(kinds), isLearner, now, without(...down))?.message;
   const remove = (kinds: string, number: number, down: readonly number[] = []): string | undefined =>
-    strictRemoveRefusal(clusterOf(kinds), id(number), now, without(...down))?.message;
+    strictCheckRemove(clusterOf(kinds), id(number), now, without(...down))?.message;
   assert.equal(add("v"), undefined, "from one to two");
   assert.equal(add("vu"), notEnough);
   assert.equal(add("vu", [], true), undefined, "a learner votes nowhere");
@@ -112,14 +112,14 @@ test("the strict check keeps the quorum that works", () => {
   assert.equal(remove("vuu", 2, [2, 3]), notEnough);
   assert.equal(remove("vvl", 3), undefined, "a learner");
   assert.equal(remove("vvv", 9), undefined, "nobody: refused later, in other words");
-  assert.equal(strictPromoteRefusal(clusterOf("vl")), null);
-  assert.equal(strictPromoteRefusal(clusterOf("vuul"))?.message, notEnough);
+  assert.equal(strictCheckPromote(clusterOf("vl")), null);
+  assert.equal(strictCheckPromote(clusterOf("vuul"))?.message, notEnough);
 });
 
 test("who has just come back does not count as connected", () => {
   const justNow = (member: MemberId): number => (member === id(1) ? 0 : 99_000);
-  assert.equal(strictAddRefusal(clusterOf("vvv"), false, 100_000, justNow)?.message, "etcdserver: unhealthy cluster");
-  assert.equal(strictAddRefusal(clusterOf("vvv"), false, 105_000, justNow), null);
+  assert.equal(strictCheckAdd(clusterOf("vvv"), false, 100_000, justNow)?.message, "etcdserver: unhealthy cluster");
+  assert.equal(strictCheckAdd(clusterOf("vvv"), false, 105_000, justNow), null);
 });
 
 test("whatever is removed or added under the strict check, a majority of the started ones works afterwards", () => {
@@ -134,12 +134,12 @@ test("whatever is removed or added under the strict check, a majority of the sta
         if (!isUp(view.list()[0] as ClusterMember)) return;
         const connected = (member: MemberId): number | null => (isUp(view.get(member) as ClusterMember) ? 0 : null);
         const voters = view.list();
-        if (strictAddRefusal(view, false, 10_000, connected) === null && voters.length > 1)
+        if (strictCheckAdd(view, false, 10_000, connected) === null && voters.length > 1)
           assert.ok(2 * voters.filter(isUp).length > voters.length + 1);
         const leaving = view.get(id(number));
         // Without a quorum before, nothing is promised; nothing could be committed either.
         if (leaving === null || 2 * voters.filter(isUp).length <= voters.length) return;
-        if (strictRemoveRefusal(view, leaving.id, 10_000, connected) !== null) return;
+        if (strictCheckRemove(view, leaving.id, 10_000, connected) !== null) return;
         const rest = voters.filter((member) => member !== leaving);
         assert.ok(2 * rest.filter(isUp).length > rest.length);
       },
@@ -151,5 +151,5 @@ test("peer URLs are compared in linear time", () => {
   // Compared pair by pair, these were 40 billion comparisons.
   const urlsOf = (host: string): string[] => Array.from({ length: 200_000 }, (_, i) => `http://${host}${i}:1`);
   const view = new ClusterMembers({ cluster: 1n as ClusterId, member: id(1) }, [joining(1, urlsOf("a"))]);
-  assert.equal(addRefusal(view, joining(2, urlsOf("b")), 1), null);
+  assert.equal(validateAdd(view, joining(2, urlsOf("b")), 1), null);
 });

@@ -1,7 +1,7 @@
 /** The heap against a list that is sorted for every look. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DueQueue } from "../../../src/etcd/lease/expiry-queue.ts";
+import { ExpiryQueue } from "../../../src/etcd/lease/expiry-queue.ts";
 import fc from "../../support/fast-check.ts";
 
 type Step =
@@ -26,7 +26,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 test("ids come out when they are due, the earliest first, however often their moment changed", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const queue = new DueQueue();
+      const queue = new ExpiryQueue();
       const twin = new Map<bigint, number>();
       for (const each of steps) {
         if (each.kind === "set") {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Term } from "../../../src/base/ids.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
-import { Tenure } from "../../../src/etcd/lease/expiry.ts";
+import { LeaseExpiry } from "../../../src/etcd/lease/expiry.ts";
 import { type Lease, Leases } from "../../../src/etcd/lease/leases.ts";
 import fc from "../../support/fast-check.ts";
 
@@ -67,7 +67,7 @@ test("leases are noticed when they have run out and again every three seconds, a
   fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const leases = new Leases(new MemoryBuckets());
-      const tenure = new Tenure(5 as Term, leases, ELECTION_MS);
+      const tenure = new LeaseExpiry(5 as Term, leases, ELECTION_MS);
       const twin = new Twin();
       let nowMs = BEGAN_MS;
       leases.watch({
@@ -87,7 +87,7 @@ test("leases are noticed when they have run out and again every three seconds, a
         if (tenure.isCheckpointed(lease)) {
           const { checkpointsProposed } = tenure;
           leases.checkpoint(lease.id, 0);
-          tenure.takenBack(lease.id, checkpointsProposed);
+          tenure.checkpointCleared(lease.id, checkpointsProposed);
         }
         // The leader before may acknowledge renewals for one election time-out more, but of no lease with a checkpoint.
         const fromMs = lease.id === 100n ? Math.max(nowMs, BEGAN_MS + ELECTION_MS) : nowMs;

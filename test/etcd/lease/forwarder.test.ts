@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
 import type { EtcdError } from "../../../src/etcd/errors.ts";
-import { Asks } from "../../../src/etcd/lease/forwarder.ts";
+import { LeaseForwarder } from "../../../src/etcd/lease/forwarder.ts";
 import type { Lessor } from "../../../src/etcd/lease/lessor.ts";
 import { type Answer, AnswerKind, Answers, Question, Questions } from "../../../src/proto/gen/leasepb.ts";
 
@@ -18,7 +18,7 @@ class Follower {
   leader = 1n as MemberId;
   readonly sent: Sent[] = [];
   readonly decided: (readonly Question[])[] = [];
-  readonly asks: Asks = new Asks(
+  readonly asks: LeaseForwarder = new LeaseForwarder(
     {
       decide: async (questions: readonly Question[]) => {
         this.decided.push(questions);
@@ -50,7 +50,7 @@ class Follower {
 
   async tick(): Promise<void> {
     this.nowMs += 100;
-    this.asks.due(this.nowMs);
+    this.asks.tick(this.nowMs);
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
@@ -109,15 +109,15 @@ test("when another member leads it is asked at once, and the first answer counts
 test("a peer's batch is answered in its order; what is none, or too much, is not answered", async () => {
   const { asks, decided } = new Follower();
   const questions = [3n, 1n].map((id) => Question.create({ id, renew: true }));
-  const reply = await asks.answer(Questions.encode({ questions }));
+  const reply = await asks.handlePeerRequest(Questions.encode({ questions }));
   assert.deepEqual(reply === null ? null : Answers.decode(reply).answers, [alive(9), alive(9)]);
   assert.deepEqual(
     decided[0]?.map(({ id }) => id),
     [3n, 1n],
   );
-  assert.equal(await asks.answer(Uint8Array.of(255)), null);
+  assert.equal(await asks.handlePeerRequest(Uint8Array.of(255)), null);
   const many = Array.from({ length: 1_001 }, () => Question.create({ id: 1n }));
-  assert.equal(await asks.answer(Questions.encode({ questions: many })), null);
+  assert.equal(await asks.handlePeerRequest(Questions.encode({ questions: many })), null);
 });
 
 test("fifty thousand questions wait, more are refused", async () => {

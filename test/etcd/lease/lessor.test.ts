@@ -216,7 +216,7 @@ test("without a leader a question waits for one until its time is up", async () 
   const forget = (): void => {
     for (const node of world.nodes) {
       node.leader = 0n as Node["leader"];
-      node.lessor.follower();
+      node.lessor.demote();
     }
   };
   const step = async (ms: number): Promise<void> => {

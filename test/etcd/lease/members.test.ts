@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isEtcdError } from "../../../src/etcd/errors.ts";
-import { LeaseRequests } from "../../../src/etcd/service/lease.ts";
+import { LeaseService } from "../../../src/etcd/service/lease.ts";
 import {
   LeaseGrantRequest,
   type LeaseTimeToLiveResponse,
@@ -16,7 +16,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
 class LeaseCluster extends MemberCluster {
-  readonly leases = new Map<TestNode, LeaseRequests>();
+  readonly leases = new Map<TestNode, LeaseService>();
 
   constructor(size: number) {
     super(size);
@@ -24,8 +24,8 @@ class LeaseCluster extends MemberCluster {
   }
 
   serve(node: TestNode): void {
-    const options = { clock: this.clock, electionMs: ELECTION_MS, spaceRefusal: () => null };
-    this.leases.set(node, new LeaseRequests(node.member, options));
+    const options = { clock: this.clock, electionMs: ELECTION_MS, checkQuota: () => null };
+    this.leases.set(node, new LeaseService(node.member, options));
   }
 
   override restart(node: TestNode): void {
@@ -33,8 +33,8 @@ class LeaseCluster extends MemberCluster {
     this.serve(node);
   }
 
-  of(node: TestNode): LeaseRequests {
-    return this.leases.get(node) as LeaseRequests;
+  of(node: TestNode): LeaseService {
+    return this.leases.get(node) as LeaseService;
   }
 
   /** Time passes until there is an answer; a refusal is its text. */

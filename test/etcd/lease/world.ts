@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { type MemberId, NO_MEMBER, type Term } from "../../../src/base/ids.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
-import { Asks, type AsksHost } from "../../../src/etcd/lease/forwarder.ts";
+import { type ForwarderHost, LeaseForwarder } from "../../../src/etcd/lease/forwarder.ts";
 import { Leases } from "../../../src/etcd/lease/leases.ts";
 import { type LeaseCommand, Lessor, type LessorHost } from "../../../src/etcd/lease/lessor.ts";
 
@@ -28,7 +28,7 @@ export class Node {
   readonly id: MemberId;
   readonly leases: Leases = new Leases(new MemoryBuckets());
   readonly lessor: Lessor;
-  readonly asks: Asks;
+  readonly asks: LeaseForwarder;
   isPaused = false;
   /** What it believes. */
   leader: MemberId = NO_MEMBER;
@@ -47,14 +47,14 @@ export class Node {
       confirmLeadership: () => this.#confirm(),
       proposeAsLeader: (command, term) => this.#propose(command, term),
     };
-    const asksHost: AsksHost = {
+    const asksHost: ForwarderHost = {
       self: id,
       nowMs,
       leader: () => this.leader,
       request: (to, request, timeoutMs) => this.#request(to, request, timeoutMs),
     };
     this.lessor = new Lessor(this.leases, lessorHost, ELECTION_MS);
-    this.asks = new Asks(this.lessor, asksHost, { timeoutMs: TIMEOUT_MS, peerTimeoutMs: ELECTION_MS });
+    this.asks = new LeaseForwarder(this.lessor, asksHost, { timeoutMs: TIMEOUT_MS, peerTimeoutMs: ELECTION_MS });
   }
 
   /** Applies what is committed, takes in what has come, and looks at the clock. */
@@ -63,8 +63,8 @@ export class Node {
     for (; this.#applied < this.#world.log.length; this.#applied++)
       this.#apply(this.#world.log[this.#applied] as Entry);
     for (const take of this.inbox.splice(0)) take();
-    this.lessor.due(this.#world.nowMs);
-    this.asks.due(this.#world.nowMs);
+    this.lessor.tick(this.#world.nowMs);
+    this.asks.tick(this.#world.nowMs);
   }
 
   /** Learns who leads. */
@@ -72,8 +72,8 @@ export class Node {
     if (this.isPaused) return;
     this.term = this.#world.term;
     this.leader = this.#world.leader;
-    if (this.leader === this.id) this.lessor.leaderSince(this.term);
-    else this.lessor.follower();
+    if (this.leader === this.id) this.lessor.promote(this.term);
+    else this.lessor.demote();
   }
 
   get applied(): number {
@@ -122,7 +122,7 @@ export class Node {
       const ask = (): void => {
         void this.#world
           .node(to)
-          .asks.answer(request)
+          .asks.handlePeerRequest(request)
           .then((bytes) => {
             reply = bytes;
           });

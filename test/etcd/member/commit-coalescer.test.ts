@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
-import { Notices } from "../../../src/etcd/member/commit-coalescer.ts";
-import type { Configuration, Entry, PromptMessage } from "../../../src/etcd/model.ts";
+import { CommitCoalescer } from "../../../src/etcd/member/commit-coalescer.ts";
+import type { Configuration, Entry, ImmediateMessage } from "../../../src/etcd/model.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const [leader, peer, other] = [1n, 2n, 3n] as MemberId[] as [MemberId, MemberId, MemberId];
@@ -43,24 +43,24 @@ test("who has forwarded something is told at once, and so is who is a member no 
 
 test("whatever else is in a turn goes at once, in order, and nothing goes after the end", () => {
   const { clock, notices, sent } = makeNotices();
-  const beat: PromptMessage = { kind: "heartbeat", ...address(peer), commit: 5 as LogIndex, readRound: 1 };
+  const beat: ImmediateMessage = { kind: "heartbeat", ...address(peer), commit: 5 as LogIndex, readRound: 1 };
   assert.deepEqual(notices.hold([beat, append(peer, 0, 5), append(other, 1, 5)], three), [beat, append(other, 1, 5)]);
   notices.stop();
   clock.advance(10);
   assert.deepEqual(sent, []);
 });
 
-function makeNotices(): { clock: ManualClock; notices: Notices; sent: PromptMessage[] } {
+function makeNotices(): { clock: ManualClock; notices: CommitCoalescer; sent: ImmediateMessage[] } {
   const clock = new ManualClock();
-  const sent: PromptMessage[] = [];
-  return { clock, notices: new Notices(clock, (messages) => sent.push(...messages)), sent };
+  const sent: ImmediateMessage[] = [];
+  return { clock, notices: new CommitCoalescer(clock, (messages) => sent.push(...messages)), sent };
 }
 
 function address(to: MemberId): { from: MemberId; to: MemberId; term: Term } {
   return { from: leader, to, term: 2 as Term };
 }
 
-function append(to: MemberId, entries: number, commit: number): PromptMessage {
+function append(to: MemberId, entries: number, commit: number): ImmediateMessage {
   const previous = { previousIndex: 7 as LogIndex, previousTerm: 2 as Term };
   const all = Array.from({ length: entries }, (_, i): Entry => {
     return { term: 2 as Term, index: (8 + i) as LogIndex, kind: "normal", data: new Uint8Array(0) };

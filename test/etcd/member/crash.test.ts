@@ -18,7 +18,7 @@ function open(cluster: MemberCluster, disk: MemoryDisk): Promise<Storage> {
   return openStorage({
     disk,
     identity: { cluster: 0xc1n as ClusterId, member: JOINER },
-    founding: null,
+    bootstrap: null,
     clock: cluster.clock,
     openBackend: (name) => openMemoryBackend(disk, name),
     failed: (error) => assert.fail(error),

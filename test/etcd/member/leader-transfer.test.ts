@@ -73,7 +73,7 @@ test("a leader that is about to stop leaves first: the others have a leader at o
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const rest = cluster.nodes.filter((node) => node !== leader);
-  const left = watched(leader.member.leave().then(() => true));
+  const left = watched(leader.member.prepareShutdown().then(() => true));
   await cluster.advance(HEARTBEAT_MS / 2);
   assert.equal(left.value, true);
   assert.notEqual(cluster.leader(rest), null);
@@ -82,13 +82,13 @@ test("a leader that is about to stop leaves first: the others have a leader at o
 
 test("a leader that nobody can follow, and a follower, stop without waiting for long", async () => {
   const alone = new MemberCluster(1);
-  await (await alone.serving()).member.leave();
+  await (await alone.serving()).member.prepareShutdown();
   await alone.stop();
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
-  await other(cluster, leader).member.leave();
+  await other(cluster, leader).member.prepareShutdown();
   cluster.isolate(leader);
-  const left = watched(leader.member.leave().then(() => true));
+  const left = watched(leader.member.prepareShutdown().then(() => true));
   await cluster.advance(ELECTION_MS + HEARTBEAT_MS);
   assert.equal(left.value, true);
   await cluster.stop();

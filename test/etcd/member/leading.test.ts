@@ -65,15 +65,15 @@ test("whoever has a leader's duties is told when its office begins and ends, and
   const told: string[] = [];
   for (const node of cluster.nodes) {
     const duties = {
-      leaderSince: (term: Term) => void told.push(`${node.id} leads in ${term}`),
-      follower: () => void told.push(`${node.id} follows`),
-      due: () => {},
+      promote: (term: Term) => void told.push(`${node.id} leads in ${term}`),
+      demote: () => void told.push(`${node.id} follows`),
+      tick: () => {},
       stop: () => {},
     };
-    node.member.assign(duties, async (from, request) => bytes(`${node.id} to ${from}: ${request.length}`));
+    node.member.registerLeaderHooks(duties, async (from, request) => bytes(`${node.id} to ${from}: ${request.length}`));
   }
   const target = cluster.nodes.find((node) => node !== leader) as TestNode;
-  const answer = await leader.member.ask(target.id, bytes("abc"), 1000);
+  const answer = await leader.member.requestPeer(target.id, bytes("abc"), 1000);
   assert.equal(Buffer.from(answer ?? []).toString(), `${target.id} to ${leader.id}: 3`);
   void leader.member.moveLeader(target.id);
   await cluster.until(() => cluster.leader([target]) !== null, "leadership is handed over");

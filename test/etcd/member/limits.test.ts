@@ -10,7 +10,7 @@ import { TTL_MAX_SECONDS } from "../../../src/etcd/lease/leases.ts";
 import type { MemberOptions } from "../../../src/etcd/member/options.ts";
 import { type Command, Proposals } from "../../../src/etcd/member/proposals.ts";
 import { ENTRY_MAX_BYTES, type Message } from "../../../src/etcd/model.ts";
-import { Requests } from "../../../src/etcd/service/kv.ts";
+import { KvService } from "../../../src/etcd/service/kv.ts";
 import {
   AuthUserAddRequest,
   InternalRaftRequest,
@@ -59,7 +59,7 @@ async function started(context: TestContext, member: Partial<MemberOptions> = {}
 }
 
 /** As it reaches the server, and as its response reaches the client. */
-async function sendTxn(cluster: MemberCluster, requests: Requests, txn: TxnRequest) {
+async function sendTxn(cluster: MemberCluster, requests: KvService, txn: TxnRequest) {
   const late = await cluster.answerTo(requests.txn(TxnRequest.decode(TxnRequest.encode(txn))));
   const answer = typeof late === "function" ? late() : late;
   return isEtcdError(answer) ? answer : TxnResponse.decode(TxnResponse.encode(answer));
@@ -151,7 +151,7 @@ test("transactions nest as deeply as in Go etcd 3.7, through a follower too", as
   for (const levels of [49, 50, 127]) assert.ok(await served(nested(levels, txnOf([putOp(`k${levels}`)]))));
   assert.deepEqual([await served(withOperation(127)), await served(withOperation(128))], [true, false]);
   assert.deepEqual([await served(nested(128)), await served(nested(129))], [true, false]);
-  const generous = new Requests(follower.member, null, { txnOperationsMax: 1000 });
+  const generous = new KvService(follower.member, null, { txnOperationsMax: 1000 });
   assert.deepEqual([await served(withOperation(128), generous), await served(nested(129), generous)], [true, false]);
   assert.equal(follower.member.store.revision, 4);
   await checkReplay();
@@ -159,7 +159,7 @@ test("transactions nest as deeply as in Go etcd 3.7, through a follower too", as
 
 test("beside an older member, exactly the entries that it decodes are proposed", async (context) => {
   const { cluster, follower } = await started(context);
-  const requests = new Requests(follower.member, null, { allDecode: (nesting) => nesting <= 100 });
+  const requests = new KvService(follower.member, null, { allDecode: (nesting) => nesting <= 100 });
   const answers = [];
   for (const txn of [
     nested(48, txnOf([putOp("k")])),
@@ -190,8 +190,8 @@ test("over the read limit, a response is lost but not its write; costly compares
   const { cluster, follower, checkReplay } = await started(context, { readMaxBytes: 1000 });
   const send = (txn: TxnRequest) => sendTxn(cluster, follower.requests, txn);
   assert.equal(await send(txnOf([putOp("a"), putOp("b"), rangeOp()])), ETCD_ERRORS.appliedWithoutResponse);
-  assert.equal(await send(txnOf([rangeOp()])), ETCD_ERRORS.readsTooMuch);
-  assert.equal(await send(txnOf([putOp("c")], Array(30).fill(EVERYTHING))), ETCD_ERRORS.readsTooMuch);
+  assert.equal(await send(txnOf([rangeOp()])), ETCD_ERRORS.readLimitExceeded);
+  assert.equal(await send(txnOf([putOp("c")], Array(30).fill(EVERYTHING))), ETCD_ERRORS.readLimitExceeded);
   assert.ok(!isEtcdError(await send(txnOf([putOp("c")], Array(29).fill(EVERYTHING)))));
   await checkReplay();
   assert.equal(follower.member.store.counts.keys, 2);

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex } from "../../../src/base/ids.ts";
-import { Reads } from "../../../src/etcd/member/linearizable-reads.ts";
-import { CAREFUL } from "../../../src/etcd/member/mutation-points.ts";
+import { LinearizableReads } from "../../../src/etcd/member/linearizable-reads.ts";
+import { CORRECT_MEMBER } from "../../../src/etcd/member/mutation-points.ts";
 
 const TIMEOUT_MS = 100;
 
 /** Reads by name, with what became of them: "a" was answered, "a: why" refused. */
 class Scene {
-  readonly reads = new Reads(TIMEOUT_MS, CAREFUL);
+  readonly reads = new LinearizableReads(TIMEOUT_MS, CORRECT_MEMBER);
   #told: string[] = [];
 
   add(nowMs: number, ...names: readonly string[]): void {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NO_MEMBER } from "../../../src/base/ids.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
-import { Requests } from "../../../src/etcd/service/kv.ts";
+import { KvService } from "../../../src/etcd/service/kv.ts";
 import { AlarmRequest, CompactionRequest, PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { ELECTION_MS, HEARTBEAT_MS, MemberCluster, type TestNode } from "../../support/members.ts";
 
@@ -24,7 +24,7 @@ async function answerOf<Answer>(cluster: MemberCluster, promise: Promise<Answer>
   return seen.answer as Answer;
 }
 
-async function putAll(cluster: MemberCluster, requests: Requests, count: number): Promise<void> {
+async function putAll(cluster: MemberCluster, requests: KvService, count: number): Promise<void> {
   for (let i = 0; i < count; i++)
     await answerOf(cluster, requests.put(PutRequest.create({ key: bytes("a"), value: bytes(`${i}`) })) as never);
 }
@@ -53,7 +53,7 @@ test("a physical compaction is answered when a crash would not bring back what i
 });
 
 test("a physical compaction that waits ends when the member leaves, and when its disk has failed", async () => {
-  for (const end of ["leave", "stop"] as const) {
+  for (const end of ["prepareShutdown", "stop"] as const) {
     const cluster = new MemberCluster(1);
     const { requests, log, member } = await cluster.serving();
     await putAll(cluster, requests, 3);
@@ -145,8 +145,8 @@ test("a lease needs room for 64 bytes, as etcd estimates it; without it the alar
   const cluster = new MemberCluster(1);
   const { member } = await cluster.serving();
   const size = member.store.sizeBytes;
-  assert.equal(new Requests(member, size + 65).leaseRefusal(), null);
-  const refusal = new Requests(member, size + 64).leaseRefusal();
+  assert.equal(new KvService(member, size + 65).checkLeaseQuota(), null);
+  const refusal = new KvService(member, size + 64).checkLeaseQuota();
   assert.ok(refusal !== null);
   assert.equal(await answerOf(cluster, refusal), ETCD_ERRORS.noSpace);
   assert.deepEqual(

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
-import type { Answer } from "../../../src/etcd/member/member.ts";
-import type { Requests, Soon } from "../../../src/etcd/service/kv.ts";
+import type { Result } from "../../../src/etcd/member/member.ts";
+import type { KvService, PendingResult } from "../../../src/etcd/service/kv.ts";
 import {
   AlarmRequest,
   DeleteRangeRequest,
@@ -15,11 +15,11 @@ import { MemberCluster, REQUEST_TIMEOUT_MS, type TestNode } from "../../support/
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-function put(requests: Requests, key: string, value: string): Settled<object> {
+function put(requests: KvService, key: string, value: string): Settled<object> {
   return settled(requests.put(PutRequest.create({ key: bytes(key), value: bytes(value) })));
 }
 
-function get(requests: Requests, key: string, serializable = false): Settled<RangeResponse> {
+function get(requests: KvService, key: string, serializable = false): Settled<RangeResponse> {
   return settled(requests.range(RangeRequest.create({ key: bytes(key), serializable })));
 }
 
@@ -28,10 +28,10 @@ interface Settled<Response> {
   answer: Response | { code: number; message: string } | undefined;
 }
 
-function settled<Response>(soon: Soon<Response>): Settled<Response> {
+function settled<Response>(soon: PendingResult<Response>): Settled<Response> {
   const holder: Settled<Response> = { answer: undefined };
   void Promise.resolve(soon).then((answer) => {
-    holder.answer = typeof answer === "function" ? (answer as () => Answer<Response>)() : answer;
+    holder.answer = typeof answer === "function" ? (answer as () => Result<Response>)() : answer;
   });
   return holder;
 }
@@ -218,7 +218,7 @@ test("a linearizable read is run by whoever asked, when there is room for the an
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   await value(cluster, put(leader.requests, "a", "1"));
-  const ready: (() => Answer<RangeResponse>)[] = [];
+  const ready: (() => Result<RangeResponse>)[] = [];
   void Promise.resolve(leader.requests.range(RangeRequest.create({ key: bytes("a") }))).then((read) => {
     assert.ok(typeof read === "function");
     ready.push(read);

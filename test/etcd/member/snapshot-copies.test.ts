@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, Term } from "../../../src/base/ids.ts";
-import { type CopyReader, StoreCopies } from "../../../src/etcd/member/snapshot-copies.ts";
+import { type CopyReader, SnapshotCopies } from "../../../src/etcd/member/snapshot-copies.ts";
 import type { StoreCopy } from "../../../src/etcd/wal/snapshot-files.ts";
 
 class Bench {
-  readonly copies: StoreCopies;
+  readonly copies: SnapshotCopies;
   /** How many readers' copies are there, by the number of the copy. */
   readonly open = new Set<number>();
   made = 0;
@@ -14,7 +14,7 @@ class Bench {
   readonly #waiting: ((error: Error | null) => void)[] = [];
 
   constructor() {
-    this.copies = new StoreCopies(
+    this.copies = new SnapshotCopies(
       () =>
         new Promise<StoreCopy>((resolve, reject) => {
           const number = ++this.made;
@@ -50,9 +50,9 @@ const indexes = async (readers: readonly Promise<CopyReader>[]): Promise<number[
 
 test("who asks at the same time shares a copy, who asks while one is made shares the next; each is gone with its last reader", async () => {
   const bench = new Bench();
-  const first = [bench.copies.newer(), bench.copies.newer()];
+  const first = [bench.copies.fresh(), bench.copies.fresh()];
   await turn();
-  const second = [bench.copies.newer(), bench.copies.newer(), bench.copies.newer()];
+  const second = [bench.copies.fresh(), bench.copies.fresh(), bench.copies.fresh()];
   await bench.finish();
   assert.deepEqual(await indexes(first), [1, 1]);
   await bench.finish();
@@ -67,7 +67,7 @@ test("who asks at the same time shares a copy, who asks while one is made shares
 
 test("an older copy is shared with whom it suits as long as somebody reads it", async () => {
   const bench = new Bench();
-  const wants = (index: number): Promise<CopyReader> => bench.copies.suiting((base) => base.index >= index);
+  const wants = (index: number): Promise<CopyReader> => bench.copies.reuseOrFresh((base) => base.index >= index);
   const [first, second] = [wants(1), wants(1)];
   await bench.finish();
   assert.deepEqual(await indexes([first, second, wants(1)]), [1, 1, 1]);
@@ -82,9 +82,9 @@ test("an older copy is shared with whom it suits as long as somebody reads it", 
 
 test("a copy that cannot be made is told to all who asked for it, and the next is made", async () => {
   const bench = new Bench();
-  const ends = Promise.allSettled([bench.copies.newer(), bench.copies.newer()]);
+  const ends = Promise.allSettled([bench.copies.fresh(), bench.copies.fresh()]);
   await turn();
-  const next = [bench.copies.newer(), bench.copies.suiting(() => true)];
+  const next = [bench.copies.fresh(), bench.copies.reuseOrFresh(() => true)];
   await bench.finish(new Error("no space"));
   assert.deepEqual(
     (await ends).map(({ status }) => status),
@@ -92,5 +92,5 @@ test("a copy that cannot be made is told to all who asked for it, and the next i
   );
   await bench.finish();
   assert.deepEqual(await indexes(next), [2, 2]);
-  await bench.copies.made();
+  await bench.copies.whenIdle();
 });

@@ -6,14 +6,14 @@ import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { encodeMember } from "../../../src/etcd/cluster/member-codec.ts";
-import { foundingMember } from "../../../src/etcd/cluster/members.ts";
+import { initialMember } from "../../../src/etcd/cluster/members.ts";
 import { checkMessage } from "../../../src/etcd/member/message-validation.ts";
 import { ENTRY_MAX_BYTES, type Entry, type Message } from "../../../src/etcd/model.ts";
 import { makeHello } from "../../../src/etcd/peer/hello.ts";
 import { fromWire, toWire } from "../../../src/etcd/peer/wire.ts";
-import { encodeConfigData, NOBODY } from "../../../src/etcd/raft/configuration.ts";
+import { EMPTY_CONFIGURATION, encodeConfigData } from "../../../src/etcd/raft/configuration.ts";
 import { RaftLog } from "../../../src/etcd/raft/log.ts";
-import { CORRECT } from "../../../src/etcd/raft/mutation-points.ts";
+import { CORRECT_RAFT } from "../../../src/etcd/raft/mutation-points.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import type { GrpcError } from "../../../src/grpc/status.ts";
 import { Frame } from "../../../src/proto/gen/peerpb.ts";
@@ -93,7 +93,7 @@ test("a frame is refused above two million fields, before it has become that man
 
 test("a damaged frame is a CodecError, or its entries can be appended to a log", () => {
   const added = 3n as MemberId;
-  const context = encodeMember(foundingMember(added, ["http://n3:2380"]));
+  const context = encodeMember(initialMember(added, ["http://n3:2380"]));
   const config = encodeConfigData({ voters: [A, B], learners: [added] }, context);
   const messages: Message[] = [
     appendOf({ kind: "normal", data: Uint8Array.of(1) }, { kind: "config", data: config }),
@@ -116,8 +116,8 @@ test("a damaged frame is a CodecError, or its entries can be appended to a log",
     for (const message of Frame.decode(bytes).messages.map((each) => fromWire(each, A, B))) {
       checkMessage(message);
       if (message.kind !== "append") continue;
-      const base = { index: message.previousIndex, term: message.previousTerm, configuration: NOBODY };
-      new RaftLog({ base, entries: [], committed: base.index, applied: base.index }, CORRECT).tryAppend(
+      const base = { index: message.previousIndex, term: message.previousTerm, configuration: EMPTY_CONFIGURATION };
+      new RaftLog({ base, entries: [], committed: base.index, applied: base.index }, CORRECT_RAFT).tryAppend(
         base,
         message.entries,
       );

@@ -4,8 +4,8 @@ import { Prng } from "../../../src/base/prng.ts";
 import type { Change, Configuration, Entry, LogBase, Message, Ready } from "../../../src/etcd/model.ts";
 import { encodeConfigData, makeConfiguration } from "../../../src/etcd/raft/configuration.ts";
 import { RaftCore } from "../../../src/etcd/raft/core.ts";
-import { CORRECT, type RaftDecisions } from "../../../src/etcd/raft/mutation-points.ts";
-import type { ReviewChange } from "../../../src/etcd/raft/state.ts";
+import { CORRECT_RAFT, type RaftMutationPoints } from "../../../src/etcd/raft/mutation-points.ts";
+import type { ValidateChange } from "../../../src/etcd/raft/state.ts";
 import { ROOMY } from "./test-member.ts";
 
 export const ELECTION: number = 10;
@@ -27,8 +27,8 @@ export interface Start {
   /** Entries behind a base other than 0. */
   readonly base?: LogBase;
   readonly entries?: readonly Entry[];
-  readonly decisions?: Partial<RaftDecisions>;
-  readonly review?: ReviewChange;
+  readonly decisions?: Partial<RaftMutationPoints>;
+  readonly review?: ValidateChange;
 }
 
 export const member = (id: number): MemberId => BigInt(id) as MemberId;
@@ -77,8 +77,8 @@ export class Bench {
       appliedIndex: begins.index,
       firstSequence: 0,
       limits: { ...ROOMY, appendBytes, uncommittedBytes },
-      decisions: { ...CORRECT, ...start.decisions },
-      ...(start.review === undefined ? {} : { review: start.review }),
+      mutationPoints: { ...CORRECT_RAFT, ...start.decisions },
+      ...(start.review === undefined ? {} : { validateChange: start.review }),
     });
   }
 

@@ -8,8 +8,8 @@ test("an unanswered probe is repeated without its entries, which go again once i
   progress.sent(9 as LogIndex);
   for (let beat = 0; beat < 3; beat++) {
     assert.equal(progress.mustSend, false);
-    progress.beat();
-    progress.alive();
+    progress.heartbeatElapsed();
+    progress.heartbeatAcknowledged();
     assert.deepEqual([progress.mustSend, progress.maySend], [true, false]);
     progress.sent(4 as LogIndex);
   }

@@ -3,17 +3,17 @@ import { test } from "node:test";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
 import type { Change, Configuration, Entry } from "../../../src/etcd/model.ts";
 import {
+  applyChange,
   ConfigurationHistory,
-  changed,
   encodeConfigData,
   isSingleStep,
   makeConfiguration,
 } from "../../../src/etcd/raft/configuration.ts";
 import { RaftLog } from "../../../src/etcd/raft/log.ts";
-import { CORRECT } from "../../../src/etcd/raft/mutation-points.ts";
+import { CORRECT_RAFT } from "../../../src/etcd/raft/mutation-points.ts";
 import { Progress } from "../../../src/etcd/raft/progress.ts";
 import { isMajority, majorityIndex, voteResult } from "../../../src/etcd/raft/quorum.ts";
-import { Unsynced } from "../../../src/etcd/raft/unsynced.ts";
+import { UnsyncedBatches } from "../../../src/etcd/raft/unsynced.ts";
 import fc from "../../support/fast-check.ts";
 
 /** Each clever structure of the core against a twin that is too simple to be wrong. fast-check prints the seed of a failure. */
@@ -22,7 +22,7 @@ const ids = (count: number): MemberId[] => Array.from({ length: count }, (_, i) 
 
 function newLog(entries: readonly Entry[]): RaftLog {
   const base = { index: 0 as LogIndex, term: 0 as Term, configuration: { voters: ids(3), learners: [] } };
-  return new RaftLog({ base, entries, committed: 0 as LogIndex, applied: 0 as LogIndex }, CORRECT);
+  return new RaftLog({ base, entries, committed: 0 as LogIndex, applied: 0 as LogIndex }, CORRECT_RAFT);
 }
 
 test("a majority index is the largest index that more than half have reached", () => {
@@ -106,7 +106,7 @@ test("a log keeps its marks through appends, cuts, snapshots and late syncs, eve
   fc.assert(
     fc.property(fc.array(logStep, { maxLength: 40 }), (steps) => {
       const log = newLog([]);
-      const unsynced = new Unsynced();
+      const unsynced = new UnsyncedBatches();
       const twin = new LogTwin();
       let number = 0;
       for (const step of steps) {
@@ -141,7 +141,7 @@ test("a log keeps its marks through appends, cuts, snapshots and late syncs, eve
 });
 
 /** A snapshot of a place beyond the commit index: the twin makes up what it stands for. */
-function restore(log: RaftLog, unsynced: Unsynced, twin: LogTwin, ahead: number): void {
+function restore(log: RaftLog, unsynced: UnsyncedBatches, twin: LogTwin, ahead: number): void {
   const index = twin.committed + ahead;
   const term = (twin.entries.at(-1)?.term ?? 0) as Term;
   log.restore({ index: index as LogIndex, term, configuration: { voters: ids(3), learners: [] } });
@@ -159,7 +159,7 @@ function restore(log: RaftLog, unsynced: Unsynced, twin: LogTwin, ahead: number)
 }
 
 /** What a leader sends: some entries after a place at or beyond the commit index, with terms that never fall. */
-function follow(log: RaftLog, unsynced: Unsynced, twin: LogTwin, from: number, terms: readonly number[]): void {
+function follow(log: RaftLog, unsynced: UnsyncedBatches, twin: LogTwin, from: number, terms: readonly number[]): void {
   const previous = Math.min(Math.max(from, twin.committed), twin.entries.length);
   const previousTerm = twin.entries[previous - 1]?.term ?? (0 as Term);
   let term = previousTerm as number;
@@ -193,7 +193,7 @@ function compare(log: RaftLog, twin: LogTwin): void {
       let expected = index;
       while (expected > 0 && (twin.entries[expected - 1] as Entry).term > term) expected--;
       if (expected < twin.base) expected = Math.min(index, twin.base - 1);
-      assert.equal(log.lastNotAbove(index as LogIndex, term as Term).index, expected);
+      assert.equal(log.findConflictByTerm(index as LogIndex, term as Term).index, expected);
     }
   }
 }
@@ -244,7 +244,7 @@ test("one change keeps every majority before and every majority after it in touc
     majorities(one.voters).every((a) => majorities(other.voters).every((b) => a.some((id) => b.includes(id))));
   fc.assert(
     fc.property(someMembers, someChange, someMembers, (before, change, any) => {
-      const after = changed(before, change);
+      const after = applyChange(before, change);
       if (typeof after !== "string") assert.ok(isSingleStep(before, after) && inTouch(before, after));
       if (isSingleStep(before, any)) assert.ok(inTouch(before, any));
     }),
@@ -255,7 +255,7 @@ test("one change keeps every majority before and every majority after it in touc
 test("a change does to the sets of voters and learners what it says, or is refused", () => {
   fc.assert(
     fc.property(someMembers, someChange, (before, { kind, member }) => {
-      const after = changed(before, { kind, member });
+      const after = applyChange(before, { kind, member });
       const voters = new Set(before.voters);
       const learners = new Set(before.learners);
       const named = voters.has(member) || learners.has(member);
@@ -296,7 +296,7 @@ test("the configuration of every place of a log is that of the last config entry
         const index = twin.length as LogIndex;
         const latest = twin.at(-1) as Configuration;
         if (each.kind === "change" || each.kind === "append") {
-          const after = each.kind === "change" ? changed(latest, each.change) : "nothing";
+          const after = each.kind === "change" ? applyChange(latest, each.change) : "nothing";
           const isChange = typeof after !== "string";
           const data = isChange ? encodeConfigData(after, Buffer.from("why")) : new Uint8Array(3);
           history.append({ index, term: 1 as Term, kind: isChange ? "config" : "normal", data });
@@ -396,8 +396,8 @@ class PeerTwin {
     else if (what === "snapshot arrives") this.#endSnapshot(true);
     else if (what === "snapshot breaks") this.#endSnapshot(false);
     else {
-      this.progress.beat();
-      this.progress.alive();
+      this.progress.heartbeatElapsed();
+      this.progress.heartbeatAcknowledged();
     }
   }
 

@@ -4,7 +4,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import type { Configuration, Entry, HardState, LogBase, Message, RaftInput, Ready } from "../../../src/etcd/model.ts";
 import { decodeConfigEntry } from "../../../src/etcd/raft/configuration.ts";
 import { RaftCore } from "../../../src/etcd/raft/core.ts";
-import { CORRECT } from "../../../src/etcd/raft/mutation-points.ts";
+import { CORRECT_RAFT } from "../../../src/etcd/raft/mutation-points.ts";
 import type { RaftLimits } from "../../../src/etcd/raft/state.ts";
 
 export interface TestMemberOptions {
@@ -122,7 +122,7 @@ export class TestMember {
       appliedIndex: this.disk.base.index,
       firstSequence: this.lives * 1_000_000,
       limits,
-      decisions: CORRECT,
+      mutationPoints: CORRECT_RAFT,
     });
     this.view = this.disk.copy();
     this.unsynced = [];

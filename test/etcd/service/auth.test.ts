@@ -7,11 +7,11 @@ import { AuditLog } from "../../../src/etcd/auth/audit.ts";
 import { SimpleTokens } from "../../../src/etcd/auth/tokens.ts";
 import { encodeMember } from "../../../src/etcd/cluster/member-codec.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../../src/etcd/errors.ts";
-import { type Caller, NOBODY, THE_SERVER } from "../../../src/etcd/model.ts";
-import { type AuthChange, AuthRequests } from "../../../src/etcd/service/auth.ts";
-import { Callers, type Credentials } from "../../../src/etcd/service/auth-info.ts";
-import type { Soon } from "../../../src/etcd/service/kv.ts";
-import { LeaseRequests } from "../../../src/etcd/service/lease.ts";
+import { ANONYMOUS, type Caller, SERVER_CALLER } from "../../../src/etcd/model.ts";
+import { type AuthChange, AuthService } from "../../../src/etcd/service/auth.ts";
+import { AuthInfo, type Credentials } from "../../../src/etcd/service/auth-info.ts";
+import type { PendingResult } from "../../../src/etcd/service/kv.ts";
+import { LeaseService } from "../../../src/etcd/service/lease.ts";
 import { PermissionType } from "../../../src/proto/gen/authpb.ts";
 import {
   AuthenticateRequest,
@@ -35,20 +35,20 @@ const range = (key: string, rangeEnd = ""): RangeRequest =>
 
 interface Guarded {
   readonly node: TestNode;
-  readonly auth: AuthRequests;
-  readonly callers: Callers;
+  readonly auth: AuthService;
+  readonly callers: AuthInfo;
   readonly log: (readonly [string, TraceFields | undefined])[];
 }
 
 /** Three members whose users are "root" and "user", who may read and write what begins with "a" and read what begins with "b". */
 class World {
   readonly cluster: MemberCluster = new MemberCluster(3);
-  readonly leases: readonly LeaseRequests[];
+  readonly leases: readonly LeaseService[];
   members: readonly Guarded[] = [];
 
   constructor() {
-    const options = { clock: this.cluster.clock, electionMs: ELECTION_MS, spaceRefusal: () => null };
-    this.leases = this.cluster.nodes.map(({ member }) => new LeaseRequests(member, options));
+    const options = { clock: this.cluster.clock, electionMs: ELECTION_MS, checkQuota: () => null };
+    this.leases = this.cluster.nodes.map(({ member }) => new LeaseService(member, options));
   }
 
   static async start(): Promise<World> {
@@ -58,7 +58,7 @@ class World {
     world.members = cluster.nodes.map((node) => world.guard(node));
     const [{ auth }] = world.members as [Guarded];
     for (const name of ["root", "user"])
-      await world.done(auth.addUser(AuthUserAddRequest.create({ name, password: `${name}'s` }), NOBODY, CALL));
+      await world.done(auth.addUser(AuthUserAddRequest.create({ name, password: `${name}'s` }), ANONYMOUS, CALL));
     const changes: readonly AuthChange[] = [
       { authRoleAdd: { name: "role" } },
       { authUserGrantRole: { user: "root", role: "root" } },
@@ -67,7 +67,7 @@ class World {
       { authRoleGrantPermission: { name: "role", perm: { permType: PermissionType.READ, ...keys("b", "c") } } },
       { authEnable: {} },
     ];
-    for (const change of changes) await world.done(auth.change(change, NOBODY, CALL));
+    for (const change of changes) await world.done(auth.change(change, ANONYMOUS, CALL));
     return world;
   }
 
@@ -78,7 +78,7 @@ class World {
     let logins = 0;
     const log: Guarded["log"] = [];
     const write = (message: string, fields?: TraceFields): void => void log.push([message, fields]);
-    const auth = new AuthRequests(member, {
+    const auth = new AuthService(member, {
       audit: new AuditLog({ debug: write, info: write, warn: write, error: write }, this.cluster.clock),
       // Whoever hashes for real takes time that no clock here knows.
       passwords: {
@@ -87,15 +87,15 @@ class World {
       },
       newToken: () => `login${logins++}at${node.id}`,
     });
-    return { node, auth, callers: new Callers(member, tokens, true), log };
+    return { node, auth, callers: new AuthInfo(member, tokens, true), log };
   }
 
-  async answer<Response extends object>(asked: Soon<Response>): Promise<Response | EtcdError> {
+  async answer<Response extends object>(asked: PendingResult<Response>): Promise<Response | EtcdError> {
     const answer = await this.cluster.answerTo<unknown>(asked);
     return (typeof answer === "function" ? answer() : answer) as Response | EtcdError;
   }
 
-  async done<Response extends object>(asked: Soon<Response>): Promise<Response> {
+  async done<Response extends object>(asked: PendingResult<Response>): Promise<Response> {
     const answer = await this.answer(asked);
     if (isEtcdError(answer)) assert.fail(answer.message);
     return answer;
@@ -118,7 +118,7 @@ test("who logged in at one member is known at all, and each lets him do what he 
   const login = await world.logIn(first, "user");
   for (const { node, callers } of [first, ...others]) {
     assert.equal(
-      await world.answer((async () => (await callers.refusal(login, "user")) ?? {})()).then(isEtcdError),
+      await world.answer((async () => (await callers.authorize(login, "user")) ?? {})()).then(isEtcdError),
       false,
     );
     const caller = callers.of(login);
@@ -168,12 +168,12 @@ test("a permission that ended counts for what was asked before and is applied af
 
 test("a lease is ended, and joined, by who may write what hangs on it", async () => {
   const world = await World.start();
-  const [leases] = world.leases as [LeaseRequests];
+  const [leases] = world.leases as [LeaseService];
   const [first] = world.members as [Guarded];
   const { requests } = first.node;
   const caller = first.callers.of(await world.logIn(first, "user"));
   const { id } = await world.done(leases.grant({ id: 5n, ttl: 10 }));
-  await world.done(requests.put(put("b1", { lease: id }), THE_SERVER));
+  await world.done(requests.put(put("b1", { lease: id }), SERVER_CALLER));
   for (const refused of [
     leases.revoke({ id }, caller),
     leases.keepAlive({ id }, caller),
@@ -181,7 +181,7 @@ test("a lease is ended, and joined, by who may write what hangs on it", async ()
   ])
     assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
   assert.equal((await world.done(leases.timeToLive({ id, keys: true }, caller))).keys.length, 1, "he may read it");
-  await world.done(requests.put(put("c", { lease: id }), THE_SERVER));
+  await world.done(requests.put(put("c", { lease: id }), SERVER_CALLER));
   assert.equal(typeof (await leases.list(caller)), "function", "the list is made when the client has room for it");
   for (const refused of [leases.timeToLive({ id, keys: true }, caller), leases.list(caller)])
     assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
@@ -202,14 +202,14 @@ test("who is refused hears why, before and after he logs in", async () => {
   assert.equal(await refusal("nobody", ""), ETCD_ERRORS.authFailed);
   const login = await world.logIn({ auth }, "user");
   const watched = (key: string, end = ""): EtcdError | null =>
-    callers.watchRefusal(login, WatchCreateRequest.create(keys(key, end)));
+    callers.authorizeWatch(login, WatchCreateRequest.create(keys(key, end)));
   assert.deepEqual([watched("a", "c"), watched("a", "\0")], [null, ETCD_ERRORS.permissionDenied]);
   const stranger: Credentials = { metadata: new Map([["authorization", "Bearer x.1"]]), commonName: null };
-  assert.equal(callers.refusal(stranger, null), ETCD_ERRORS.invalidAuthToken);
-  assert.equal(callers.refusal({ metadata: new Map(), commonName: null }, "user"), ETCD_ERRORS.userEmpty);
-  assert.equal(callers.refusal(login, "root"), ETCD_ERRORS.permissionDenied);
+  assert.equal(callers.authorize(stranger, null), ETCD_ERRORS.invalidAuthToken);
+  assert.equal(callers.authorize({ metadata: new Map(), commonName: null }, "user"), ETCD_ERRORS.userEmpty);
+  assert.equal(callers.authorize(login, "root"), ETCD_ERRORS.permissionDenied);
   const certified: Credentials = { metadata: new Map(), commonName: "root" };
-  assert.equal(callers.refusal(certified, "root"), null);
+  assert.equal(callers.authorize(certified, "root"), null);
   const asUser = callers.of(login);
   assert.deepEqual((await world.done(auth.user("user", asUser))).roles, ["role"]);
   assert.equal((await world.done(auth.role("role", asUser))).perm.length, 2);
@@ -226,7 +226,7 @@ test("who is refused hears why, before and after he logs in", async () => {
   await world.done(
     auth.changePassword(AuthUserChangePasswordRequest.create({ name: "user", password: "new" }), root, CALL),
   );
-  assert.equal(callers.refusal(login, null), ETCD_ERRORS.invalidAuthToken, "the old login is over");
+  assert.equal(callers.authorize(login, null), ETCD_ERRORS.invalidAuthToken, "the old login is over");
   assert.equal(await refusal("user", "user's"), ETCD_ERRORS.authFailed);
   await world.logIn({ auth }, "user", "new");
   await world.cluster.stop();
@@ -241,7 +241,7 @@ test("a restarted member knows users and permissions, and asks everybody to log 
   const { callers, node } = world.guard(first.node);
   assert.deepEqual([node.member.users.isEnabled, node.member.users.userNames], [true, ["root", "user"]]);
   assert.equal(
-    await world.answer((async () => (await callers.refusal(login, null)) ?? {})()),
+    await world.answer((async () => (await callers.authorize(login, null)) ?? {})()),
     ETCD_ERRORS.invalidAuthToken,
   );
   await world.cluster.stop();
@@ -253,9 +253,9 @@ async function withLagging(world: World) {
   const index = world.members.findIndex((each) => each !== leading);
   const [root, user] = [await world.logIn(leading, "root"), await world.logIn(leading, "user")];
   const lagging = world.members[index] as Guarded;
-  await world.cluster.until(() => lagging.callers.refusal(user, null) === null, "the follower knows the logins");
+  await world.cluster.until(() => lagging.callers.authorize(user, null) === null, "the follower knows the logins");
   world.cluster.isolate(lagging.node);
-  return { leading, lagging, leases: world.leases[index] as LeaseRequests, root, user };
+  return { leading, lagging, leases: world.leases[index] as LeaseService, root, user };
 }
 
 test("a token that a password change has ended reads and changes nothing at a lagging member", async () => {
@@ -266,7 +266,7 @@ test("a token that a password change has ended reads and changes nothing at a la
     await world.done(leading.auth.changePassword(request, leading.callers.of(root), CALL));
   }
   const { node, auth, callers } = lagging;
-  assert.equal(callers.refusal(user, null), null, "the follower has not heard of the change");
+  assert.equal(callers.authorize(user, null), null, "the follower has not heard of the change");
   const [asUser, asRoot] = [callers.of(user), callers.of(root)];
   const calls = {
     range: node.requests.range(range("a"), asUser),
@@ -280,7 +280,7 @@ test("a token that a password change has ended reads and changes nothing at a la
     user: auth.user("user", asUser),
     role: auth.role("role", asUser),
     users: auth.users(asRoot),
-    admin: Promise.resolve(callers.refusal(root, "root", true)).then((refusal) => refusal ?? {}),
+    admin: Promise.resolve(callers.authorize(root, "root", true)).then((refusal) => refusal ?? {}),
   };
   world.cluster.heal();
   for (const [name, call] of Object.entries(calls))
@@ -291,7 +291,7 @@ test("a token that a password change has ended reads and changes nothing at a la
 test("a member that does not have the cluster's users yet admits no caller", async () => {
   const world = await World.start();
   const { member } = world.cluster.join(4);
-  const refusal = new Callers(member).refusal({ metadata: new Map(), commonName: null }, "root");
+  const refusal = new AuthInfo(member).authorize({ metadata: new Map(), commonName: null }, "root");
   assert.equal(member.users.isEnabled, false);
   const context = encodeMember(memberOf(4n as MemberId));
   const added = world.cluster.leader()?.member.changeMembers({ kind: "add-voter", member: 4n as MemberId }, context);
@@ -318,7 +318,7 @@ test("every member logs each change, and the member that was called logs failure
   ]);
   const logIn = (name: string): Promise<unknown> => first.auth.authenticate({ name, password: "secret?" }, CALL);
   await world.cluster.answerTo(Promise.all(Array.from({ length: 100 }, () => logIn("x".repeat(10_000)))));
-  await world.answer(first.auth.changePassword(change, NOBODY, CALL));
+  await world.answer(first.auth.changePassword(change, ANONYMOUS, CALL));
   await world.cluster.advance(1_000);
   await world.cluster.answerTo(logIn("user"));
   const failures = first.log.slice(9);

@@ -18,7 +18,7 @@ function compactionsOf(retention: Retention, minutes: number, failsAt = -1): rea
   const found: string[] = [];
   for (let atMs = schedule.everyMs; atMs <= minutes * MINUTE_MS; atMs += schedule.everyMs) {
     const minute = atMs / MINUTE_MS;
-    const due = schedule.look((1 + Math.floor(minute)) as Revision, true);
+    const due = schedule.poll((1 + Math.floor(minute)) as Revision, true);
     if (due === null) continue;
     found.push(`${minute}: ${due}`);
     if (minute !== failsAt) schedule.compacted(due);
@@ -46,15 +46,15 @@ test("what fails is tried again at the next look", () => {
 test("by revisions: every five minutes, once there are more than are kept", () => {
   assert.deepEqual(compactionsOf({ kind: "revisions", count: 8 }, 20), ["10: 3", "15: 8", "20: 13"]);
   const idle = scheduleOf({ kind: "revisions", count: 8 }, 1 as Revision);
-  assert.equal(idle.look(10 as Revision, true), 2);
+  assert.equal(idle.poll(10 as Revision, true), 2);
   idle.compacted(2 as Revision);
-  assert.equal(idle.look(10 as Revision, true), null, "nothing was written since");
+  assert.equal(idle.poll(10 as Revision, true), null, "nothing was written since");
 });
 
 test("who does not lead compacts nothing, and knows what to do when it does", () => {
   const schedule = scheduleOf({ kind: "time", ms: 10 * MINUTE_MS }, 1 as Revision);
-  for (let minute = 1; minute <= 30; minute++) assert.equal(schedule.look((1 + minute) as Revision, false), null);
-  assert.equal(schedule.look(32 as Revision, true), 21);
+  for (let minute = 1; minute <= 30; minute++) assert.equal(schedule.poll((1 + minute) as Revision, false), null);
+  assert.equal(schedule.poll(32 as Revision, true), 21);
 });
 
 test("in a cluster the leader compacts to what was there so long ago, and the next leader goes on", async () => {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { type MemberId, NO_MEMBER } from "../../../src/base/ids.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { isEtcdError } from "../../../src/etcd/errors.ts";
-import { CorruptionCheck, dissenters } from "../../../src/etcd/service/corruption-check.ts";
+import { CorruptionCheck, corruptMembers } from "../../../src/etcd/service/corruption-check.ts";
 import { AlarmType, CompactionRequest, PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { MemberCluster } from "../../support/members.ts";
 
@@ -12,7 +12,7 @@ const LOOK_MS = 1_000;
 
 test("a majority is right, whoever leads; without one nobody is", () => {
   const of = (members: number, ...hashes: number[]): readonly MemberId[] =>
-    dissenters(new Map(hashes.map((hash, i) => [BigInt(i + 1) as MemberId, hash])), members);
+    corruptMembers(new Map(hashes.map((hash, i) => [BigInt(i + 1) as MemberId, hash])), members);
   assert.deepEqual(of(3, 7, 7, 7), []);
   assert.deepEqual(of(3, 7), [], "nobody else answered");
   assert.deepEqual(of(3, 7, 7, 8), [3n]);
@@ -29,7 +29,7 @@ test("after compactions alone: once for each, and by nobody but the leader", asy
   const checks = cluster.nodes.map(({ member, requests, id: self }) => {
     const check = new CorruptionCheck({
       ...{ member, requests, clock: cluster.clock, trace: SILENT },
-      ask: async ({ id }, revision) => {
+      fetchHash: async ({ id }, revision) => {
         asked.push(self);
         const found = await cluster.nodes[Number(id) - 1]?.requests.hashOwn(revision);
         assert.ok(found !== undefined && !isEtcdError(found));

@@ -333,7 +333,7 @@ function open(disk: MemoryDisk, failed: (error: Error) => void = (error) => asse
   return openStorage({
     disk,
     identity: IDENTITY,
-    founding: null,
+    bootstrap: null,
     clock: new ManualClock(),
     openBackend: (name) => openMemoryBackend(disk, name),
     failed,
