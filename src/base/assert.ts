@@ -1,4 +1,6 @@
-/** A broken invariant: never expected, never caught to go on. Whoever owns the process ends it. */
+/** Assertions for internal invariants. They stay enabled in production. */
+
+/** A violated invariant. Never catch it in order to continue: the program's entry point exits on it. */
 export class AssertionError extends Error {
   override readonly name = "AssertionError";
   readonly evidence: Readonly<Record<string, unknown>>;
@@ -11,8 +13,8 @@ export class AssertionError extends Error {
 const NO_EVIDENCE: Readonly<Record<string, unknown>> = Object.freeze({});
 
 /**
- * Throws unless `condition` holds. Stays on in production. The message is static (a template string built on each call
- * costs ten times the check); what varies goes into `evidence`.
+ * Throws `AssertionError` unless `condition` holds. Keep `message` static (building a template string on each call
+ * costs ten times the check) and put variable data in `evidence`.
  */
 export function assert(
   condition: boolean,
@@ -22,9 +24,9 @@ export function assert(
   if (!condition) throw new AssertionError(message, evidence);
 }
 
-/** The default branch of a switch over a union: the compiler proves it dead, and at run time it throws. */
+/** For the default branch of an exhaustive switch: a missing case is a compile error, and throws at run time. */
 export function unreachable(value: never): never {
-  throw new AssertionError("a switch met a case it does not know", { value });
+  throw new AssertionError("unhandled case in a switch", { value });
 }
 
 function describe(evidence: Readonly<Record<string, unknown>>): string {

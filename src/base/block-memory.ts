@@ -1,26 +1,29 @@
 /**
- * Memory for the pieces of something large, given back to the system block by block as they are done with. Left to the collector of
- * garbage all of it is given back at once: of 300 MB that takes 30 ms, for which malloc's lock is held or the next collection waits.
+ * An arena for the chunks of a large response, freed block by block as the chunks are sent. The garbage collector would
+ * free everything at once, which takes 30 ms for 300 MB and meanwhile holds malloc's lock or delays the next
+ * collection.
  */
 const BLOCK_BYTES = 4 * 1024 * 1024;
-/** So much may come from the heap and be left to the collector. */
+/** The first chunks, up to this total, are ordinary allocations that the garbage collector frees. */
 const HEAP_BYTES = 2 * 1024 * 1024;
 
-/** Blocks of a memory that nobody holds any more, as where an answer was given up: given back a block a turn of the event loop. */
-const abandoned = new FinalizationRegistry<ArrayBuffer[]>(giveBackAll);
+/** Frees the blocks of an unreachable arena (after a cancelled response, say), one block per event loop turn. */
+const abandoned = new FinalizationRegistry<ArrayBuffer[]>(freeAll);
 
-/** Whoever holds pieces holds their memory, too: once nobody does, they are gone. */
+/** Keep a reference to the arena while its chunks are in use: they are freed once it is garbage collected. */
 export class BlockMemory {
   #fromHeap = 0;
-  /** Null: all is from the heap. Once there is one nothing else is: pieces of one block follow each other. */
+  /**
+   * The block being filled; null while chunks still come from the heap. After the first block, all come from blocks.
+   */
   #block: ArrayBuffer | null = null;
   #used = 0;
-  /** Not yet given back, oldest first. */
+  /** Blocks not yet freed, oldest first. */
   readonly #blocks: ArrayBuffer[] = [];
-  /** The block of the piece that was done with last. */
-  #leaving: ArrayBuffer | null = null;
+  /** The block of the most recently released chunk, freed when a chunk outside it is released. */
+  #draining: ArrayBuffer | null = null;
 
-  /** Until `done` is called for it. */
+  /** Allocates a chunk that stays valid until it is passed to `done`. */
   take(bytes: number): Uint8Array {
     if (this.#block === null && this.#fromHeap + bytes <= HEAP_BYTES) {
       this.#fromHeap += bytes;
@@ -37,21 +40,21 @@ export class BlockMemory {
     return new Uint8Array(this.#block, this.#used - bytes, bytes);
   }
 
-  /** A piece, or something else behind the pieces, will not be looked at again, nor will what was taken before it. */
+  /** Releases a chunk and all earlier ones. Passing a buffer from elsewhere releases the last block. */
   done({ buffer }: Uint8Array): void {
-    if (buffer === this.#leaving) return;
-    if (this.#leaving !== null) giveBack(this.#blocks);
-    this.#leaving = buffer instanceof ArrayBuffer && buffer.resizable ? buffer : null;
+    if (buffer === this.#draining) return;
+    if (this.#draining !== null) freeOldest(this.#blocks);
+    this.#draining = buffer instanceof ArrayBuffer && buffer.resizable ? buffer : null;
   }
 }
 
-/** The oldest. */
-function giveBack(blocks: ArrayBuffer[]): void {
-  // Its pages go at once. Whoever looked all the same would get an error, nobody else's bytes.
+/** Frees the oldest block. */
+function freeOldest(blocks: ArrayBuffer[]): void {
+  // Resizing to 0 returns the pages at once. A stale view becomes empty and cannot expose other data.
   blocks.shift()?.resize(0);
 }
 
-function giveBackAll(blocks: ArrayBuffer[]): void {
-  giveBack(blocks);
-  if (blocks.length > 0) setImmediate(giveBackAll, blocks);
+function freeAll(blocks: ArrayBuffer[]): void {
+  freeOldest(blocks);
+  if (blocks.length > 0) setImmediate(freeAll, blocks);
 }

@@ -1,22 +1,26 @@
-/** Turns one message into bytes and back. `decode` throws `CodecError` on malformed input and never keeps `bytes`' buffer alive
- * longer than the message itself (byte fields may be views into it: whoever stores one copies it). */
+/** The interfaces between message codecs (proto/) and the transport that carries their bytes (grpc/). */
+
+/**
+ * Encodes and decodes one message type. `decode` throws `CodecError` on malformed input. Decoded byte fields may be
+ * views into the input, so copy them before storing; nothing else keeps the input alive.
+ */
 export interface Codec<Message> {
   encode(message: Message): Uint8Array;
   decode(bytes: Uint8Array): Message;
 }
 
-/** A message in pieces, which are sent behind each other as they are. They must not change before. */
+/** An encoded message as a list of buffers that are sent in order without copying. Do not modify them until sent. */
 export interface Pieces {
   readonly pieces: readonly Uint8Array[];
-  /** Of all of them, in bytes. */
+  /** Total length in bytes. */
   readonly length: number;
-  /** Called for each in their order when it has left; for none any more once its call has ended. Null: nobody asks. */
+  /** Optional callback for each buffer, in order, once it has been sent. Not called after the RPC has ended. */
   readonly done: ((piece: Uint8Array) => void) | null;
 }
 
-/** Of what a server answers. */
+/** A codec for responses, which may be available already encoded. */
 export interface ResponseCodec<Message> extends Codec<Message> {
-  /** Null: this message does not lie in pieces, and is to be encoded. */
+  /** Returns null if the message has no pre-encoded form and must go through `encode`. */
   pieces?(message: Message): Pieces | null;
 }
 
@@ -24,7 +28,7 @@ export class CodecError extends Error {
   override readonly name = "CodecError";
 }
 
-/** One RPC of a gRPC service: proto/ declares them, grpc/ serves and calls them without knowing what they carry. */
+/** One RPC of a gRPC service. proto/ declares these; grpc/ serves and calls them without knowing the message types. */
 export interface Method<Request, Response> {
   /** "/package.Service/Method". */
   readonly path: string;

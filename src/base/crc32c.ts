@@ -1,12 +1,12 @@
-/** CRC-32C (Castagnoli; RFC 3720, appendix B.4), eight bytes a step. */
+/** CRC-32C (Castagnoli; RFC 3720, appendix B.4), computed with slicing-by-8. */
 
 const POLYNOMIAL_REVERSED = 0x82f63b78;
 /** TABLES[k * 256 + b]: the effect of byte b followed by k zero bytes. */
 const TABLES = makeTables();
 
 /**
- * The checksum of bytes[start, end). `seed` is the checksum of what came before: `crc32c(b, crc32c(a))` is that of a and b
- * joined. 0 for nothing.
+ * The checksum of bytes[start, end). `seed` is the checksum of the preceding data (0 for none), so `crc32c(b,
+ * crc32c(a))` is the checksum of a followed by b.
  */
 export function crc32c(bytes: Uint8Array, seed: number = 0, start: number = 0, end: number = bytes.length): number {
   let crc = ~seed;

@@ -1,4 +1,4 @@
-/** Values in DER (ITU-T X.690): as much of it as certificates need, and lists of those that were revoked. */
+/** A minimal DER (ITU-T X.690) reader and writer, sufficient for certificates and CRLs. */
 import { CodecError } from "./codec.ts";
 
 export interface DerValue {
@@ -15,10 +15,12 @@ export const DerTag = {
   SEQUENCE: 0x30,
 } as const;
 
-/** A value takes 2 bytes of input and about 100 of memory. The largest CRL that is accepted has fewer entries than this. */
+/**
+ * A value takes 2 bytes of input and about 100 of memory. The largest CRL that is accepted has fewer entries than this.
+ */
 const VALUES_MAX = 1_000_000;
 
-/** One value, of its parts put together. */
+/** Encodes one value whose content is the concatenation of `parts`. */
 export function writeDer(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
   const content = Buffer.concat(parts);
   const { length } = content;
@@ -27,7 +29,9 @@ export function writeDer(tag: number, ...parts: readonly Uint8Array[]): Uint8Arr
   return Buffer.concat([Buffer.of(tag, 0x80 + digits.length), digits, content]);
 }
 
-/** The consecutive values in `bytes`. Throws `CodecError` when the last is truncated, or there are more than a million. */
+/**
+ * The consecutive values in `bytes`. Throws `CodecError` when the last is truncated, or there are more than a million.
+ */
 export function readDer(bytes: Uint8Array): readonly DerValue[] {
   const values: DerValue[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -39,7 +43,7 @@ export function readDer(bytes: Uint8Array): readonly DerValue[] {
       for (length = 0; at < end; at++) length = length * 256 + (bytes[at] ?? Number.NaN);
     }
     const end = at + length;
-    // Also false for what is no number.
+    // Negated so that NaN, from a truncated length, fails too.
     if (!(end <= bytes.length)) throw new CodecError("a DER value is truncated");
     if (values.length === VALUES_MAX) throw new CodecError(`a DER sequence has more than ${VALUES_MAX} values`);
     values.push({ tag, content: bytes.subarray(at, end) });

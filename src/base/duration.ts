@@ -1,4 +1,4 @@
-/** The one reader of durations: of flags and of plans. */
+/** Parses the durations in flags and plans. */
 const UNIT_MS: Readonly<Record<string, number>> = {
   ns: 1e-6,
   us: 1e-3,
@@ -13,8 +13,8 @@ const PART = /\s*(\d+(?:\.\d*)?|\.\d+)\s*(ns|us|µs|μs|ms|s|m|h)\s*/y;
 const BARE_NUMBER = /^\s*(?:\d+(?:\.\d*)?|\.\d+)\s*$/;
 
 /**
- * A duration as Go's flags have it ("1m30s", "500ms", "1.5h", "0"), also with spaces ("5 s"), in milliseconds. Null when it is none;
- * `durationMistake` then says why.
+ * Parses a Go-style duration ("1m30s", "500ms", "1.5h", "0"; spaces are allowed, as in "5 s") into milliseconds.
+ * Returns null if it is invalid; `durationError` then gives the message.
  */
 export function parseDurationMs(text: string): number | null {
   if (text.trim() === "0") return 0;
@@ -30,7 +30,7 @@ export function parseDurationMs(text: string): number | null {
   return end > 0 && Number.isFinite(ms) ? ms : null;
 }
 
-/** What is wrong with a text that is no duration, and what to write instead. */
+/** The error message for an invalid duration, with a hint on how to fix it. */
 export function durationMistake(text: string): string {
   const shown = text.length > 40 ? `${text.slice(0, 40)}...` : text.trim();
   const advice = BARE_NUMBER.test(text) ? `add the unit, ${shown}s or ${shown}ms` : "write 500ms, 1.5s or 1m30s";

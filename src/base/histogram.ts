@@ -1,8 +1,9 @@
+/** A fixed-size latency histogram in the style of HdrHistogram. */
 import { assert } from "./assert.ts";
 
-/** Buckets an octave: neighbouring edges lie less than 0.8 % apart, and a bucket's middle within 0.4 % of what it holds. */
+/** 2^7 buckets per power of two: a bucket is under 0.8% wide, so its midpoint is within 0.4% of any value in it. */
 const SUBBUCKET_BITS = 7;
-/** In nanoseconds: everything below 512 ns shares the first bucket, everything from 73 minutes on the last. */
+/** Range in nanoseconds: values below 512 ns share the first bucket, values of 73 minutes or more the last. */
 const LOWEST_EXPONENT = 9;
 const HIGHEST_EXPONENT = 42;
 const FIRST_PATTERN: number = (1023 + LOWEST_EXPONENT) << SUBBUCKET_BITS;
@@ -10,7 +11,7 @@ const BUCKETS: number = ((HIGHEST_EXPONENT - LOWEST_EXPONENT) << SUBBUCKET_BITS)
 
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** A run of neighbouring values, `lower` inclusive, `upper` exclusive. */
+/** The number of values in [lower, upper). */
 export interface HistogramBucket {
   readonly lower: number;
   readonly upper: number;
@@ -18,8 +19,8 @@ export interface HistogramBucket {
 }
 
 /**
- * A log-linear histogram of latencies in nanoseconds, for 1 us to 1 h: constant memory (33 KiB), mergeable, quantiles within
- * 0.4 %. A double's exponent and first mantissa bits, read as one integer, are already a log-linear scale: they are the bucket.
+ * A log-linear histogram of latencies in nanoseconds, for 1 us to 1 h: constant memory (33 KiB), mergeable, quantiles
+ * within 0.4%. The bucket index is a double's exponent and leading mantissa bits, read as one integer.
  */
 export class Histogram {
   readonly #counts: Float64Array = new Float64Array(BUCKETS);
@@ -51,17 +52,17 @@ export class Histogram {
     return this.#count;
   }
 
-  /** Exact; NaN when empty. */
+  /** The exact mean; NaN when empty. */
   get mean(): number {
     return this.#sum / this.#count;
   }
 
-  /** Exact; 0 when empty. */
+  /** The exact maximum; 0 when empty. */
   get max(): number {
     return this.#max;
   }
 
-  /** The value that a share `q` of all values does not exceed (nearest rank), within 0.4 %. Must not be empty. */
+  /** The nearest-rank quantile for `q` in [0, 1], within 0.4%. Throws if the histogram is empty. */
   quantile(q: number): number {
     assert(q >= 0 && q <= 1, "a quantile lies in [0, 1]", { q });
     assert(this.#count > 0, "an empty histogram has no quantiles");
@@ -76,8 +77,8 @@ export class Histogram {
   }
 
   /**
-   * The buckets that hold anything, ascending, `perOctave` (a power of two up to 128) for each doubling: at 128 the whole
-   * histogram, at less a coarser picture of it.
+   * The non-empty buckets in ascending order, with `perOctave` buckets per doubling. `perOctave` is a power of two up
+   * to 128 (full resolution); smaller values merge adjacent buckets.
    */
   sparse(perOctave: number = 1 << SUBBUCKET_BITS): readonly HistogramBucket[] {
     const width = (1 << SUBBUCKET_BITS) / perOctave;

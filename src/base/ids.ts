@@ -1,16 +1,15 @@
 /**
- * The numbers that must not mix. Ordinals are counted and compared: branded `number`, safe integers (our own are asserted,
- * a request's saturate in the decoder). Names are only compared and printed as hex: branded `bigint`, because etcd fills all
- * 64 bits of them.
+ * Branded types for numbers that must not be mixed up. Counters are `number`s and safe integers (asserted for our own;
+ * values from requests saturate in the decoder). IDs are `bigint`s because etcd uses all 64 bits.
  */
 declare const brand: unique symbol;
 type Branded<Type, Name extends string> = Type & { readonly [brand]: Name };
 
-/** The store's logical clock: one step for each effective write. */
+/** The store's logical clock, incremented by each write that changes a key. */
 export type Revision = Branded<number, "Revision">;
-/** Raft's election counter. */
+/** A Raft term. */
 export type Term = Branded<number, "Term">;
-/** Position in the raft log, from 1; 0 is "before the first". */
+/** An index into the Raft log, starting at 1; 0 means "before the first entry". */
 export type LogIndex = Branded<number, "LogIndex">;
 export type MemberId = Branded<bigint, "MemberId">;
 export type ClusterId = Branded<bigint, "ClusterId">;

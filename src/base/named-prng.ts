@@ -1,6 +1,10 @@
+/** Derives independent random streams from one seed. */
 import { Prng } from "./prng.ts";
 
-/** A stream of chance for one consumer, by its name: what the others draw does not shift it, and taking one out changes none of them. */
+/**
+ * The random stream for the consumer with this name. It depends only on the seed and the name, so adding or removing
+ * other consumers does not change it.
+ */
 export function chanceOf(seed: number, consumer: string): Prng {
   let hash = 0x811c9dc5;
   for (let i = 0; i < consumer.length; i++) hash = Math.imul(hash ^ consumer.charCodeAt(i), 0x01000193) >>> 0;

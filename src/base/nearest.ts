@@ -1,19 +1,21 @@
-/** More letters than this are no slip of the fingers. */
-const SLIPS_MAX = 3;
+/** "Did you mean" suggestions for misspelled names. */
 
-/** The candidate that somebody who wrote `text` may have meant, null when none is near. */
+/** A larger edit distance is not treated as a typo. */
+const DISTANCE_MAX = 3;
+
+/** The candidate closest to `text` by edit distance, or null if none is close enough. */
 export function nearest(text: string, candidates: readonly string[]): string | null {
-  const slipsMax = Math.min(SLIPS_MAX, Math.floor(text.length / 2));
+  const distanceMax = Math.min(DISTANCE_MAX, Math.floor(text.length / 2));
   const [best] = candidates
-    .filter((candidate) => Math.abs(candidate.length - text.length) <= slipsMax)
-    .map((candidate) => ({ candidate, slips: slipsBetween(text, candidate) }))
-    .filter(({ slips }) => slips <= slipsMax)
-    .sort((a, b) => a.slips - b.slips);
+    .filter((candidate) => Math.abs(candidate.length - text.length) <= distanceMax)
+    .map((candidate) => ({ candidate, distance: editDistance(text, candidate) }))
+    .filter(({ distance }) => distance <= distanceMax)
+    .sort((a, b) => a.distance - b.distance);
   return best?.candidate ?? null;
 }
 
-/** Letters put in, left out, exchanged or swapped with their neighbour (Damerau 1964, optimal string alignment). */
-function slipsBetween(a: string, b: string): number {
+/** Counts insertions, deletions, substitutions and adjacent transpositions (Damerau 1964, optimal string alignment). */
+function editDistance(a: string, b: string): number {
   let before: number[] = [];
   let above = Array.from({ length: b.length + 1 }, (_, column) => column);
   for (let row = 1; row <= a.length; row++) {

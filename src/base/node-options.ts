@@ -1,7 +1,7 @@
+/** Node options for starting an etcd-ts member. They can only be set on the command line, not at run time. */
+
 /**
- * Options of Node's for who runs an etcd-ts member: only at its start can they be given.
- *
- * One thread in V8's pool: the event loop waits for its helpers again and again (marking, sweeping, jobs of the compiler), and on a
- * machine with few cores four of them in each of three members get none for tens of milliseconds.
+ * One thread in V8's pool: the event loop often waits for V8's background work (marking, sweeping, compiling). With the
+ * default of four threads in each of three members, a host with few cores stalls them for tens of milliseconds.
  */
 export const MEMBER_NODE_OPTIONS: readonly string[] = ["--enable-source-maps", "--v8-pool-size=1"];

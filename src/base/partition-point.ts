@@ -1,10 +1,15 @@
-/** How many items, from the first on, satisfy a condition that no later one satisfies: found by halving. */
-export function countWhile<Item>(items: ArrayLike<Item>, holds: (item: Item) => boolean): number {
+/** Binary search over a partitioned array. */
+
+/**
+ * The index of the first item that fails `predicate`, or `items.length` if none does. All items that satisfy it must
+ * come first.
+ */
+export function countWhile<Item>(items: ArrayLike<Item>, predicate: (item: Item) => boolean): number {
   let low = 0;
   let high = items.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (holds(items[middle] as Item)) low = middle + 1;
+    if (predicate(items[middle] as Item)) low = middle + 1;
     else high = middle;
   }
   return low;

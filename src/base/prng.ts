@@ -1,8 +1,9 @@
+/** The seeded pseudorandom number generator. */
 import { assert } from "./assert.ts";
 
 /**
- * A seeded stream of random numbers (sfc32, Chris Doty-Humphrey's PractRand): the only source of chance outside test data, so
- * that one seed repeats a run (D11). Not for secrets.
+ * sfc32, from Chris Doty-Humphrey's PractRand. Load, faults and simulations take their randomness from it, so that a
+ * seed reproduces a run (D11). Not cryptographically secure.
  */
 export class Prng {
   #a: number;
@@ -10,7 +11,7 @@ export class Prng {
   #c: number;
   #counter = 1;
 
-  /** Any safe integer is a seed; neighbours give unrelated streams. */
+  /** The seed may be any safe integer; adjacent seeds give unrelated streams. */
   constructor(seed: number) {
     assert(Number.isSafeInteger(seed), "a seed is a safe integer", { seed });
     this.#a = seed >>> 0;
@@ -30,7 +31,7 @@ export class Prng {
     return sum >>> 0;
   }
 
-  /** Uniform in [0, 1), 32 bits of it. */
+  /** Uniform in [0, 1), with 32 bits of precision. */
   float(): number {
     return this.uint32() / 2 ** 32;
   }
@@ -41,7 +42,7 @@ export class Prng {
     return Math.floor(this.float() * bound);
   }
 
-  /** Exponentially distributed with the given mean: the gaps of a Poisson process. */
+  /** Exponentially distributed with the given mean, as the inter-arrival times of a Poisson process are. */
   exponential(mean: number): number {
     return -Math.log(1 - this.float()) * mean;
   }
@@ -51,7 +52,7 @@ export class Prng {
     return items[this.below(items.length)] as Item;
   }
 
-  /** A stream of its own, so that one consumer's appetite does not shift another's numbers. */
+  /** An independent stream, so that the number of values one consumer takes does not affect another's. */
   fork(): Prng {
     return new Prng(this.uint32() * 2 ** 20 + (this.uint32() >>> 12));
   }

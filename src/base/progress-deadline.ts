@@ -1,13 +1,15 @@
+/** A deadline that is extended while progress is being made. */
+
 export interface PatienceOptions {
-  /** Milliseconds, as all times here. */
+  /** When the wait began, on the same clock as `nowMs`. */
   readonly startMs: number;
-  /** So long without any progress ends the waiting. */
+  /** The deadline expires after this long without progress. */
   readonly idleMs: number;
-  /** So long altogether. */
+  /** Upper bound on the total wait, however much progress is made. */
   readonly mostMs: number;
 }
 
-/** Waits longer for who still gets on: on a busy machine late is not lost. */
+/** Distinguishes slow from stuck, so that a busy host does not cause false timeouts. */
 export class Patience {
   readonly #options: PatienceOptions;
   #untilMs: number;
@@ -18,7 +20,7 @@ export class Patience {
     this.#untilMs = options.startMs + options.idleMs;
   }
 
-  /** How far the slowest is: only more than ever before is progress. */
+  /** Records a progress counter. Only a new maximum extends the deadline; the first call sets the baseline. */
   sees(reached: number, nowMs: number): void {
     const { startMs, idleMs, mostMs } = this.#options;
     if (this.#reached !== null && reached > this.#reached) this.#untilMs = Math.min(nowMs + idleMs, startMs + mostMs);

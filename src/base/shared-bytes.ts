@@ -1,16 +1,16 @@
 /**
- * Copies of small byte strings, many in one block of memory: memory of its own costs each of them more than the copying, and the
- * collector of garbage has an eye on every one. What is kept keeps no more than its block.
+ * Copies small byte strings into shared slabs. A separate ArrayBuffer for each would cost more than the copy and add
+ * garbage collector work. A retained copy keeps at most its own slab alive.
  */
 const BLOCK_BYTES = 4096;
 const SHARED_MAX_BYTES = 1024;
-/** Where a loop is faster than a view of the source. */
+/** Up to this size a byte loop is faster than creating a view of the source. */
 const LOOP_MAX_BYTES = 32;
 
 let block = new Uint8Array(BLOCK_BYTES);
 let used = 0;
 
-/** Plain bytes that stay, not a Buffer: those are slow to cut. */
+/** Copies source[start, end). Returns a plain Uint8Array, because slicing a Buffer is slow. */
 export function copyOf(source: Uint8Array, start: number, end: number): Uint8Array {
   const size = end - start;
   if (size > SHARED_MAX_BYTES) return new Uint8Array(source.buffer, source.byteOffset + start, size).slice();

@@ -1,4 +1,6 @@
-/** A word of a command line that people paste, as a POSIX shell reads it back. */
+/** Shell quoting for command lines that are printed for users to paste. */
+
+/** Quotes `text` as one POSIX shell word, if it needs quoting. */
 export function shellWord(text: string): string {
   return /^[\w.,/:@%+-][\w.,/:@%+=-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,11 +1,11 @@
-/** The one place that makes text of the bytes of files that people write. */
+/** Decodes user-supplied files into text: detects the encoding and normalizes line endings. */
 
 type Encoding = "utf-8" | "utf-16le" | "utf-16be";
 
-/** The longest of MARKS and of OTHERS. */
+/** Length of the longest signature in BOMS and UNSUPPORTED. */
 const HEAD_BYTES = 4;
-/** Longer ones first: UTF-32's begins with that of UTF-16. */
-const OTHERS: readonly (readonly [start: readonly number[], what: string])[] = [
+/** File signatures to reject. Checked before BOMS, because the UTF-32LE mark starts with the UTF-16LE one. */
+const UNSUPPORTED: readonly (readonly [start: readonly number[], what: string])[] = [
   [[0xff, 0xfe, 0x00, 0x00], "UTF-32: save it as UTF-8"],
   [[0x00, 0x00, 0xfe, 0xff], "UTF-32: save it as UTF-8"],
   [[0x50, 0x4b, 0x03, 0x04], "a zip archive: unpack it"],
@@ -13,18 +13,18 @@ const OTHERS: readonly (readonly [start: readonly number[], what: string])[] = [
   [[0xfd, 0x37, 0x7a, 0x58], "compressed with xz: unpack it"],
   [[0x42, 0x5a, 0x68], "compressed with bzip2: unpack it"],
 ];
-const MARKS: readonly (readonly [mark: readonly number[], encoding: Encoding])[] = [
+const BOMS: readonly (readonly [mark: readonly number[], encoding: Encoding])[] = [
   [[0xef, 0xbb, 0xbf], "utf-8"],
   [[0xff, 0xfe], "utf-16le"],
   [[0xfe, 0xff], "utf-16be"],
 ];
 
-/** The bytes are no text that can be read here. The message says what they are and what to do. */
+/** The input cannot be decoded. The message says what it appears to be and how to fix it. */
 export class TextError extends Error {
   override readonly name = "TextError";
-  /** How many lines of what was handed in last end before the place; null when it is about the whole file. */
+  /** Number of complete lines before the error in the most recent chunk; null if the error concerns the whole file. */
   readonly linesBefore: number | null;
-  /** The last character is not whole: whoever wrote the file was stopped, or it was cut. */
+  /** The input ends inside a character, so the file was probably truncated. */
   readonly cut: boolean;
   constructor(message: string, linesBefore: number | null, cut = false) {
     super(message);
@@ -34,22 +34,23 @@ export class TextError extends Error {
 }
 
 /**
- * Makes text of bytes that come in pieces: UTF-8, or UTF-16 by its byte-order mark or by its first character, which is ASCII in YAML and
- * JSON (YAML 1.2.2, section 5.2). The mark is left out, and every line ends with "\n". Any other encoding is an error, never a guess.
+ * A streaming decoder for UTF-8 and UTF-16. UTF-16 is detected by its byte-order mark or by the first character, which
+ * is ASCII in YAML and JSON (YAML 1.2.2, section 5.2). Strips the mark and converts line endings to "\n". Any other
+ * encoding is an error, never a guess.
  */
 export class TextReader {
   #encoding: Encoding | null = null;
-  /** Bytes of a character, or of the head, that is not whole yet. */
+  /** Bytes of an incomplete character or file signature, kept for the next chunk. */
   #held: Uint8Array = new Uint8Array(0);
-  /** A "\r" that may belong to the next piece's "\n". */
+  /** The last chunk ended in "\r", which may be the first half of "\r\n". */
   #heldReturn = false;
 
-  /** Throws `TextError`. */
+  /** Decodes the next chunk. Throws `TextError`. */
   read(bytes: Uint8Array): string {
     return this.#read(bytes, false);
   }
 
-  /** What was still held back. Throws `TextError`. */
+  /** Decodes any buffered remainder at the end of the input. Throws `TextError`. */
   end(): string {
     return this.#read(new Uint8Array(0), true);
   }
@@ -77,7 +78,7 @@ export class TextReader {
   }
 }
 
-/** The text of a whole file, as `TextReader` reads it. Throws `TextError`. */
+/** Decodes a whole file with `TextReader`. Throws `TextError`. */
 export function readText(bytes: Uint8Array): string {
   const reader = new TextReader();
   return reader.read(bytes) + reader.end();
@@ -86,16 +87,16 @@ export function readText(bytes: Uint8Array): string {
 function readHead(bytes: Uint8Array): { readonly encoding: Encoding; readonly markBytes: number } {
   const starts = ([start]: readonly [readonly number[], string]): boolean =>
     start.every((byte, i) => bytes[i] === byte);
-  const other = OTHERS.find(starts);
+  const other = UNSUPPORTED.find(starts);
   if (other !== undefined) throw new TextError(other[1], null);
-  const marked = MARKS.find(starts);
+  const marked = BOMS.find(starts);
   if (marked !== undefined) return { encoding: marked[1], markBytes: marked[0].length };
   const [first, second] = bytes;
   if (second === 0 && first !== 0) return { encoding: "utf-16le", markBytes: 0 };
   return { encoding: first === 0 && second !== undefined && second !== 0 ? "utf-16be" : "utf-8", markBytes: 0 };
 }
 
-/** How many of the bytes are whole characters: the rest, at most three bytes, waits for the next piece. */
+/** Length of the prefix that consists of complete characters. At most three bytes remain. */
 function wholeCharacters(bytes: Uint8Array, encoding: Encoding): number {
   const { length } = bytes;
   if (encoding !== "utf-8") {
@@ -117,19 +118,19 @@ function decode(bytes: Uint8Array, encoding: Encoding, last: boolean): string {
   } catch {
     if (last && wholeCharacters(bytes, encoding) === 0)
       throw new TextError("ends in the middle of a character", null, true);
-    if (encoding !== "utf-8") throw new TextError("begins like UTF-16 and is not: save it as UTF-8", null);
+    if (encoding !== "utf-8") throw new TextError("invalid UTF-16: save it as UTF-8", null);
     const at = firstWrongByte(bytes);
     const byte = bytes[at] as number;
     const character = new TextDecoder("windows-1252").decode(bytes.subarray(at, at + 1));
     const known = /\p{Cc}/u.test(character) ? "" : ` ("${character}" in Windows-1252)`;
     throw new TextError(
-      `byte 0x${byte.toString(16).toUpperCase()}${known} is not UTF-8 but of an older code page: save the file as UTF-8`,
+      `byte 0x${byte.toString(16).toUpperCase()}${known} is not valid UTF-8: save the file as UTF-8`,
       bytes.subarray(0, at).reduce((lines, each) => (each === 0x0a ? lines + 1 : lines), 0),
     );
   }
 }
 
-/** A decoder that tolerates everything writes U+FFFD, in bytes EF BF BD, where something is wrong: there its text differs. */
+/** Finds the first invalid byte by re-encoding a lenient decode, which has U+FFFD (EF BF BD) in its place. */
 function firstWrongByte(bytes: Uint8Array): number {
   const tolerated = new TextEncoder().encode(new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes));
   const at = bytes.findIndex((byte, i) => byte !== tolerated[i]);

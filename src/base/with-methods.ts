@@ -1,4 +1,6 @@
-/** The same object but for some of its methods. Its own calls of itself stay as they are. */
+/** Overrides methods of an object without modifying it. */
+
+/** A proxy of `thing` with some methods replaced. The object's internal calls still reach the originals. */
 export function withMethods<Thing extends object>(thing: Thing, methods: Partial<Thing>): Thing {
   return new Proxy(thing, {
     get: (target, name) => {

@@ -1,10 +1,14 @@
-/** Time as the server sees it. `monotonicMs` never goes back; only it may drive elections, leases and time-outs. */
+/** The clock interface, implemented by Node's timers and by the simulator. */
+
+/** Elections, leases and timeouts must use `monotonicMs`, which never goes backwards. */
 export interface Clock {
-  /** Milliseconds, fractional, from an arbitrary start. */
+  /** Fractional milliseconds since an arbitrary origin. */
   monotonicMs(): number;
-  /** Milliseconds since 1970, for people and for ids; may jump. */
+  /** Milliseconds since the Unix epoch, for display and for IDs. May jump. */
   wallMs(): number;
-  /** Runs `action` once, and no sooner than after `delayMs` of `monotonicMs`; the caller owns the timer and cancels it when it no longer wants it. */
+  /**
+   * Runs `action` once, after at least `delayMs` of monotonic time. The caller must cancel a timer it no longer needs.
+   */
   after(delayMs: number, action: () => void): Timer;
 }
 

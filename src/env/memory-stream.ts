@@ -1,19 +1,20 @@
+/** An in-memory `ByteStream` pair, for connections that need no socket. */
 import type { ByteStream, StreamHandler } from "./streams.ts";
 
 const HIGH_WATER_MARK_BYTES = 64 * 1024;
 
 /**
- * One end of a byte stream in memory. Bytes arrive in a later turn of the event loop, cut into pieces as `cut` says, and only
- * while the other end reads: a paused reader fills the writer's queue.
+ * One end of the pair. Bytes arrive in a later event loop turn, in chunks whose size `chunkSize` chooses, and only
+ * while the other end is reading: a paused reader fills the writer's queue.
  */
 export class MemoryStream implements ByteStream {
   readonly remote: string;
   #peer: MemoryStream | null = null;
   #handler: StreamHandler | null = null;
-  readonly #cut: (length: number) => number;
+  readonly #chunkSize: (length: number) => number;
   #queue: Uint8Array[] = [];
   queuedBytes = 0;
-  /** How often `write` was called: what tests of batching count. */
+  /** Number of `write` calls, for tests of batching. */
   writes = 0;
   #paused = false;
   #ending = false;
@@ -21,14 +22,14 @@ export class MemoryStream implements ByteStream {
   #needsDrain = false;
   #scheduled = false;
 
-  constructor(remote: string, cut: (length: number) => number) {
+  constructor(remote: string, chunkSize: (length: number) => number) {
     this.remote = remote;
-    this.#cut = cut;
+    this.#chunkSize = chunkSize;
   }
 
-  static pair(cut: (length: number) => number = (length) => length): [MemoryStream, MemoryStream] {
-    const left = new MemoryStream("memory:1", cut);
-    const right = new MemoryStream("memory:2", cut);
+  static pair(chunkSize: (length: number) => number = (length) => length): [MemoryStream, MemoryStream] {
+    const left = new MemoryStream("memory:1", chunkSize);
+    const right = new MemoryStream("memory:2", chunkSize);
     left.#peer = right;
     right.#peer = left;
     return [left, right];
@@ -72,7 +73,7 @@ export class MemoryStream implements ByteStream {
     this.#close(null);
   }
 
-  /** As if the network broke: both ends hear the error. */
+  /** Simulates a network failure: both ends close with `error`. */
   break(error: Error): void {
     this.#closePeer(error);
     this.#close(error);
@@ -100,10 +101,10 @@ export class MemoryStream implements ByteStream {
     if (this.#closed || peer.#handler === null || peer.#paused) return;
     const bytes = this.#queue.shift();
     if (bytes !== undefined) {
-      const length = Math.max(1, Math.min(bytes.length, this.#cut(bytes.length)));
+      const length = Math.max(1, Math.min(bytes.length, this.#chunkSize(bytes.length)));
       if (length < bytes.length) this.#queue.unshift(bytes.subarray(length));
       this.queuedBytes -= length;
-      // The receiver owns what it gets: a copy, as from a socket.
+      // Deliver a copy, as a socket would, because the receiver owns the bytes.
       if (!peer.#closed && !peer.#ending) peer.#handler.data(Uint8Array.from(bytes.subarray(0, length)));
     }
     if (this.#queue.length > 0) {

@@ -1,26 +1,33 @@
-/** What the other end of a stream has proved. */
+/**
+ * The interfaces for byte streams, which gRPC runs over. env/node implements TCP and TLS; tests and the simulator use
+ * in-memory pairs.
+ */
+
+/** What is known about the other end of a stream. */
 export interface StreamPeer {
-  /** Nobody on the way reads or changes what is sent. */
+  /** The stream is encrypted and integrity-protected (TLS). */
   readonly isSecure?: boolean;
-  /** Of the certificate by which the other end has proved who it is, if it had to. */
+  /** The common name in the peer's verified certificate, if one was required. */
   readonly commonName?: string | undefined;
 }
 
-/** Byte streams: what grpc runs over. env/node has TCP and TLS, tests and the simulator bring pairs in memory. */
+/** One end of a reliable, ordered connection. */
 export interface ByteStream extends StreamPeer {
   readonly remote: string;
-  /** Set once, before the first turn of the event loop ends. Bytes handed over belong to the receiver. */
+  /** Call once, in the event loop turn in which the stream was obtained. The handler owns the bytes it receives. */
   handle(handler: StreamHandler): void;
-  /** Queues `bytes` in order. False when more than the stream's high-water mark is queued: then wait for `drained`. */
+  /**
+   * Queues `bytes`. Returns false when the queue is above the high-water mark; the caller should wait for `drained`.
+   */
   write(bytes: Uint8Array): boolean;
-  /** Bytes queued and not yet given to the kernel: what the owner's limit counts. */
+  /** Bytes queued and not yet passed to the kernel. Owners enforce their buffer limits on this. */
   readonly queuedBytes: number;
-  /** Written bytes are copied before they leave the queue: their memory may be used again when nothing is queued. Default: never. */
+  /** True if written buffers may be reused once the queue is empty, because the stream copied them. Default: false. */
   readonly copies?: boolean;
-  /** Stop and resume reading: back-pressure towards the sender. */
+  /** Stops reading until `resume`, which applies backpressure to the sender. */
   pause(): void;
   resume(): void;
-  /** Sends what is queued, then closes. What the other end still sends is accepted for `lingerMs` (default: briefly). */
+  /** Flushes the queue, then closes. Incoming data is still accepted for `lingerMs` (default: a short time). */
   end(lingerMs?: number): void;
   /** Closes at once and drops what is queued. */
   destroy(): void;
@@ -30,12 +37,14 @@ export interface StreamHandler {
   connected?(): void;
   data(bytes: Uint8Array): void;
   drained?(): void;
-  /** Exactly once, last: null after an orderly end by either side. */
+  /** The last callback, called exactly once. `error` is null after an orderly close by either side. */
   closed(error: Error | null): void;
 }
 
 export interface StreamNetwork {
-  /** Binds before it resolves; rejects with the system's error (its `code`, e.g. EADDRINUSE). Port 0 picks a free one. */
+  /**
+   * Binds before it resolves; rejects with the system's error (its `code`, e.g. EADDRINUSE). Port 0 picks a free one.
+   */
   listen(address: StreamAddress, accept: (stream: ByteStream) => void): Promise<StreamListener>;
   connect(address: StreamAddress): ByteStream;
 }
@@ -43,12 +52,12 @@ export interface StreamNetwork {
 export interface StreamAddress {
   readonly host: string;
   readonly port: number;
-  /** Of a Unix socket, which is meant instead. */
+  /** The path of a Unix socket. If set, `host` and `port` are ignored. */
   readonly path?: string;
 }
 
 export interface StreamListener {
   readonly address: StreamAddress;
-  /** Stops accepting; streams already open stay their owners'. */
+  /** Stops accepting connections. Open streams are not closed. */
   close(): Promise<void>;
 }

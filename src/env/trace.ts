@@ -1,4 +1,4 @@
-/** Where the server says what it does. Fields are plain JSON values; ids are given as hex strings. */
+/** The server's structured logger interface. Fields are plain JSON values; IDs are passed as hex strings. */
 export interface Trace {
   debug(message: string, fields?: TraceFields): void;
   info(message: string, fields?: TraceFields): void;

@@ -1,59 +1,65 @@
+/** The interfaces for communication between members, implemented by etcd/peer and by the simulator. */
 import type { MemberId } from "../base/ids.ts";
 
 /**
- * How members talk. Messages: promises neither order nor delivery, and never blocks: what cannot be sent is dropped, because raft
- * repeats what matters. `Message` is immutable.
+ * Carries Raft messages, which must be immutable. Guarantees neither order nor delivery, and never blocks: messages
+ * that cannot be sent are dropped, since Raft retransmits.
  */
 export interface Transport<Message> {
-  /** One call a turn and peer: the batch leaves as one write (D2). */
+  /** Call once per event loop turn and peer, so that the batch goes out in one write (D2). */
   send(to: MemberId, messages: readonly Message[]): void;
-  /** Set once by the member before anything is sent. */
+  /** Registers the handler. Call once, before sending anything. */
   receive(handler: TransportHandler<Message>): void;
   close(): Promise<void>;
 }
 
 export interface TransportHandler<Message> {
   messages(from: MemberId, messages: readonly Message[]): void;
-  /** What was sent to this peer lately may be lost: its connection broke, or its queue was full. */
+  /** Recent messages to this peer may have been lost: its connection broke, or its queue was full. */
   unreachable(peer: MemberId): void;
 }
 
-/** A file on its way to a peer. */
+/** A snapshot file being sent to a peer. */
 export interface SnapshotSource {
-  /** What the receiver must know before the first byte; opaque to the transport. */
+  /** Metadata that the receiver gets before the file's content; opaque to the transport. */
   readonly header: Uint8Array;
   readonly bytes: number;
-  /** Fewer only at the end. */
+  /** Returns fewer than `length` bytes only at the end of the file. */
   read(offset: number, length: number): Promise<Uint8Array>;
-  /** In any case, once. */
+  /** Called exactly once, whether or not the transfer succeeded. */
   close(): Promise<void>;
 }
 
-/** Where a file that arrives goes: written piece by piece, then exactly one of the other two. */
+/** Receives a snapshot file: `write` for each chunk, then exactly one of `finish` and `discard`. */
 export interface SnapshotSink {
   write(bytes: Uint8Array): Promise<void>;
-  /** All of it is here. True once it is durable and taken. */
+  /** Called after the last chunk. Resolves to true once the snapshot is durable and accepted. */
   finish(): Promise<boolean>;
-  /** The stream broke. */
+  /** Called if the transfer fails. */
   discard(): Promise<void>;
 }
 
-/** All that members say to each other, and who they are. */
+/** Adds peer management, snapshot transfer and request/response calls to `Transport`. */
 export interface ClusterTransport<Message> extends Transport<Message> {
   receive(handler: ClusterTransportHandler<Message>): void;
-  /** Every other member by id, with its peer URLs: new ones are dialled, others' connections closed. What a removed one says is refused. */
+  /**
+   * Sets the other members and their peer URLs: dials new ones and disconnects those no longer listed. Messages from
+   * `removed` members are rejected.
+   */
   setPeers(peers: ReadonlyMap<MemberId, readonly string[]>, removed: ReadonlySet<MemberId>): void;
-  /** Whether the peer has taken it; never rejects. A stream that stands still is given up. Closes the source. */
+  /** Resolves to whether the peer accepted the snapshot; never rejects. Aborts a stalled transfer. Closes `source`. */
   sendSnapshot(to: MemberId, source: SnapshotSource): Promise<boolean>;
-  /** A question to one peer (lease renewals): its answer, or null when there is none in time. At most once. */
+  /**
+   * Sends a request (such as a lease renewal) at most once. Resolves to the response, or null if none arrives in time.
+   */
   request(to: MemberId, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null>;
 }
 
 export interface ClusterTransportHandler<Message> extends TransportHandler<Message> {
-  /** One of so many bytes. Null: it is not wanted. */
+  /** A peer offers a snapshot of `bytes` bytes. Return null to decline it. */
   snapshot(from: MemberId, header: Uint8Array, bytes: number): Promise<SnapshotSink | null>;
-  /** Null: no answer. */
+  /** Handles a peer's request. Return null if there is no response. */
   request(from: MemberId, request: Uint8Array): Promise<Uint8Array | null>;
-  /** A peer says that this member belongs to the cluster no more. */
+  /** A peer reports that this member has been removed from the cluster. */
   removed(): void;
 }

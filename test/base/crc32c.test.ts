@@ -1,9 +1,10 @@
+/** CRC-32C against published test vectors and a bitwise implementation. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32c } from "../../src/base/crc32c.ts";
 import fc from "../support/fast-check.ts";
 
-test("RFC 3720's examples (appendix B.4) give their checksums", () => {
+test("matches the test vectors of RFC 3720, appendix B.4", () => {
   const zeros = new Uint8Array(32);
   const ones = new Uint8Array(32).fill(0xff);
   const ascending = Uint8Array.from({ length: 32 }, (_, index) => index);
@@ -14,7 +15,7 @@ test("RFC 3720's examples (appendix B.4) give their checksums", () => {
   assert.equal(crc32c(Buffer.from("123456789")), 0xe3069283);
 });
 
-test("eight bytes a step, any slice and any split give what one bit a step gives", () => {
+test("matches a bitwise implementation for any slice and any split", () => {
   const bytes = fc.uint8Array({ maxLength: 70 });
   fc.assert(
     fc.property(bytes, bytes, bytes, (before, middle, after) => {

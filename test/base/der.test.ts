@@ -1,9 +1,10 @@
+/** The DER reader and writer. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CodecError } from "../../src/base/codec.ts";
 import { readDer, writeDer } from "../../src/base/der.ts";
 
-test("values of every length come back as they were written", () => {
+test("values round-trip with short and long length encodings", () => {
   for (const length of [0, 1, 127, 128, 255, 256, 70_000]) {
     const content = new Uint8Array(length).fill(7);
     const [value, next] = readDer(
@@ -16,7 +17,7 @@ test("values of every length come back as they were written", () => {
   assert.deepEqual(Buffer.from(writeDer(4, new Uint8Array(200))).subarray(0, 3), Buffer.of(4, 0x81, 200));
 });
 
-test("what ends before its time is refused", () => {
+test("truncated values are rejected", () => {
   for (const cut of [[4], [4, 2, 1], [4, 0x82, 1], [4, 0x84, 0xff, 0xff, 0xff, 0xff], [4, 0xff]])
     assert.throws(() => readDer(Uint8Array.from(cut)), CodecError, String(cut));
 });

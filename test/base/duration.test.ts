@@ -1,8 +1,9 @@
+/** The duration parser and its error messages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { durationMistake, parseDurationMs } from "../../src/base/duration.ts";
 
-test("durations are read as Go writes them, and as people do", () => {
+test("parses Go-style durations, with or without spaces", () => {
   const given: Record<string, number | null> = {
     "5s": 5000,
     "1m30s": 90_000,
@@ -33,11 +34,11 @@ test("durations are read as Go writes them, and as people do", () => {
   for (const [text, ms] of Object.entries(given)) assert.equal(parseDurationMs(text), ms, `"${text}"`);
 });
 
-test("what is no duration is told what to write", () => {
+test("the error for an invalid duration suggests a fix", () => {
   assert.equal(durationMistake("5"), '"5" is not a duration: add the unit, 5s or 5ms');
   assert.equal(durationMistake("5 min"), '"5 min" is not a duration: write 500ms, 1.5s or 1m30s');
 });
 
-test("a long text is read in one go: it would take days otherwise", () => {
+test("long input is parsed without catastrophic backtracking", () => {
   for (const unit of ["1", " ", "1s", ".", "1."]) assert.equal(parseDurationMs(`${unit.repeat(1_000_000)}x`), null);
 });

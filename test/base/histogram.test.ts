@@ -1,10 +1,11 @@
+/** Property tests of the latency histogram. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Histogram } from "../../src/base/histogram.ts";
 import fc from "../support/fast-check.ts";
 
 const HOUR_NS = 3_600_000_000_000;
-/** Spread over the scale by exponent, as latencies are. */
+/** Roughly log-uniform over the histogram's range. */
 const latency = fc
   .tuple(fc.integer({ min: 10, max: 41 }), fc.double({ min: 1, max: 1.999, noNaN: true }))
   .map(([exponent, mantissa]) => Math.min(HOUR_NS, Math.floor(2 ** exponent * mantissa)));

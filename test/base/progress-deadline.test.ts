@@ -1,36 +1,36 @@
-/** Members that are late on a busy machine are not accused of being apart. */
+/** `ProgressDeadline` waits for slow progress but not for a stall. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Patience } from "../../src/base/progress-deadline.ts";
 
-/** When the waiting ends for a slowest member that is so far at each second. */
+/** The second at which the deadline expires, given the progress counter at each second. */
 function endOf(reached: (second: number) => number): number {
-  const patience = new Patience({ startMs: 0, idleMs: 20_000, mostMs: 120_000 });
+  const deadline = new Patience({ startMs: 0, idleMs: 20_000, mostMs: 120_000 });
   let second = 0;
-  while (!patience.isOver(second * 1000)) patience.sees(reached(second), ++second * 1000);
+  while (!deadline.isOver(second * 1000)) deadline.sees(reached(second), ++second * 1000);
   return second;
 }
 
-test("one that gets on is waited for, and one that stands still is not", () => {
+test("progress extends the deadline up to the maximum, and a stall does not", () => {
   assert.equal(
     endOf(() => 7),
     21,
-    "stands still",
+    "no progress",
   );
   assert.equal(
     endOf((second) => Math.min(second, 40)),
     62,
-    "stops after a while",
+    "progress, then a stall",
   );
   assert.equal(
     endOf((second) => second),
     121,
-    "never arrives",
+    "endless progress",
   );
 });
 
-test("who comes and goes gets no further", () => {
-  // Once further, at the second look.
+test("an oscillating counter is not progress", () => {
+  // Only the second observation is a new maximum.
   assert.equal(
     endOf((second) => (second % 2) * 7),
     23,

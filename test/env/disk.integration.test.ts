@@ -1,4 +1,4 @@
-/** The real disk keeps its interface's promises, and one process at a time holds a data directory. */
+/** The real disk implements the `Disk` contract, and only one process at a time can lock a data directory. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -12,7 +12,7 @@ import type { ClusterId, LogIndex, MemberId, Term } from "../../src/base/ids.ts"
 import { DirectoryInUse, lockDirectory, nodeDisk } from "../../src/env/node/disk.ts";
 import { openWal } from "../../src/etcd/wal/wal.ts";
 
-test("files are written at offsets, cut, listed in order, renamed and removed", async (t) => {
+test("files are written at offsets, truncated, listed in order, renamed and removed", async (t) => {
   const disk = nodeDisk(await temporary(t));
   assert.deepEqual(await disk.list("x"), []);
   await disk.makeDirectory("x/y");
@@ -40,7 +40,7 @@ test("files are written at offsets, cut, listed in order, renamed and removed", 
   assert.deepEqual(await disk.list("x/y"), ["0"]);
 });
 
-test("the system syncs what is written to a synced file", { skip: process.platform !== "linux" }, async (t) => {
+test("a synced file is opened with O_DSYNC", { skip: process.platform !== "linux" }, async (t) => {
   const root = await temporary(t);
   const file = await nodeDisk(root).open("f", { create: true, synced: true });
   t.after(() => file.close());
@@ -52,22 +52,22 @@ test("the system syncs what is written to a synced file", { skip: process.platfo
   assert.equal(flags & constants.O_DSYNC, constants.O_DSYNC);
 });
 
-test("a write that the system takes only in part ends with the system's own error", async (t) => {
+test("a partial write rejects with the system error", async (t) => {
   const path = await temporary(t);
   const module = new URL("../../src/env/node/disk.js", import.meta.url).href;
   const script = `import(${JSON.stringify(module)}).then(async ({ nodeDisk }) => {
     const file = await nodeDisk(process.argv[1]).open("f", { create: true });
     await file.write(new Uint8Array(50107), 0);
   }).catch((error) => console.log(error.code));`;
-  // A limit of the file's size takes the first bytes and refuses the rest, as a full disk does.
+  // A file size limit accepts the first bytes and rejects the rest, like a full disk.
   const child = spawn("sh", ["-c", 'ulimit -f 8 && exec "$@"', "sh", process.execPath, "-e", script, path]);
   child.stdout.setEncoding("utf8");
   assert.deepEqual(await child.stdout.toArray(), ["EFBIG\n"]);
   const { size } = await stat(join(path, "f"));
-  assert.ok(size > 0 && size < 50107, `${size} bytes were taken`);
+  assert.ok(size > 0 && size < 50107, `${size} bytes were written`);
 });
 
-test("a log on the real disk comes back", async (t) => {
+test("a WAL on the real disk can be reopened", async (t) => {
   const disk = nodeDisk(await temporary(t));
   const identity = { cluster: 1n as ClusterId, member: 2n as MemberId };
   const first = await openWal({ disk, identity });
@@ -108,12 +108,12 @@ test("the lock of a killed process is taken over, also when another process has 
   await once(child, "spawn");
   child.kill("SIGKILL");
   await once(child, "exit");
-  // It was killed before it had the lock; and this one may be about to take it.
+  // The child was killed before it linked its lock file; this process may be about to link its own.
   for (const pid of [child.pid, process.pid]) await writeFile(join(path, `lock-${pid}-7.tmp`), "");
   const mine = `lock-${process.pid}-7.tmp`;
-  const lefts = [`${child.pid} 12345\n`, `${process.pid} some other start\n`, "", "nonsense"];
-  for (const [index, left] of lefts.entries()) {
-    await writeFile(join(path, `lock.${index + 1}`), left);
+  const staleContents = [`${child.pid} 12345\n`, `${process.pid} some other start\n`, "", "nonsense"];
+  for (const [index, content] of staleContents.entries()) {
+    await writeFile(join(path, `lock.${index + 1}`), content);
     const lock = await lockDirectory(path);
     assert.deepEqual((await readdir(path)).sort(), [mine, `lock.${index + 2}`]);
     assert.match(await readFile(join(path, `lock.${index + 2}`), "utf8"), new RegExp(`^${process.pid} `));
@@ -121,7 +121,7 @@ test("the lock of a killed process is taken over, also when another process has 
   }
 });
 
-test("of many that want one stale lock at once, one gets it, round after round", async (t) => {
+test("exactly one of several racing processes takes over a stale lock", async (t) => {
   const path = await temporary(t);
   const module = new URL("../../src/env/node/disk.js", import.meta.url).href;
   const script = `

@@ -1,16 +1,19 @@
-/** A certificate's subject alternative names (RFC 5280, section 4.2.1.6), and host matching by the rules of Go's VerifyHostname. */
+/**
+ * A certificate's subject alternative names (RFC 5280, section 4.2.1.6), and host matching by the rules of Go's
+ * VerifyHostname.
+ */
 import { isIP } from "node:net";
 import { DerTag, type DerValue, readDer } from "../../base/der.ts";
 
 export interface AltNames {
   readonly dns: readonly string[];
-  /** As `canonicalIp` writes them. */
+  /** In the form that `canonicalIp` returns. */
   readonly ips: readonly string[];
 }
 
-/** GeneralName's tags. */
+/** DER tags of the GeneralName choices. */
 export const AltNameTag = { DNS: 0x82, IP: 0x87 } as const;
-/** The extension's encoded object identifier, in hex. */
+/** The OID of the subjectAltName extension, DER-encoded, in hex. */
 export const SUBJECT_ALT_NAME = "551d11";
 const EXTENSIONS_TAG = 0xa3;
 const IPV4_MAPPED_PREFIX = "00000000000000000000ffff";
@@ -34,8 +37,9 @@ export function altNamesOf(certificate: Uint8Array): AltNames {
 }
 
 /**
- * Whether the names cover `host`. An IP address matches IP entries only; a wildcard is a whole leftmost label and covers one label.
- * Node's own check is laxer: it falls back to the common name and accepts partial wildcards such as `node*.example.com`.
+ * Whether the names cover `host`. An IP address matches IP entries only; a wildcard is a whole leftmost label and
+ * covers one label. Node's own check is laxer: it falls back to the common name and accepts partial wildcards such as
+ * `node*.example.com`.
  */
 export function coversHost({ dns, ips }: AltNames, host: string): boolean {
   const ip = canonicalIp(host.replace(/^\[(.*)\]$/, "$1"));
@@ -49,7 +53,7 @@ export function coversHost({ dns, ips }: AltNames, host: string): boolean {
   return dns.some((name) => patterns.includes(lowerCase(name)));
 }
 
-/** One spelling per address: hex, without a zone, and IPv4 for an IPv4-mapped address. Null when `text` is no IP address. */
+/** A canonical form for comparing addresses: hex, no zone, IPv4-mapped as IPv4. Returns null if `text` is not an IP. */
 export function canonicalIp(text: string): string | null {
   return isIP(text) === 0 ? null : ipKey(ipBytes(text));
 }

@@ -1,7 +1,8 @@
+/** A PRNG seeded from the operating system. */
 import { randomInt } from "node:crypto";
 import { Prng } from "../../base/prng.ts";
 
-/** Processes must differ: equal chances would let members campaign, and clients come back, at the same moment again and again. */
+/** Each process needs a different seed, or members would keep campaigning, and clients reconnecting, in lockstep. */
 export function makePrng(): Prng {
   return new Prng(randomInt(2 ** 48 - 1));
 }

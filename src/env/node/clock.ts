@@ -1,22 +1,21 @@
+/** The real `Clock`. */
 import type { Clock } from "../clock.ts";
 
-/** Node's timers take no more (24.8 days), and run at once what was to wait for longer. */
+/** The longest delay that `setTimeout` accepts (24.8 days); a longer one would fire immediately. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
-/**
- * The machine's clocks and timers. Node counts whole milliseconds, and so may run an action up to one too soon: it is sent back for the rest.
- */
+/** Node's timers can fire up to 1 ms early, so `after` checks the time and waits again for the remainder. */
 export const nodeClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
   after(delayMs, action) {
     const dueMs = performance.now() + delayMs;
-    const look = (): void => {
+    const fire = (): void => {
       const leftMs = dueMs - performance.now();
       if (leftMs > 0) timer = wait(leftMs);
       else action();
     };
-    const wait = (ms: number): NodeJS.Timeout => setTimeout(look, Math.min(ms, TIMER_MAX_MS));
+    const wait = (ms: number): NodeJS.Timeout => setTimeout(fire, Math.min(ms, TIMER_MAX_MS));
     let timer = wait(delayMs);
     return { cancel: () => clearTimeout(timer) };
   },

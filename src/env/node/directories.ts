@@ -1,9 +1,10 @@
+/** A `mkdir -p` that reports what it created. */
 import { mkdirSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 
 /**
- * Creates a directory and its missing parents; returns those it made, the outermost first. Throws the system's error. Node's own recursive
- * mkdir goes round for ever where a parent exists but nothing can be created in it (/proc): hence parent by parent.
+ * Creates a directory and its missing parents, and returns the created paths, outermost first. Throws the system error.
+ * Node's recursive mkdir is avoided because it loops forever under a parent such as /proc, where creation gives ENOENT.
  */
 export function makeDirectories(path: string, mode = 0o777): readonly string[] {
   try {

@@ -1,9 +1,4 @@
-/**
- * A data directory on this machine's filesystem, and the lock that keeps a second process out of it.
- *
- *   const lock = await lockDirectory(path)      throws DirectoryInUse; await lock.release()
- *   const disk = nodeDisk(path)                 the Disk of env/disk.ts, names relative to path
- */
+/** The real `Disk`, and the lock that keeps a second process out of a data directory. */
 import { execFile } from "node:child_process";
 import { constants } from "node:fs";
 import { type FileHandle, link, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
@@ -11,10 +6,10 @@ import { dirname, join, resolve } from "node:path";
 import type { Disk, DiskFile } from "../disk.ts";
 import { makeDirectories } from "./directories.ts";
 
-/** Only the owner may look into a data directory. */
+/** A data directory is accessible to its owner only. */
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
-/** Elsewhere it is missing, or promises less than a sync. */
+/** On other systems O_DSYNC is missing or weaker than an explicit sync. */
 const SYNCED_FLAG = process.platform === "linux" ? constants.O_DSYNC : 0;
 
 export function nodeDisk(root: string): Disk {
@@ -44,7 +39,7 @@ export function nodeDisk(root: string): Disk {
       await rm(join(root, name));
     },
     async syncDirectory(directory) {
-      await syncNames(join(root, directory));
+      await fsyncDirectory(join(root, directory));
     },
     async freeBytes() {
       const { blocks, bavail, bsize } = await statfs(root);
@@ -53,12 +48,12 @@ export function nodeDisk(root: string): Disk {
   };
 }
 
-/** What lies above a data directory's root nobody else syncs: a directory that is lost takes everything in it along. */
+/** Creates a directory and syncs the parent of each new one. Otherwise a crash could lose it with all its contents. */
 async function makeDurably(path: string): Promise<void> {
-  for (const made of makeDirectories(path, DIRECTORY_MODE)) await syncNames(dirname(resolve(made)));
+  for (const made of makeDirectories(path, DIRECTORY_MODE)) await fsyncDirectory(dirname(resolve(made)));
 }
 
-async function syncNames(directory: string): Promise<void> {
+async function fsyncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, "r");
   try {
     await handle.sync();
@@ -67,7 +62,7 @@ async function syncNames(directory: string): Promise<void> {
   }
 }
 
-/** A file that is there is not emptied. */
+/** Never truncates an existing file. */
 function openFile(path: string, create: boolean, flag: number): Promise<FileHandle> {
   return open(path, constants.O_RDWR | (create ? constants.O_CREAT : 0) | flag, FILE_MODE);
 }
@@ -76,7 +71,7 @@ class NodeFile implements DiskFile {
   readonly #handle: FileHandle;
   readonly #syncsWrites: boolean;
 
-  /** `syncsWrites`: each needs a sync, which the system does not do by itself. */
+  /** `syncsWrites`: sync after every write, to emulate O_DSYNC. */
   constructor(handle: FileHandle, syncsWrites: boolean) {
     this.#handle = handle;
     this.#syncsWrites = syncsWrites;
@@ -97,7 +92,7 @@ class NodeFile implements DiskFile {
   }
 
   async write(bytes: Uint8Array, offset: number): Promise<void> {
-    // The system writes what fits and tells why the rest does not only when it is asked again.
+    // After a partial write, only the next attempt reports the cause (such as ENOSPC).
     for (let at = 0; at < bytes.length; ) {
       const { bytesWritten } = await this.#handle.write(bytes, at, bytes.length - at, offset + at);
       if (bytesWritten === 0) throw new Error(`short write: ${at} of ${bytes.length} bytes`);
@@ -119,7 +114,7 @@ class NodeFile implements DiskFile {
   }
 }
 
-/** Another process works in this directory. */
+/** Another process holds the directory's lock. */
 export class DirectoryInUse extends Error {
   override readonly name = "DirectoryInUse";
 }
@@ -129,23 +124,24 @@ export interface DirectoryLock {
 }
 
 /**
- * Takes the directory for this process, making it when it is not there. The lock is the file lock.N with the highest N, and names its
- * holder by pid and start time, so that a lock left by a killed process is taken over even when its pid has been given out again.
+ * Locks the directory for this process, creating it if necessary. Throws `DirectoryInUse`. The lock is the file lock.N
+ * with the highest N. It holds the owner's PID and start time, so a stale lock is taken over even if its PID was
+ * reused.
  *
- * Taking is linking lock.N+1, which one process alone can do. The highest is never removed, only outnumbered, so whoever looked at
- * an older state either finds its number taken or sees a higher one afterwards; no moment exists in which two may think they hold it.
+ * Acquiring means hard-linking lock.N+1, which only one process can do. The highest file is never removed, only
+ * superseded, so a process with an outdated view either finds its number taken or sees a higher one afterwards.
  */
 export async function lockDirectory(path: string): Promise<DirectoryLock> {
   await makeDurably(path);
   const highest = await highestLock(path);
-  if (highest > 0) await refuseIfHeld(path, highest);
+  if (highest > 0) await throwIfHeld(path, highest);
   const number = highest + 1;
-  const mine = `${process.pid} ${(await startOf(process.pid)) ?? "unknown"}\n`;
-  if (!(await linkLock(path, number, mine))) await refuse(path, number);
+  const mine = `${process.pid} ${(await startTimeOf(process.pid)) ?? "unknown"}\n`;
+  if (!(await linkLock(path, number, mine))) await throwInUse(path, number);
   const now = await highestLock(path);
   if (now !== number) {
     await rm(lockFile(path, number), { force: true });
-    await refuse(path, now);
+    await throwInUse(path, now);
   }
   for (const older of await lockNumbers(path)) {
     if (older < number) await rm(lockFile(path, older), { force: true });
@@ -153,8 +149,8 @@ export async function lockDirectory(path: string): Promise<DirectoryLock> {
   await removeUnlinked(path);
   return {
     async release() {
-      // Emptied and kept: its number must not be given out again while somebody may still hold an older view.
-      if ((await readIfThere(lockFile(path, number))) === mine) await writeFile(lockFile(path, number), "");
+      // Empty the file but keep it, so that a process with an outdated view cannot reuse its number.
+      if ((await readIfExists(lockFile(path, number))) === mine) await writeFile(lockFile(path, number), "");
     },
   };
 }
@@ -175,53 +171,53 @@ async function highestLock(path: string): Promise<number> {
   return Math.max(0, ...(await lockNumbers(path)));
 }
 
-/** Link makes the name and its content appear in one step, and fails when the name is taken. */
+/** link(2) publishes the name and the content atomically. Returns false if the name exists. */
 async function linkLock(path: string, number: number, content: string): Promise<boolean> {
-  const whole = join(path, `lock-${process.pid}-${linked++}.tmp`);
+  const temporary = join(path, `lock-${process.pid}-${linked++}.tmp`);
   try {
-    await writeFile(whole, content, { mode: FILE_MODE });
-    await link(whole, lockFile(path, number));
+    await writeFile(temporary, content, { mode: FILE_MODE });
+    await link(temporary, lockFile(path, number));
     return true;
   } catch (error) {
     if (codeOf(error) === "EEXIST") return false;
     throw error;
   } finally {
-    await rm(whole, { force: true });
+    await rm(temporary, { force: true });
   }
 }
 
-/** Makes the temporary names of one process differ. */
+/** A counter that keeps this process's temporary file names unique. */
 let linked = 0;
 
-/** What was left by processes that were killed before they could link it. */
+/** Removes temporary lock files left by processes that were killed before linking them. */
 async function removeUnlinked(path: string): Promise<void> {
   for (const name of await readdir(path)) {
     const pid = /^lock-([1-9][0-9]*)-[0-9]+\.tmp$/.exec(name)?.[1];
-    if (pid !== undefined && (await startOf(Number(pid))) === null) await rm(join(path, name), { force: true });
+    if (pid !== undefined && (await startTimeOf(Number(pid))) === null) await rm(join(path, name), { force: true });
   }
 }
 
-async function refuseIfHeld(path: string, number: number): Promise<void> {
-  const held = await readIfThere(lockFile(path, number));
-  if (held !== null && (await isHolderAlive(held))) await refuse(path, number);
+async function throwIfHeld(path: string, number: number): Promise<void> {
+  const held = await readIfExists(lockFile(path, number));
+  if (held !== null && (await isHolderAlive(held))) await throwInUse(path, number);
 }
 
-async function refuse(path: string, number: number): Promise<never> {
-  const [pid = ""] = ((await readIfThere(lockFile(path, number))) ?? "").split(" ");
+async function throwInUse(path: string, number: number): Promise<never> {
+  const [pid = ""] = ((await readIfExists(lockFile(path, number))) ?? "").split(" ");
   throw new DirectoryInUse(`data directory ${path} is in use by process ${pid === "" ? "unknown" : pid}`);
 }
 
 async function isHolderAlive(held: string): Promise<boolean> {
   const [pid = "", ...start] = held.trim().split(" ");
-  const now = await startOf(Number(pid));
+  const now = await startTimeOf(Number(pid));
   return now !== null && now === start.join(" ");
 }
 
-/** When a process began, in words that only compare; null when there is none. */
-async function startOf(pid: number): Promise<string | null> {
+/** A process's start time as an opaque string for comparison, or null if there is no such process. */
+async function startTimeOf(pid: number): Promise<string | null> {
   if (!Number.isSafeInteger(pid) || pid <= 0) return null;
-  const stat = await readIfThere(`/proc/${pid}/stat`);
-  // Field 22, counted behind the process's name, which may hold spaces and parentheses.
+  const stat = await readIfExists(`/proc/${pid}/stat`);
+  // Field 22 is starttime. Count from the end of the command name, which may contain spaces and parentheses.
   if (stat !== null) return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19] ?? null;
   return new Promise((resolve) => {
     execFile("ps", ["-o", "lstart=", "-p", String(pid)], (error, stdout) => {
@@ -230,7 +226,7 @@ async function startOf(pid: number): Promise<string | null> {
   });
 }
 
-async function readIfThere(path: string): Promise<string | null> {
+async function readIfExists(path: string): Promise<string | null> {
   try {
     return await readFile(path, "utf8");
   } catch (error) {

@@ -4,17 +4,22 @@ import type tls from "node:tls";
 import { altNamesOf, coversHost } from "./certificate-names.ts";
 
 export interface PeerRules {
-  /** The certificate must have one of these common names, or be valid for one of these hosts. Default, both empty: any. */
+  /**
+   * The certificate must have one of these common names, or be valid for one of these hosts. Default, both empty: any.
+   */
   readonly allowedNames?: readonly string[];
   readonly allowedHosts?: readonly string[];
   /**
-   * The revoked serial numbers, as `serialName` writes them; called for each connection. If it throws, the connection is
-   * rejected with that message. Default: none.
+   * The revoked serial numbers, in the form of `normalizeSerial`; called for each connection. If it throws, the
+   * connection is rejected with that message. Default: none.
    */
   readonly revoked?: () => ReadonlySet<string>;
 }
 
-/** Why a `certificate` (with its issuers) that OpenSSL has verified against `anchors` is rejected; null when it is accepted. */
+/**
+ * Why a `certificate` (with its issuers) that OpenSSL has verified against `anchors` is rejected; null when it is
+ * accepted.
+ */
 export function whyRejected(
   certificate: tls.DetailedPeerCertificate,
   anchors: readonly X509Certificate[],
@@ -37,21 +42,21 @@ export function whyRejected(
   }
 }
 
-/** The last one where there are several, as in Go. */
+/** The subject's common name; the last one if there are several, as in Go. */
 export function commonNameOf(certificate: tls.PeerCertificate): string | undefined {
   return [certificate.subject?.CN as string | string[] | undefined].flat().at(-1);
 }
 
 /** The cause of a failed handshake. Node reports a certificate that fails verification only as a closed connection. */
 export function handshakeError(error: Error, socket: tls.TLSSocket): Error {
-  // Typed as an error, but it is the error's code.
+  // `authorizationError` is typed as an Error but holds the error code.
   const code: unknown = socket.authorizationError;
   return code ? new Error(`the client's certificate failed verification: ${code}`) : error;
 }
 
 /**
- * The serial numbers on a signed path from the certificate to the trust anchors. Node links issuers by name alone, so a decoy
- * could hide a revoked intermediate CA: each link's signature is verified here. Throws when the path is broken.
+ * The serial numbers on a signed path from the certificate to the trust anchors. Node links issuers by name alone, so a
+ * decoy could hide a revoked intermediate CA: each link's signature is verified here. Throws when the path is broken.
  * (`getPeerX509Certificate` would give the presented chain as Go checks it, but leaks it on Node 20.)
  */
 function serialsOf(certificate: tls.DetailedPeerCertificate, anchors: readonly X509Certificate[]): readonly string[] {

@@ -1,15 +1,18 @@
-/** Reads TLS files and CA bundles strictly. Node treats an empty bundle as "use the public CAs" and skips what it cannot parse. */
+/**
+ * Reads TLS files and CA bundles strictly. Node treats an empty bundle as "use the public CAs" and skips what it cannot
+ * parse.
+ */
 import { X509Certificate } from "node:crypto";
 import { closeSync, openSync, readSync } from "node:fs";
 
-/** Of a certificate, key, CA bundle or CRL. */
+/** Size limit for a certificate, key, CA bundle or CRL file. */
 export const TLS_FILE_MAX_BYTES: number = 16 * 1024 * 1024;
 const CHUNK_BYTES = 64 * 1024;
 const CERTIFICATE_LABELS: readonly string[] = ["CERTIFICATE", "TRUSTED CERTIFICATE", "X509 CERTIFICATE"];
 
 export interface PemBlock {
   readonly label: string;
-  /** Base64, in lines. */
+  /** Base64, including line breaks. */
   readonly body: string;
 }
 
@@ -25,11 +28,11 @@ export function pemBlocks(text: string): readonly PemBlock[] {
 }
 
 /**
- * The TLS options that trust exactly the certificates of a PEM bundle. Each is a trust anchor, as in Go, so an intermediate CA
- * needs no root. Throws when the bundle has no certificate, or a malformed one.
+ * The TLS options that trust exactly the certificates of a PEM bundle. Each is a trust anchor, as in Go, so an
+ * intermediate CA needs no root. Throws when the bundle has no certificate, or a malformed one.
  */
 export function trustOnly(bundle: string): { readonly ca: string[]; readonly allowPartialTrustChain: true } {
-  // JavaScript callers also pass what Node accepts: buffers, and lists.
+  // JavaScript callers may also pass buffers and arrays, as Node's own TLS options allow.
   const text = [bundle].flat().map((part) => Buffer.from(part).toString());
   const blocks = pemBlocks(text.join("\n")).filter(({ label }) => CERTIFICATE_LABELS.includes(label));
   if (blocks.length === 0) throw new Error("the CA bundle has no PEM certificate");
@@ -45,7 +48,7 @@ export function trustOnly(bundle: string): { readonly ca: string[]; readonly all
   return { ca, allowPartialTrustChain: true };
 }
 
-/** Reads a file or a pipe. Throws the system's error, or an error beyond `TLS_FILE_MAX_BYTES`. */
+/** Reads a file or a pipe. Throws the system error, or if the content exceeds `TLS_FILE_MAX_BYTES`. */
 export function readTlsFile(path: string): Buffer {
   const file = openSync(path, "r");
   try {
@@ -66,7 +69,7 @@ export function readTlsFile(path: string): Buffer {
 /** The text of a certificate or key file. Throws the system's error, or one that names the file when it is not PEM. */
 export function readPemFile(path: string): string {
   const text = readTlsFile(path).toString();
-  if (!text.includes("-----BEGIN ")) throw new Error(`${path}: nothing in it is in PEM`);
+  if (!text.includes("-----BEGIN ")) throw new Error(`${path}: no PEM data found`);
   return text;
 }
 

@@ -1,12 +1,13 @@
 /** The bounded set of a listener's connections that have not finished their TLS handshake. */
 
 /**
- * When the set is full, the oldest connection of the host with the most pending ones makes room. Refusing the new one instead
- * would let silent connections lock every client out, and evicting the oldest overall would let one host starve slower ones.
+ * When the set is full, it evicts the oldest connection of the host with the most pending handshakes. Rejecting the new
+ * one would let idle connections lock every client out, and evicting the oldest overall would let one host starve
+ * slower ones.
  */
 export class PendingHandshakes<Connection> {
   readonly #limit: number;
-  /** By remote host, then by a key that is unique among open connections; both in order of arrival. */
+  /** Keyed by remote host, then by a key that is unique among open connections. Both maps are in arrival order. */
   readonly #hosts = new Map<string, Map<string, Connection>>();
   #size = 0;
 
@@ -14,7 +15,7 @@ export class PendingHandshakes<Connection> {
     this.#limit = limit;
   }
 
-  /** Returns the connection that was evicted to make room, which the caller closes; null when there was room. */
+  /** Returns the evicted connection, which the caller must close, or null if the set was not full. */
   add(host: string, key: string, connection: Connection): Connection | null {
     this.delete(host, key);
     const evicted = this.#size >= this.#limit ? this.#evict() : null;

@@ -1,6 +1,6 @@
 /**
- * A log file that begins anew when it is full, by the rules and names of lumberjack, which etcd's logger has: LOG.txt becomes
- * LOG-2026-01-31T12-00-00.000.txt beside it, and what is too old or too many goes.
+ * Log rotation with the rules and file names of lumberjack, which etcd uses: a full LOG.txt is renamed to
+ * LOG-2026-01-31T12-00-00.000.txt, and backups beyond the age or count limit are deleted.
  */
 import {
   closeSync,
@@ -20,8 +20,9 @@ import { createGzip } from "node:zlib";
 
 export interface RotationRules {
   readonly maxBytes: number;
-  /** Null, as the next: no limit. */
+  /** Maximum age of a backup; null for no limit. */
   readonly keptMs: number | null;
+  /** Maximum number of backups; null for no limit. */
   readonly keptFiles: number | null;
   readonly isLocalTime: boolean;
   readonly isCompressed: boolean;
@@ -37,7 +38,7 @@ export class RotatingFile {
   #descriptor: number;
   #bytes: number;
 
-  /** Appends to a file that is there. Throws the system's error. */
+  /** Appends if the file exists. Throws the system error. */
   constructor(path: string, rules: RotationRules, nowMs: () => number) {
     this.#path = path;
     this.#rules = rules;
@@ -46,7 +47,10 @@ export class RotatingFile {
     this.#bytes = fstatSync(this.#descriptor).size;
   }
 
-  /** At once; a text is never torn between two files. One that cannot be written is lost, as on a full disk: a log is no reason to end. */
+  /**
+   * Writes synchronously and never splits `text` across files. Errors such as a full disk drop the text silently,
+   * because logging must not crash the process.
+   */
   write(text: string): void {
     const bytes = Buffer.from(text);
     if (this.#bytes > 0 && this.#bytes + bytes.length > this.#rules.maxBytes) attempt(() => this.#rotate());
@@ -61,14 +65,14 @@ export class RotatingFile {
 
   #rotate(): void {
     const full = this.#nameOf(this.#stamp());
-    // Somebody may have moved it away, and a device stays where it is.
+    // The file may have been moved away, and a device such as /dev/null must not be renamed.
     if (statSync(this.#path, { throwIfNoEntry: false })?.isFile()) renameSync(this.#path, full);
     const before = this.#descriptor;
     this.#descriptor = openSync(this.#path, "a", FILE_MODE);
     this.#bytes = 0;
     closeSync(before);
-    this.#clear();
-    // What cannot be compressed stays as it is.
+    this.#pruneBackups();
+    // If compression fails, the uncompressed backup remains.
     if (this.#rules.isCompressed) compress(full).catch(() => {});
   }
 
@@ -83,8 +87,8 @@ export class RotatingFile {
     return stampOf(nowMs - offsetMs);
   }
 
-  /** The oldest go first. */
-  #clear(): void {
+  /** Deletes the backups that exceed the age or count limit, oldest first. */
+  #pruneBackups(): void {
     const { keptMs, keptFiles } = this.#rules;
     const [before = "", after = ""] = basename(this.#nameOf("*")).split("*");
     const folder = dirname(this.#path);
@@ -105,7 +109,7 @@ export class RotatingFile {
   }
 }
 
-/** What fails is tried again with the next text. */
+/** Ignores errors; the next write tries again. */
 function attempt(step: () => void): void {
   try {
     step();

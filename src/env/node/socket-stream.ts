@@ -1,16 +1,16 @@
-/** What TCP and TLS share: a `ByteStream` over one of Node's sockets, and a port that hands out sockets. */
+/** Code shared by TCP and TLS: a `ByteStream` over a Node socket, and a listener for raw sockets. */
 import { lstatSync, rmSync } from "node:fs";
 import net from "node:net";
 import type { ByteStream, StreamAddress, StreamHandler, StreamListener } from "../streams.ts";
 
-/** Bytes a socket queues before `write` says to wait. (TLS sockets of a server have Node's own, lower mark.) */
+/** `write` returns false above this many queued bytes. (Server-side TLS sockets keep Node's lower default.) */
 export const HIGH_WATER_MARK_BYTES: number = 256 * 1024;
 export const KEEP_ALIVE_MS = 15_000;
 /** How long a peer may take to close its side after we have closed ours. */
 const LINGER_MS = 2_000;
 const BACKLOG = 1_024;
-/** In TLS 1.3 a client hears only behind the handshake what came of its certificate, and from Node's servers not even that. */
-const REFUSED = "remote error: tls: bad certificate, as it seems: the connection was ended right after the handshake";
+/** In TLS 1.3 a client certificate is rejected only after the handshake, and Node's servers send no alert for it. */
+const CERT_REJECTED_MESSAGE = "remote error: tls: bad certificate (presumably: the server closed the connection right after the handshake)";
 
 export class SocketStream implements ByteStream {
   readonly remote: string;
@@ -20,11 +20,11 @@ export class SocketStream implements ByteStream {
   readonly #connectEvent: "connect" | "secureConnect";
   #handler: StreamHandler | null = null;
   #error: Error | null = null;
-  /** The other end of a dialled TLS connection has not said a word since the handshake. */
-  #isSilent = false;
-  #isOver = false;
+  /** True while a dialled TLS connection has received no data since its handshake. */
+  #awaitsFirstByte = false;
+  #closedLocally = false;
 
-  /** `connectEvent`: what a socket that was dialled says when it is ready; accepted ones say nothing. */
+  /** `connectEvent`: the event that signals a dialled socket is ready. Accepted sockets never emit it. */
   constructor(socket: net.Socket, remote: string, connectEvent: "connect" | "secureConnect", commonName?: string) {
     this.#socket = socket;
     this.remote = remote;
@@ -44,22 +44,22 @@ export class SocketStream implements ByteStream {
     const socket = this.#socket;
     this.#handler = handler;
     socket.on(this.#connectEvent, () => {
-      this.#isSilent = this.#connectEvent === "secureConnect";
+      this.#awaitsFirstByte = this.#connectEvent === "secureConnect";
       handler.connected?.();
     });
     socket.on("data", (bytes) => {
-      this.#isSilent = false;
+      this.#awaitsFirstByte = false;
       handler.data(bytes);
     });
     socket.on("drain", () => handler.drained?.());
     socket.on("error", (error) => {
       this.#error = error;
     });
-    socket.on("close", () => handler.closed(this.#isSilent && !this.#isOver ? new Error(REFUSED) : this.#error));
+    socket.on("close", () => handler.closed(this.#awaitsFirstByte && !this.#closedLocally ? new Error(CERT_REJECTED_MESSAGE) : this.#error));
   }
 
   write(bytes: Uint8Array): boolean {
-    // After the end there is nobody to tell: `closed` is already on its way.
+    // Drop writes after the end: the handler is about to get `closed` anyway.
     if (this.#socket.writableEnded || this.#socket.destroyed) return true;
     return this.#socket.write(bytes);
   }
@@ -74,33 +74,33 @@ export class SocketStream implements ByteStream {
 
   end(lingerMs: number = LINGER_MS): void {
     const socket = this.#socket;
-    this.#isOver = true;
+    this.#closedLocally = true;
     if (socket.destroyed || socket.writableEnded) return;
     socket.end();
-    // What the peer still sends must be read and dropped, or its FIN is never seen.
+    // Keep reading, or we would never see the peer's FIN.
     socket.resume();
     const linger = setTimeout(() => socket.destroy(), lingerMs);
     socket.once("close", () => clearTimeout(linger));
   }
 
   destroy(): void {
-    this.#isOver = true;
+    this.#closedLocally = true;
     if (this.#handler === null) this.#socket.on("error", () => {});
     this.#socket.destroy();
   }
 }
 
-/** "host:port" of the other end; of a Unix socket "@", as Go has it. */
+/** The peer's "host:port", or "@" for a Unix socket, as in Go. */
 export function remoteOf(socket: net.Socket): string {
   return socket.remoteAddress === undefined ? "@" : `${socket.remoteAddress}:${socket.remotePort}`;
 }
 
-/** Of `net.connect`'s options, where to. */
+/** The address in the form that `net.connect` and `Server.listen` take. */
 export function dialledOf({ host, port, path }: StreamAddress): { path: string } | { host: string; port: number } {
   return path === undefined ? { host, port } : { path };
 }
 
-/** Listens on a TCP port, Nagle's delay off, or on a Unix socket; as `StreamNetwork.listen`, but with plain sockets. */
+/** Like `StreamNetwork.listen`, but yields raw sockets. Listens on a TCP port (with TCP_NODELAY) or a Unix socket. */
 export async function listenSockets(
   address: StreamAddress,
   accept: (socket: net.Socket) => void,
@@ -117,7 +117,7 @@ export async function listenSockets(
     server.once("error", reject);
     server.listen({ ...dialledOf(address), backlog: BACKLOG }, () => {
       server.off("error", reject);
-      // From here on only accept() itself can fail (out of file descriptors): the connection is lost, the listener stays.
+      // From here on only accept() can fail (EMFILE). That loses one connection, and the listener keeps running.
       server.on("error", () => {});
       const bound = server.address() as net.AddressInfo | string;
       resolve({
@@ -128,13 +128,15 @@ export async function listenSockets(
   });
 }
 
-/** `Server.close` calls back only when every connection is gone too; ours belong to their owners, so the port alone counts. */
+/**
+ * `Server.close` calls back only after all connections have closed. Ours outlive the listener, so do not wait for it.
+ */
 function closeListener(server: net.Server, closed: () => void): void {
   server.close();
   setImmediate(closed);
 }
 
-/** A Unix socket that a killed process has left is in the way of the next one; one that somebody listens on stays. */
+/** Removes a socket file left behind by a killed process. A socket with a live listener is kept. */
 async function removeStale(path: string): Promise<void> {
   if (!lstatSync(path, { throwIfNoEntry: false })?.isSocket()) return;
   const isStale = await new Promise<boolean>((resolve) => {

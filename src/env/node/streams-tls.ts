@@ -16,11 +16,11 @@ import {
   SocketStream,
 } from "./socket-stream.ts";
 
-/** PEM texts. */
+/** Key material in PEM. */
 export interface TlsSecrets {
-  /** Required for listeners; a client has them for servers that ask for its certificate. */
+  /** The private key. Required for listeners; clients need it for servers that require a client certificate. */
   readonly key?: string;
-  /** Followed by its intermediate CAs, if any. */
+  /** The certificate, followed by its intermediate CAs, if any. */
   readonly cert?: string;
   /** The CA bundle: at least one certificate, root or intermediate. Default: Node's public CAs. */
   readonly ca?: string;
@@ -28,33 +28,33 @@ export interface TlsSecrets {
 
 /** The `PeerRules` apply to the clients of a listener and to dialled servers alike. */
 export interface TlsOptions extends TlsSecrets, PeerRules {
-  /** Called before each connection; a different object than last time holds new secrets. Default: they never change. */
+  /** Called before each connection; return a new object to rotate the secrets. Default: they never change. */
   readonly secrets?: () => TlsSecrets;
-  /** Default TLSv1.2 and the newest. */
+  /** Default: TLSv1.2 up to the newest version. */
   readonly minVersion?: tls.SecureVersion;
   readonly maxVersion?: tls.SecureVersion;
-  /** OpenSSL's names. Default, and none: Node's. */
+  /** Cipher suites by their OpenSSL names. Default (also if empty): Node's. */
   readonly ciphers?: readonly string[];
-  /** Clients: the name that the server's certificate must carry, and that is announced (SNI). Default: the host that is dialled. */
+  /** Clients: the name to send as SNI and to verify the server's certificate against. Default: the dialled host. */
   readonly serverName?: string;
   /** Clients: false skips all verification of the server. Default true. */
   readonly verifyServer?: boolean;
-  /** Clients: a server's certificate failed the `PeerRules`. */
+  /** Clients: called when a server's certificate fails the `PeerRules`. */
   readonly serverRejected?: (remote: string, error: Error) => void;
-  /** How long a peer may take from the connection to the end of the handshake. Default 10 s. */
+  /** Timeout from the TCP connection to the end of the handshake. Default: 10 s. */
   readonly handshakeTimeoutMs?: number;
   /** Listeners: accept only clients with a certificate that chains to `ca`. */
   readonly requireClientCert?: boolean;
   /**
-   * Listeners: a last check of an accepted certificate (DER) and the IP address it came from. Resolves to why the client is
-   * rejected, or null; counts as part of the handshake.
+   * Listeners: a final check of a verified certificate (DER) against the client's IP address. Resolves to the reason
+   * for rejecting the client, or null. Counts as part of the handshake.
    */
   readonly checkAddress?: (certificate: Uint8Array, address: string) => Promise<string | null>;
   /** Listeners: pending handshakes per TCP port; beyond that, older ones are evicted. Default 1,000. */
   readonly maxHandshakes?: number;
-  /** Listeners: a pending handshake was closed to make room for a new connection. */
+  /** Listeners: called when a pending handshake is closed because `maxHandshakes` was reached. */
   readonly handshakeEvicted?: (remote: string, limit: number) => void;
-  /** Listeners: a connection ended before it was a stream. `remote` is "" when the peer had left already. */
+  /** Listeners: called when a handshake fails. `remote` is "" if the peer had already disconnected. */
   readonly handshakeFailed?: (remote: string, error: Error) => void;
 }
 
@@ -62,7 +62,7 @@ const VERSION_MIN = "TLSv1.2";
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 const HANDSHAKES_MAX = 1_000;
 
-/** An address at which connections may also come without TLS: their first byte tells. */
+/** With `alsoPlain`, the listener also accepts plaintext connections, detected by their first byte. */
 export type TlsAddress = StreamAddress & { readonly alsoPlain?: boolean };
 
 export interface TlsNetwork extends StreamNetwork {
@@ -73,26 +73,27 @@ export interface TlsNetwork extends StreamNetwork {
 type Check = (certificate: tls.DetailedPeerCertificate) => string | null;
 
 interface Listening extends TlsOptions {
-  /** Gives the server the current secrets. */
+  /** Installs the current secrets in the server. */
   readonly renew: () => void;
   readonly check: Check;
 }
 
 const DIALLING = { ALPNProtocols: ["h2"], highWaterMark: HIGH_WATER_MARK_BYTES };
 
-/** What a TLS connection begins with (RFC 8446, section 5.1), and neither HTTP nor anything else that is text. */
+/** The first byte of a TLS connection (RFC 8446, section 5.1). No text protocol starts with it. */
 const HANDSHAKE_RECORD = 22;
 
 /**
- * TLS over TCP, for servers and clients of HTTP/2. A listener agrees to "h2" and "http/1.1" (ALPN, RFC 7301), serves clients that
- * name no protocol and refuses those that name only others; what is spoken is told by the first bytes, not by that agreement. It
- * hands out a stream when its handshake is done. A dialled stream is `connected` when the server has proved who it is, and
- * reports a failed handshake by `closed(error)`. Throws when a key or certificate is malformed, or `ca` holds no certificate.
+ * TLS over TCP for HTTP/2 servers and clients. A listener negotiates "h2" or "http/1.1" (ALPN, RFC 7301), serves
+ * clients that offer no protocol and rejects those that offer only others; the protocol is later detected from the
+ * first bytes, not from ALPN. It yields a stream after the handshake. A dialled stream is `connected` once the server
+ * is verified, and reports a failed handshake through `closed(error)`. Throws if a key or certificate is malformed, or
+ * `ca` holds no certificate.
  */
 export function tlsStreams(options: TlsOptions): TlsNetwork {
   /** Shared by all dialled connections: parsing the CA bundle for each would cost more than the handshake. */
   let context: tls.SecureContext;
-  /** Only the revocation check needs them. */
+  /** The parsed CA bundle, needed only for the revocation check. */
   let anchors: readonly X509Certificate[] = [];
   const renew = renewal(options, (secrets) => {
     context = tls.createSecureContext(contextOptions(options, secrets));
@@ -107,7 +108,7 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
       const { key, cert, ca } = options.secrets?.() ?? options;
       assert(key !== undefined && cert !== undefined, "a TLS listener has a key and a certificate");
       const requestCert = options.requireClientCert ?? false;
-      assert(!requestCert || ca !== undefined, "client certificates are held against an authority of ours");
+      assert(!requestCert || ca !== undefined, "client authentication needs a CA bundle");
       const server = tls.createServer({
         requestCert,
         rejectUnauthorized: requestCert,
@@ -121,7 +122,7 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
     connect(address) {
       renew();
       const remote = `${address.host}:${address.port}`;
-      // An address is no name to announce; the certificate is held against it all the same.
+      // SNI must not be an IP address. The certificate is still verified against it.
       const announced = net.isIP(address.host) === 0 ? address.host : "";
       const socket = tls.connect({
         ...dialledOf(address),
@@ -139,13 +140,16 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
         },
         ...DIALLING,
       });
-      whenDialled(socket, options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS);
+      configureDialled(socket, options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS);
       return new SocketStream(socket, remote, "secureConnect");
     },
   };
 }
 
-/** Node's options for a secure context, also for its HTTPS client. Throws when `ca` holds no certificate, or a malformed one. */
+/**
+ * Node's options for a secure context, also for its HTTPS client. Throws when `ca` holds no certificate, or a malformed
+ * one.
+ */
 export function contextOptions(options: TlsOptions, { key, cert, ca }: TlsSecrets = options): tls.SecureContextOptions {
   const { minVersion = VERSION_MIN, maxVersion, ciphers = [] } = options;
   return {
@@ -163,34 +167,36 @@ function setContext(server: tls.Server, options: TlsOptions, secrets: TlsSecrets
     ...contextOptions(options, secrets),
     honorCipherOrder: true,
     sessionIdContext: "faultline",
-    // A resumed session skips chain verification, so it would outlive the certificate's expiry. Without tickets nothing is
-    // resumed: Node keeps no session cache.
+    // A resumed session skips chain verification, so it would outlive the certificate's expiry. Without tickets nothing
+    // is resumed: Node keeps no session cache.
     secureOptions: options.requireClientCert ? constants.SSL_OP_NO_TICKET : 0,
   };
   server.setSecureContext(context);
-  // `setSecureContext` drops `allowPartialTrustChain` (Node 20 to 26), and a server has no public way to take a ready context.
-  // Should this field go away, the context above remains, which is stricter: it needs the root CA.
+  // `setSecureContext` drops `allowPartialTrustChain` (Node 20 to 26), and a server has no public way to take a ready
+  // context. Should this field go away, the context above remains, which is stricter: it needs the root CA.
   Object.assign(server, { _sharedCreds: tls.createSecureContext(context) });
 }
 
-/** Calls `take` with the secrets now, and returns a function that calls it again if they have changed. */
-function renewal(options: TlsOptions, take: (secrets: TlsSecrets) => void): () => void {
-  let taken: TlsSecrets | null = null;
+/** Calls `install` with the secrets now, and returns a function that calls it again if they have changed. */
+function renewal(options: TlsOptions, install: (secrets: TlsSecrets) => void): () => void {
+  let installed: TlsSecrets | null = null;
   const renew = (): void => {
     const found = options.secrets?.() ?? options;
-    if (found !== taken) take(found);
-    taken = found;
+    if (found !== installed) install(found);
+    installed = found;
   };
   renew();
   return renew;
 }
 
 /** A connection's remote host, and a key that is the same for its TCP socket and for the TLS socket around it. */
-function placeOf(socket: net.Socket): readonly [host: string, key: string] {
+function connectionKey(socket: net.Socket): readonly [host: string, key: string] {
   return [socket.remoteAddress ?? "", `${socket.remotePort} ${socket.localAddress}`];
 }
 
-/** `server` never listens itself: it gets its connections from a TCP port, as `nodeStreams` has it. Handshakes belong to the listener. */
+/**
+ * `server` does not listen itself: it is fed connections from a plain listener, which tracks the pending handshakes.
+ */
 async function listen(
   server: tls.Server,
   address: TlsAddress,
@@ -198,14 +204,14 @@ async function listen(
   options: Listening,
 ): Promise<StreamListener> {
   const { maxHandshakes = HANDSHAKES_MAX, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
-  /** Connections of a Unix socket have no address to be told apart by; only the timeout bounds them. */
+  /** TCP only: Unix socket connections have no address to group by, so only the handshake timeout bounds them. */
   const pending = new PendingHandshakes<net.Socket>(maxHandshakes);
   server.on("secureConnection", (socket) => {
-    const [remote, place] = [remoteOf(socket), placeOf(socket)];
+    const [remote, key] = [remoteOf(socket), connectionKey(socket)];
     // Until a stream owns the socket, an error on it must not be an uncaught exception.
     socket.on("error", () => {});
     void authenticate(socket, options).then(([reason, commonName]) => {
-      pending.delete(...place);
+      pending.delete(...key);
       if (reason === null) accept(new SocketStream(socket, remote, "secureConnect", commonName));
       else {
         options.handshakeFailed?.(remote, new Error(reason));
@@ -218,10 +224,10 @@ async function listen(
     socket.destroy();
   });
   const track = (socket: net.Socket): void => {
-    const place = placeOf(socket);
-    const evicted = pending.add(...place, socket);
+    const key = connectionKey(socket);
+    const evicted = pending.add(...key, socket);
     socket.once("close", () => {
-      if (pending.get(...place) === socket) pending.delete(...place);
+      if (pending.get(...key) === socket) pending.delete(...key);
     });
     if (evicted === null) return;
     options.handshakeEvicted?.(remoteOf(evicted), maxHandshakes);
@@ -234,9 +240,9 @@ async function listen(
   const port = await listenSockets(address, (socket) => {
     if (address.path === undefined) track(socket);
     if (!address.alsoPlain) return begin(socket);
-    whenSpoken(socket, handshakeTimeoutMs, (first) => {
+    peekFirstByte(socket, handshakeTimeoutMs, (first) => {
       if (first === HANDSHAKE_RECORD) return begin(socket);
-      pending.delete(...placeOf(socket));
+      pending.delete(...connectionKey(socket));
       accept(new SocketStream(socket, remoteOf(socket), "connect"));
     });
   });
@@ -258,7 +264,7 @@ async function authenticate(
   const certificate = socket.getPeerCertificate(true);
   if (certificate?.raw === undefined) return ["the client presented no certificate"];
   const reason = options.check(certificate);
-  // As in etcd, a certificate without a common name still counts as a login, of no user.
+  // As in etcd, a certificate without a common name still authenticates, with an empty user name.
   const commonName = commonNameOf(certificate) ?? "";
   const { checkAddress, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
   if (reason !== null || checkAddress === undefined || socket.remoteAddress === undefined) return [reason, commonName];
@@ -272,25 +278,27 @@ async function authenticate(
   return [mismatch ?? (socket.destroyed ? "the connection was closed during the handshake" : null), commonName];
 }
 
-/** `told` gets the first byte, which is still to be read, as is all that follows. Who says nothing in time is cut off. */
-function whenSpoken(socket: net.Socket, timeoutMs: number, told: (first: number) => void): void {
+/**
+ * Passes the first byte to `onByte` without consuming it. Destroys the socket if nothing arrives within `timeoutMs`.
+ */
+function peekFirstByte(socket: net.Socket, timeoutMs: number, onByte: (first: number) => void): void {
   const timer = setTimeout(() => socket.destroy(), timeoutMs);
   socket.on("error", () => {}).once("close", () => clearTimeout(timer));
   socket.once("data", (bytes) => {
     clearTimeout(timer);
     socket.pause();
     socket.unshift(bytes);
-    told(bytes[0] as number);
+    onByte(bytes[0] as number);
     if (bytes[0] !== HANDSHAKE_RECORD) socket.resume();
   });
 }
 
-/** What TCP's dialling does by options, and the limit that Node sets to handshakes of servers only. */
-function whenDialled(socket: tls.TLSSocket, timeoutMs: number): void {
+/** Sets the TCP options that `tls.connect` does not take, and a handshake timeout, which Node has only for servers. */
+function configureDialled(socket: tls.TLSSocket, timeoutMs: number): void {
   socket.once("connect", () => {
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
-    const timer = setTimeout(() => socket.destroy(new Error("the TLS handshake took too long")), timeoutMs);
+    const timer = setTimeout(() => socket.destroy(new Error("the TLS handshake timed out")), timeoutMs);
     socket.once("secureConnect", () => clearTimeout(timer));
     socket.once("close", () => clearTimeout(timer));
   });

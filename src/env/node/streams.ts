@@ -1,3 +1,4 @@
+/** The real `StreamNetwork`, over plain TCP and Unix sockets. */
 import net from "node:net";
 import type { StreamNetwork } from "../streams.ts";
 import {
@@ -16,7 +17,7 @@ const DIALLING = {
   writableHighWaterMark: HIGH_WATER_MARK_BYTES,
 };
 
-/** TCP with Nagle's delay off. `remote` is "host:port" of the other end. */
+/** TCP_NODELAY is set on every connection. A stream's `remote` is the peer's "host:port". */
 export const nodeStreams: StreamNetwork = {
   listen(address, accept) {
     return listenSockets(address, (socket) => accept(new SocketStream(socket, remoteOf(socket), "connect")));

@@ -1,19 +1,20 @@
+/** Reads user-supplied input: a file, a pipe or standard input, plain or gzipped. */
 import { createReadStream } from "node:fs";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { readText, TextError } from "../../base/text.ts";
 
-/** What people write for standard input in the place of a file. */
+/** The file name that stands for standard input. */
 export const STANDARD_INPUT = "-";
 
-/** The file in messages. */
+/** The name to use for `file` in messages. */
 export function shownName(file: string): string {
   return file === STANDARD_INPUT ? "standard input" : file;
 }
 
 /**
- * The bytes of a file that a person names, unpacked when they are gzip's, whatever the name. Each byte is read once, so that pipes will do.
- * Throws the system's errors, and those of zlib, whose codes begin with "Z_". Ending the loop early closes the file.
+ * Streams a file's bytes, decompressing gzip (detected by content, not by name). Reads each byte once, so pipes work.
+ * Throws system errors and zlib errors (codes starting with "Z_"). Leaving the loop early closes the file.
  */
 export async function* readBytes(file: string): AsyncGenerator<Uint8Array> {
   const source = file === STANDARD_INPUT ? process.stdin : createReadStream(file);
@@ -25,23 +26,23 @@ export async function* readBytes(file: string): AsyncGenerator<Uint8Array> {
       if (piece.done === true) break;
       head = Buffer.concat([head, piece.value]);
     }
-    const all = behind(head, pieces);
+    const all = prepend(head, pieces);
     if (head[0] !== 0x1f || head[1] !== 0x8b) return yield* all;
-    // Errors reach whoever reads the last stream.
+    // The callback can ignore errors: `pipeline` also delivers them to the reader of the last stream.
     yield* pipeline(Readable.from(all), createGunzip(), () => undefined);
   } finally {
     source.destroy();
   }
 }
 
-async function* behind(head: Uint8Array, pieces: AsyncIterator<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* prepend(head: Uint8Array, pieces: AsyncIterator<Uint8Array>): AsyncGenerator<Uint8Array> {
   if (head.length > 0) yield head;
   for (let piece = await pieces.next(); piece.done !== true; piece = await pieces.next()) yield piece.value;
 }
 
 /**
- * The text of a whole file, or of standard input ("-"), in any form that `readBytes` and `readText` know. More than `bytesMax` is
- * refused as soon as it has come. Throws `TextError`, whose message names the file and the line, and the system's errors.
+ * Reads a whole file or standard input ("-") as text; see `readBytes` and `readText`. Stops as soon as the content
+ * exceeds `bytesMax`. Throws system errors, and `TextError` with the file and line in its message.
  */
 export async function readTextFile(file: string, bytesMax: number): Promise<string> {
   const name = shownName(file);

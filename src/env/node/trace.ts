@@ -1,17 +1,19 @@
+/** The real `Trace`: JSON log lines in etcd's format, written with pino. */
 import { openSync } from "node:fs";
 import { type DestinationStream, pino } from "pino";
 import type { Trace, TraceFields } from "../trace.ts";
 import { nodeClock } from "./clock.ts";
 import { RotatingFile, type RotationRules } from "./rotating-file.ts";
 
-/** Lines that wait until they can be written; more are lost. */
+/** Buffer limit for lines that cannot be written yet; further lines are dropped. */
 const UNWRITTEN_MAX_BYTES = 1024 ** 2;
 
 export type TraceLevel = "debug" | "info" | "warn" | "error" | "fatal";
 
 /**
- * One JSON line for each event, with etcd's keys: level, ts, caller, msg, and the event's own. Written at once, so that the last words of a
- * process that ends are there. `outputs`: "stderr", "stdout", or files to append to, which `rotation` keeps short. Throws when one cannot be opened.
+ * Writes one JSON line per event, with etcd's keys (level, ts, caller, msg) and the event's fields. Writes are
+ * synchronous, so a crashing process still logs its last lines. `outputs` are "stderr", "stdout" or files to append to,
+ * rotated according to `rotation`. Throws if one cannot be opened.
  */
 export function nodeTrace(level: TraceLevel, outputs: readonly string[], rotation: RotationRules | null = null): Trace {
   const streams = outputs.map((output) => ({ level, stream: openOutput(output, rotation) }));
@@ -34,14 +36,14 @@ export function nodeTrace(level: TraceLevel, outputs: readonly string[], rotatio
   return { debug: writer("debug"), info: writer("info"), warn: writer("warn"), error: writer("error") };
 }
 
-/** Who called `logging`, as Go's loggers write it: folder/file:line, of the file that runs. */
+/** The call site of `logging` as folder/file:line, like Go's loggers. Refers to the compiled file. */
 function callerOf(logging: (message: string) => void): string {
   const { prepareStackTrace, stackTraceLimit } = Error;
   const holder: { stack?: unknown } = {};
   Error.stackTraceLimit = 1;
   Error.prepareStackTrace = (_, sites) => `${sites[0]?.getFileName()}:${sites[0]?.getLineNumber()}`;
   Error.captureStackTrace(holder, logging);
-  // It is made when it is asked for.
+  // V8 formats the stack lazily, so read it before restoring `prepareStackTrace`.
   const place = String(holder.stack);
   Object.assign(Error, { prepareStackTrace, stackTraceLimit });
   return place.split("/").slice(-2).join("/");
@@ -53,7 +55,7 @@ function openOutput(output: string, rotation: RotationRules | null): Destination
     return new RotatingFile(output, rotation, () => nodeClock.wallMs());
   const dest = descriptor ?? openSync(output, "a", 0o600);
   const stream = pino.destination({ dest, sync: true, maxLength: UNWRITTEN_MAX_BYTES });
-  // A log that cannot be written, as on a full disk, is no reason to end: the next line tries again.
+  // A write error, such as a full disk, must not crash the process. The next line tries again.
   stream.on("error", () => {});
   return stream;
 }

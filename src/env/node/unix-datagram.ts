@@ -1,20 +1,20 @@
-/** One datagram to a Unix socket. Node has none of these, so the C library is asked. */
+/** Sends a datagram to a Unix socket through libc, because Node has no Unix datagram sockets. */
 import { constants } from "node:os";
 import { assert } from "../../base/assert.ts";
 
-/** Of Linux, on every processor that Node runs on there. */
+/** Linux values, the same on every architecture that Node supports. */
 const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
 const SOCK_CLOEXEC = 0o2000000;
-/** Of sockaddr_un, behind the family. */
+/** Size of `sun_path` in `sockaddr_un`. */
 const PATH_MAX_BYTES = 108;
 
 /**
- * `path` as `NOTIFY_SOCKET` has it: a file, or a name behind "@" that is in no file system (unix(7), abstract). Waits until the
- * receiver has room. Rejects when koffi is not installed, or with the system's reason.
+ * `path` has the syntax of `NOTIFY_SOCKET`: a file, or "@" and an abstract name (see unix(7)). Blocks while the
+ * receiver's queue is full. Rejects if koffi is not installed, or with the errno name.
  */
 export async function sendUnixDatagram(path: string, text: string): Promise<void> {
-  assert(process.platform === "linux", "the numbers above are Linux's");
+  assert(process.platform === "linux", "Unix datagrams are implemented for Linux only");
   const { default: koffi } = await import("koffi");
   const libc = koffi.load(null);
   const socket = libc.func("int socket(int domain, int type, int protocol)");
@@ -38,7 +38,7 @@ export async function sendUnixDatagram(path: string, text: string): Promise<void
 
 function addressOf(path: string): Buffer {
   const name = Buffer.from(path.replace(/^@/, "\0"));
-  if (name.length >= PATH_MAX_BYTES) throw new Error(`${path}: longer than a socket's path can be`);
-  // In the processor's own order of bytes.
+  if (name.length >= PATH_MAX_BYTES) throw new Error(`${path}: path too long for a Unix socket`);
+  // `sun_family` is in host byte order.
   return Buffer.concat([new Uint8Array(new Uint16Array([AF_UNIX]).buffer), name]);
 }

@@ -256,7 +256,7 @@ test("what does not go together is one line and exit code 64, before anything is
     [place.plan, "127.0.0.1:1", { cacert: "x.pem" }, /^--cacert is for https endpoints/],
     [place.plan, "https://127.0.0.1:1", { cert: "x.pem" }, /^--cert and --key belong together/],
     [place.plan, "https://127.0.0.1:1", { cacert: "nowhere.pem" }, /^--cacert nowhere\.pem: ENOENT/],
-    [place.plan, "https://127.0.0.1:1", { cacert: place.plan }, /^--cacert .*: nothing in it is in PEM$/],
+    [place.plan, "https://127.0.0.1:1", { cacert: place.plan }, /^--cacert .*: no PEM data found$/],
     [
       place.plan,
       "https://127.0.0.1:1",

@@ -1,3 +1,4 @@
+/** Rotation, pruning and compression of log files. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +16,7 @@ function openIn(
   rules: Partial<RotationRules>,
 ): { folder: string; write: (text: string, atMs: number) => void } {
   const folder = mkdtempSync(join(tmpdir(), "faultline-rotation-"));
-  writeFileSync(join(folder, "etcd-notes.log"), "somebody else's");
+  writeFileSync(join(folder, "etcd-notes.log"), "an unrelated file");
   writeFileSync(join(folder, "etcd.log"), "before\n");
   let nowMs = 0;
   const file = new RotatingFile(join(folder, "etcd.log"), { ...RULES, ...rules }, () => nowMs);
@@ -30,7 +31,7 @@ function openIn(
   return { folder, write };
 }
 
-test("a full file gets the name of its moment, and no text is torn", (context) => {
+test("a full file is renamed with a timestamp, and no write is split across files", (context) => {
   const { folder, write } = openIn(context, {});
   write("a\n", 0);
   write("longer than the limit\n", DAY_MS);
@@ -45,7 +46,7 @@ test("a full file gets the name of its moment, and no text is torn", (context) =
   assert.equal(readFileSync(join(folder, "etcd.log"), "utf8"), "b\n");
 });
 
-test("what is too old or too many goes, and nothing else", (context) => {
+test("only backups beyond the age or count limit are deleted", (context) => {
   const few = openIn(context, { keptFiles: 1 });
   const young = openIn(context, { keptMs: 1.5 * DAY_MS });
   for (const { folder, write } of [few, young]) {
@@ -57,7 +58,7 @@ test("what is too old or too many goes, and nothing else", (context) => {
   }
 });
 
-test("older files are compressed when that is asked for", async (context) => {
+test("backups are compressed if configured", async (context) => {
   const { folder, write } = openIn(context, { isCompressed: true });
   write("ten bytes\n", DAY_MS);
   await eventually(

@@ -1,3 +1,4 @@
+/** TLS streams over real sockets: verification, client authentication, handshake limits and Unix sockets. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
@@ -19,14 +20,14 @@ after(() => Promise.all(listeners.map((listener) => listener.close())));
 
 interface Served {
   readonly address: StreamAddress;
-  /** Streams handed out so far. */
+  /** Number of streams accepted so far. */
   accepted(): number;
-  /** The first handshake that failed. */
+  /** Resolves with the error of the first failed handshake. */
   readonly failed: Promise<Error>;
   readonly listener: StreamListener;
 }
 
-/** A server that sends back what it gets. */
+/** Starts an echo server. */
 async function serve(options: TlsOptions = SERVER): Promise<Served> {
   let accepted = 0;
   let handshakeFailed = (_remote: string, _error: Error): void => {};
@@ -47,7 +48,7 @@ interface Ended {
   readonly code: string | undefined;
 }
 
-/** Says "hello" and hangs up when it has come back, or hears how the stream ended. */
+/** Sends "hello", closes once it is echoed, and reports how the stream ended. */
 function hello(stream: ByteStream): Promise<Ended> {
   return new Promise((resolve) => {
     let connected = false;
@@ -99,7 +100,7 @@ describe("TLS streams", () => {
     );
   });
 
-  it("agree to h2 and HTTP/1.1, h2 first, and serve who names no protocol", async () => {
+  it("negotiate h2 before HTTP/1.1, and serve clients without ALPN", async () => {
     const { address } = await serve();
     const agreed = (ALPNProtocols: string[] | undefined): Promise<string | false | null> =>
       new Promise((resolve, reject) => {
@@ -117,48 +118,48 @@ describe("TLS streams", () => {
     await assert.rejects(agreed(["spdy/3"]), /no application protocol/);
   });
 
-  it("throw for what is no certificate", () => {
+  it("throw for a malformed certificate or a mismatched key", () => {
     assert.throws(() => tlsStreams({ key: SERVER.key, cert: "nonsense" }));
     assert.throws(() => tlsStreams({ key: CLIENT.key, cert: SERVER.cert }));
   });
 });
 
 describe("a TLS client", () => {
-  it("believes a certificate of its authority, by address and by name", async () => {
+  it("trusts a certificate from its CA, by address and by name", async () => {
     const { address } = await serve();
     assert.deepEqual(await hello(tlsStreams({ ca: CA }).connect(address)), GREETED);
     assert.deepEqual(await hello(tlsStreams({ ca: CA }).connect({ host: "localhost", port: address.port })), GREETED);
     assert.deepEqual(await hello(tlsStreams({ ca: CA, serverName: "localhost" }).connect(address)), GREETED);
   });
 
-  it("refuses one of an authority that it does not know", async () => {
+  it("rejects a certificate from an unknown CA", async () => {
     const { address } = await serve();
     const unknown = await hello(tlsStreams({}).connect(address));
     assert.deepEqual(unknown, { connected: false, text: "", code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE" });
-    const stranger = await serve(STRANGER);
-    const self = await hello(tlsStreams({ ca: CA }).connect(stranger.address));
+    const selfSigned = await serve(STRANGER);
+    const self = await hello(tlsStreams({ ca: CA }).connect(selfSigned.address));
     assert.deepEqual(self, { connected: false, text: "", code: "DEPTH_ZERO_SELF_SIGNED_CERT" });
-    assert.equal(stranger.accepted(), 0);
+    assert.equal(selfSigned.accepted(), 0);
   });
 
-  it("refuses one that is made out to somebody else", async () => {
+  it("rejects a certificate for another host", async () => {
     const { address } = await serve();
     const ended = await hello(tlsStreams({ ca: CA, serverName: "elsewhere.test" }).connect(address));
     assert.deepEqual(ended, { connected: false, text: "", code: "ERR_TLS_CERT_ALTNAME_INVALID" });
   });
 
-  it("believes anything when it is told to", async () => {
+  it("accepts any certificate with verifyServer: false", async () => {
     const { address } = await serve(STRANGER);
     assert.deepEqual(await hello(tlsStreams({ verifyServer: false }).connect(address)), GREETED);
   });
 
-  it("hears of a port that nobody listens on", async () => {
+  it("reports ECONNREFUSED for a closed port", async () => {
     const { address, listener } = await serve();
     await listener.close();
     assert.equal((await hello(tlsStreams({ ca: CA }).connect(address))).code, "ECONNREFUSED");
   });
 
-  it("gives up on a server that speaks no TLS, and on one that says nothing", async () => {
+  it("fails against a plaintext server, and times out against a silent one", async () => {
     const plain = await nodeStreams.listen(ANY, (stream) => {
       stream.handle({ data: () => stream.write(Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n")), closed() {} });
     });
@@ -169,15 +170,15 @@ describe("a TLS client", () => {
     assert.match(String(refused.code), /^(EPROTO|ERR_SSL_.*)$/);
     const stream = tlsStreams({ ca: CA, handshakeTimeoutMs: 30 }).connect(mute.address);
     const error = await new Promise<Error | null>((resolve) => stream.handle({ data() {}, closed: resolve }));
-    assert.match(String(error), /handshake took too long/);
+    assert.match(String(error), /handshake timed out/);
   });
 });
 
 describe("a TLS listener", () => {
-  const careful: TlsOptions = { ...SERVER, ca: CA, requireClientCert: true };
+  const mutualTls: TlsOptions = { ...SERVER, ca: CA, requireClientCert: true };
 
-  it("that asks for certificates serves only those of its authority", async () => {
-    const { address, accepted } = await serve(careful);
+  it("that requires client certificates accepts only those from its CA", async () => {
+    const { address, accepted } = await serve(mutualTls);
     assert.deepEqual(await hello(tlsStreams({ ca: CA, ...CLIENT }).connect(address)), GREETED);
     assert.equal(accepted(), 1);
     for (const pair of [{}, STRANGER]) {
@@ -187,12 +188,12 @@ describe("a TLS listener", () => {
     assert.equal(accepted(), 1);
   });
 
-  it("cannot ask for certificates without an authority, or listen without a certificate", () => {
-    assert.throws(() => tlsStreams({ ...SERVER, requireClientCert: true }).listen(ANY, () => {}), /authority/);
+  it("needs a CA bundle for client authentication, and a certificate to listen", () => {
+    assert.throws(() => tlsStreams({ ...SERVER, requireClientCert: true }).listen(ANY, () => {}), /needs a CA bundle/);
     assert.throws(() => tlsStreams({ ca: CA }).listen(ANY, () => {}), /a key and a certificate/);
   });
 
-  it("survives garbage, hang-ups and silence, reports them, and hands out no stream", async () => {
+  it("reports garbage, resets and idle clients as failed handshakes, and keeps serving", async () => {
     const { address, accepted, failed } = await serve();
     const socket = net.connect(address.port, address.host, () => socket.write("GET /health HTTP/1.1\r\n\r\n"));
     await new Promise((resolve) => socket.on("close", resolve).on("error", () => {}));
@@ -227,7 +228,7 @@ describe("a TLS listener", () => {
     assert.deepEqual(evicted, [remote]);
   });
 
-  it("ends unfinished handshakes when it closes, and leaves streams to their owners", async () => {
+  it("aborts pending handshakes when it closes, and leaves established streams open", async () => {
     const { address, listener } = await serve();
     const stream = tlsStreams({ ca: CA }).connect(address);
     let received = "";
@@ -254,9 +255,9 @@ describe("a TLS listener", () => {
     assert.equal(received, "firstsecond");
   });
 
-  it("says why a certificate does not count", async () => {
+  it("reports why a client certificate was rejected", async () => {
     const reasonFor = async (pair: object, options: object = {}): Promise<string> => {
-      const { address, accepted, failed } = await serve({ ...careful, ...options });
+      const { address, accepted, failed } = await serve({ ...mutualTls, ...options });
       const { text } = await hello(tlsStreams({ ca: CA, ...pair }).connect(address));
       assert.deepEqual([text, accepted()], ["", 0]);
       return (await failed).message;
@@ -266,19 +267,19 @@ describe("a TLS listener", () => {
     assert.match(await reasonFor(EXPIRED), /failed verification: CERT_HAS_EXPIRED/);
     const serial = new X509Certificate(CLIENT.cert).serialNumber.toLowerCase();
     assert.match(await reasonFor(CLIENT, { revoked: () => new Set([serial]) }), new RegExp(`${serial} was revoked`));
-    assert.match(await reasonFor(CLIENT, { allowedNames: ["somebody else"] }), /none of the allowed names/);
+    assert.match(await reasonFor(CLIENT, { allowedNames: ["another-name"] }), /none of the allowed names/);
   });
 
-  it("leaves clients with an idea of why they are not let in", async () => {
-    const { address } = await serve(careful);
+  it("makes a rejected client fail with a bad certificate error", async () => {
+    const { address } = await serve(mutualTls);
     const stream = tlsStreams({ ca: CA, ...STRANGER }).connect(address);
     const error = await new Promise<Error | null>((resolve) => stream.handle({ data() {}, closed: resolve }));
     assert.match(String(error), /bad certificate/);
   });
 
-  it("takes connections without TLS beside the others, where it is to", async () => {
+  it("accepts plaintext connections too with alsoPlain", async () => {
     const streams: string[] = [];
-    const listener = await tlsStreams({ ...careful, handshakeTimeoutMs: 200 }).listen(
+    const listener = await tlsStreams({ ...mutualTls, handshakeTimeoutMs: 200 }).listen(
       { ...ANY, alsoPlain: true },
       (stream) => {
         streams.push(stream.remote);
@@ -291,12 +292,12 @@ describe("a TLS listener", () => {
     assert.equal(streams.length, 2);
     const mute = net.connect(listener.address.port, listener.address.host);
     await new Promise((resolve) => mute.on("close", resolve).on("error", () => {}));
-    assert.equal(streams.length, 2, "who says nothing is cut off");
+    assert.equal(streams.length, 2, "an idle client is disconnected");
   });
 });
 
 describe("a Unix socket", () => {
-  it("carries either kind, and one that a killed process has left is in nobody's way", async (context) => {
+  it("carries plain and TLS streams, and replaces a stale socket file", async (context) => {
     const folder = mkdtempSync(join(tmpdir(), "faultline-socket-"));
     context.after(() => rmSync(folder, { recursive: true }));
     const address = { host: "", port: 0, path: join(folder, "socket") };

@@ -1,3 +1,4 @@
+/** Plain TCP streams over real sockets. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
@@ -17,7 +18,7 @@ function receive(stream: ByteStream): Promise<{ readonly bytes: Buffer; readonly
 }
 
 describe("TCP streams", () => {
-  it("carry bytes in order both ways and end in order", async () => {
+  it("carry bytes in order both ways and close cleanly", async () => {
     const answer = Buffer.alloc(3_000_000, "answer");
     const listener = await nodeStreams.listen(ANY, (stream) => {
       stream.handle({
@@ -37,7 +38,7 @@ describe("TCP streams", () => {
     await listener.close();
   });
 
-  it("queue what a paused receiver does not take, and say when it has drained", async () => {
+  it("buffer writes while the receiver is paused, and signal when drained", async () => {
     let accepted: ByteStream | null = null;
     let received = 0;
     const listener = await nodeStreams.listen(ANY, (stream) => {

@@ -1,3 +1,4 @@
+/** Reading text from files, pipes and gzip. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -17,7 +18,7 @@ function fileOf(content: string | Uint8Array): string {
   return file;
 }
 
-test("a file is read plain or packed, whatever its name", async () => {
+test("a file is read plain or gzipped, whatever its name", async () => {
   assert.equal(await readTextFile(fileOf("a\n"), 10), "a\n");
   assert.equal(await readTextFile(fileOf(gzipSync("a\n")), 10), "a\n");
   assert.equal(await readTextFile(fileOf(""), 10), "");
@@ -26,7 +27,7 @@ test("a file is read plain or packed, whatever its name", async () => {
   await assert.rejects(readTextFile(fileOf(gzipSync("a".repeat(99)).subarray(0, 15)), 999), { code: "Z_BUF_ERROR" });
 });
 
-test("a pipe is read, too: each byte comes once", {
+test("a named pipe can be read", {
   skip: process.platform === "win32" ? "this system has no named pipes in its file system" : false,
 }, async () => {
   const pipe = join(directory, "pipe");
@@ -38,14 +39,14 @@ test("a pipe is read, too: each byte comes once", {
   assert.equal(text, "a\n");
 });
 
-test("a file past the limit is refused when the limit is reached, also when it is small and packed", async () => {
+test("the size limit applies to the decompressed content", async () => {
   const packed = gzipSync(Buffer.alloc(100_000_000));
   await assert.rejects(readTextFile(fileOf(packed), 1 << 20), {
     message: `${join(directory, "file.txt")}: more than 1024 KiB`,
   });
 });
 
-test("the place of what is no text is named", async () => {
+test("a decoding error names the file and the line", async () => {
   const file = fileOf(Buffer.from("a\nü\n", "latin1"));
   await assert.rejects(
     readTextFile(file, 10),

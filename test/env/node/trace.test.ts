@@ -1,3 +1,4 @@
+/** The JSON logger: its format, and its behaviour on write errors. */
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +16,7 @@ function folderOf(context: TestContext): string {
   return folder;
 }
 
-test("a line names its level, its moment and who wrote it, and quiet levels write none", (context) => {
+test("a line has level, timestamp and caller, and disabled levels write nothing", (context) => {
   const path = join(folderOf(context), "log");
   const trace = nodeTrace("info", [path]);
   trace.debug("quiet");
@@ -26,7 +27,7 @@ test("a line names its level, its moment and who wrote it, and quiet levels writ
   assert.match(caller, /^node\/trace\.test\.js:\d+$/);
 });
 
-test("a log on a full disk ends nobody", { skip: existsSync(FULL) ? false : `there is no ${FULL}` }, (context) => {
+test("logging to a full disk does not throw", { skip: existsSync(FULL) ? false : `there is no ${FULL}` }, (context) => {
   const path = join(folderOf(context), "log");
   symlinkSync(FULL, path);
   for (const rotation of [null, SHORT]) {
@@ -35,7 +36,7 @@ test("a log on a full disk ends nobody", { skip: existsSync(FULL) ? false : `the
   }
 });
 
-test("a log file that somebody moved away is begun anew when it is full", (context) => {
+test("a log file that was moved away is recreated at the next rotation", (context) => {
   const path = join(folderOf(context), "log");
   const trace = nodeTrace("info", [path], SHORT);
   trace.info("first");

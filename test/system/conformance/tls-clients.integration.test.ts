@@ -1,4 +1,6 @@
-/** Every client in this project reaches a member that has an intermediate CA, given only that CA and a bare HOST:PORT. */
+/**
+ * Every client in this project reaches a member that has an intermediate CA, given only that CA and a bare HOST:PORT.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -81,8 +83,8 @@ test("the library, etcdctl-ts, the harness and discovery connect", async (contex
 test("an empty CA file is an error for each of them", async () => {
   assert.throws(() => new EtcdClient({ endpoints: ["127.0.0.1:1"], tls: { ca: "" } }), /no PEM certificate/);
   const { stderr } = await etcdctl("127.0.0.1:1", [...clientFlags("--", "empty"), "get", "k"]);
-  assert.match(stderr, /^Error: .*empty: nothing in it is in PEM/);
-  await assert.rejects(discover("127.0.0.1:1", ...clientFlags("--discovery-", "empty")), /nothing in it is in PEM/);
+  assert.match(stderr, /^Error: .*empty: no PEM data found/);
+  await assert.rejects(discover("127.0.0.1:1", ...clientFlags("--discovery-", "empty")), /no PEM data found/);
 });
 
 test("with `tls` the library's first byte is a TLS handshake, unless the endpoint says http://", async (context) => {
