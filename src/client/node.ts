@@ -1,5 +1,5 @@
 /** `faultline/client`: the client as programs on Node import it. It brings the clock, the streams and the chance that client.ts is handed. */
-import { makePrng } from "../env/node/chance.ts";
+import { makePrng } from "../env/node/random-prng.ts";
 import { nodeClock } from "../env/node/clock.ts";
 import { nodeStreams } from "../env/node/streams.ts";
 import { tlsStreams } from "../env/node/streams-tls.ts";

@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
-import { makePrng } from "../env/node/chance.ts";
+import { makePrng } from "../env/node/random-prng.ts";
 import { nodeClock } from "../env/node/clock.ts";
 import { readClientFiles } from "../env/node/pem.ts";
 import { nodeStreams } from "../env/node/streams.ts";

@@ -4,7 +4,7 @@ import { isIP } from "node:net";
 import { hex } from "../../base/ids.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { withDefaultScheme } from "../../client/endpoints.ts";
-import { makePrng } from "../../env/node/chance.ts";
+import { makePrng } from "../../env/node/random-prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { readClientFiles } from "../../env/node/pem.ts";
 import { nodeStreams } from "../../env/node/streams.ts";

@@ -1,7 +1,7 @@
 /** One server of the cluster: data directory -> log -> member -> listeners, and an orderly end. */
 import { hex } from "../../base/ids.ts";
 import { withMethods } from "../../base/with-methods.ts";
-import { makePrng } from "../../env/node/chance.ts";
+import { makePrng } from "../../env/node/random-prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
