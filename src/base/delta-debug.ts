@@ -4,7 +4,7 @@
  * Returns a small subset of `items` for which `reproduces` still holds. Tries the empty list first, then removes ever
  * smaller chunks, starting with halves. Each returned item was needed at the time its removal was last tried.
  */
-export async function fewest<Item>(
+export async function deltaDebug<Item>(
   items: readonly Item[],
   reproduces: (subset: readonly Item[]) => Promise<boolean>,
 ): Promise<readonly Item[]> {

@@ -31,7 +31,7 @@ export function parseDurationMs(text: string): number | null {
 }
 
 /** The error message for an invalid duration, with a hint on how to fix it. */
-export function durationMistake(text: string): string {
+export function durationError(text: string): string {
   const shown = text.length > 40 ? `${text.slice(0, 40)}...` : text.trim();
   const advice = BARE_NUMBER.test(text) ? `add the unit, ${shown}s or ${shown}ms` : "write 500ms, 1.5s or 1m30s";
   return `"${shown}" is not a duration: ${advice}`;

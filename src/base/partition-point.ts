@@ -4,7 +4,7 @@
  * The index of the first item that fails `predicate`, or `items.length` if none does. All items that satisfy it must
  * come first.
  */
-export function countWhile<Item>(items: ArrayLike<Item>, predicate: (item: Item) => boolean): number {
+export function partitionPoint<Item>(items: ArrayLike<Item>, predicate: (item: Item) => boolean): number {
   let low = 0;
   let high = items.length;
   while (low < high) {

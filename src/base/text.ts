@@ -25,11 +25,11 @@ export class TextError extends Error {
   /** Number of complete lines before the error in the most recent chunk; null if the error concerns the whole file. */
   readonly linesBefore: number | null;
   /** The input ends inside a character, so the file was probably truncated. */
-  readonly cut: boolean;
-  constructor(message: string, linesBefore: number | null, cut = false) {
+  readonly isTruncated: boolean;
+  constructor(message: string, linesBefore: number | null, isTruncated = false) {
     super(message);
     this.linesBefore = linesBefore;
-    this.cut = cut;
+    this.isTruncated = isTruncated;
   }
 }
 

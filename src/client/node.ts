@@ -1,6 +1,7 @@
 /** `faultline/client`: the client as programs on Node import it. It brings the clock, the streams and the chance that client.ts is handed. */
-import { makePrng } from "../env/node/random-prng.ts";
+
 import { nodeClock } from "../env/node/clock.ts";
+import { randomPrng } from "../env/node/random-prng.ts";
 import { nodeStreams } from "../env/node/streams.ts";
 import { tlsStreams } from "../env/node/streams-tls.ts";
 import { EtcdClient as PureClient, type ClientOptions as PureOptions } from "./client.ts";
@@ -23,7 +24,7 @@ export class EtcdClient extends PureClient {
   /** Throws EndpointError, or an Error when `tls` holds a malformed key or certificate, or a `ca` without a certificate. */
   constructor(options: ClientOptions) {
     const { network = nodeStreams, secureNetwork = tlsStreams(options.tls ?? {}), clock = nodeClock } = options;
-    const { prng = makePrng() } = options;
+    const { prng = randomPrng() } = options;
     const endpoints = options.tls
       ? options.endpoints.map((text) => withDefaultScheme(text, "https"))
       : options.endpoints;

@@ -1,6 +1,6 @@
 /** `faultline validate`: checks a plan, or a suite with its plans, without starting anything, and lists its metrics. */
 import type { Command } from "commander";
-import { shownName } from "../env/node/text-files.ts";
+import { displayName } from "../env/node/text-files.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import { type FigureUnit, splitMetricName } from "../harness/model/metric.ts";
 import type { Plan } from "../harness/model/plan.ts";
@@ -61,10 +61,15 @@ export async function validate(argument: string, options: Options): Promise<Vali
   const file = findPlan(argument);
   if (file === null) throw new CommandError(noSuchPlan(argument));
   // A pipe can be read only once.
-  const { text, value } = await readFile(file, (text) => ({ text, value: readPlanText(text, shownName(file)).value }));
+  const { text, value } = await readFile(file, (text) => ({
+    text,
+    value: readPlanText(text, displayName(file)).value,
+  }));
   const keys = typeof value === "object" && value !== null ? Object.keys(value) : [];
   if (Array.isArray(value) || keys.join() === "thresholds")
-    throw new CommandError(`${shownName(file)}: thresholds need their plan: faultline validate PLAN --thresholds FILE`);
+    throw new CommandError(
+      `${displayName(file)}: thresholds need their plan: faultline validate PLAN --thresholds FILE`,
+    );
   const isSuite = !keys.includes("phases") && SUITE_KEYS.some((key) => keys.includes(key));
   return isSuite ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
 }

@@ -3,9 +3,9 @@
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
-import { makePrng } from "../env/node/random-prng.ts";
 import { nodeClock } from "../env/node/clock.ts";
 import { readClientFiles } from "../env/node/pem.ts";
+import { randomPrng } from "../env/node/random-prng.ts";
 import { nodeStreams } from "../env/node/streams.ts";
 import { tlsStreams } from "../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../env/streams.ts";
@@ -21,7 +21,7 @@ export async function runHere(name: string, argv: readonly string[]): Promise<vo
     network: nodeStreams,
     secureNetwork,
     clock: nodeClock,
-    prng: makePrng(),
+    prng: randomPrng(),
     environment: process.env,
     stdin: process.stdin,
     askPassword,

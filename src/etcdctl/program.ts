@@ -1,5 +1,5 @@
 import { Command, CommanderError, Option } from "commander";
-import { durationMistake, parseDurationMs } from "../base/duration.ts";
+import { durationError, parseDurationMs } from "../base/duration.ts";
 import { EndpointError, splitEndpoints } from "../client/endpoints.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import { authGroup } from "./auth.ts";
@@ -207,7 +207,7 @@ function duration(text: string, flag: string): number {
   const ms = parseDurationMs(text);
   if (ms === null || ms === 0)
     throw badArguments(
-      `invalid argument "${text}" for "--${flag}" flag: ${ms === 0 ? "no time at all" : durationMistake(text)}`,
+      `invalid argument "${text}" for "--${flag}" flag: ${ms === 0 ? "no time at all" : durationError(text)}`,
     );
   return ms;
 }

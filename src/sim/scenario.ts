@@ -1,6 +1,6 @@
 /** One seed -> one scenario. Swarm testing: each seed switches a random part of everything off, so that the rest meets more of itself. */
 
-import { chanceOf } from "../base/named-prng.ts";
+import { namedPrng } from "../base/named-prng.ts";
 import { Prng } from "../base/prng.ts";
 import type { Change } from "../etcd/model.ts";
 import {
@@ -96,14 +96,14 @@ export function scenarioOf(seed: number): Scenario {
     snapshotPieces: chance.pick([1, 3, 20]),
     load: loadOf(chance, members),
     faults: faultsOf(chance, kinds, machines),
-    leases: leasesOf(chance, chanceOf(seed, "checkpoints")),
-    history: historyOf(chance, chanceOf(seed, "retention")),
+    leases: leasesOf(chance, namedPrng(seed, "checkpoints")),
+    history: historyOf(chance, namedPrng(seed, "retention")),
     healMs: HEAL_MS,
     liveWithinMs: LIVE_WITHIN_MS,
     endMs: END_MS,
   };
   const faults = scenario.leases === null || !isOn() ? scenario.faults : withStandstill(scenario.faults, chance);
-  return { ...scenario, faults: withLogCuts(faults, chanceOf(seed, "log cuts"), machines) };
+  return { ...scenario, faults: withLogCuts(faults, namedPrng(seed, "log cuts"), machines) };
 }
 
 /** Leases are in danger from a leader that stands still for longer than they last. */

@@ -1,5 +1,5 @@
 /** A failing scenario made shorter as long as it fails in the same way: fewer faults, an earlier end, less of everything else. */
-import { fewest } from "../base/delta-debug.ts";
+import { deltaDebug } from "../base/delta-debug.ts";
 import { applyEdit, EDIT_WORDS, type Edit, NO_EDIT } from "./edit.ts";
 import type { FailureKind, Scenario, SeedResult } from "./model.ts";
 
@@ -87,6 +87,6 @@ class Shrinker {
 
   async #fewerFaults(): Promise<void> {
     const kept = this.#edit.faults ?? this.#scenario.faults.map(({ number }) => number);
-    await fewest(kept, (faults) => this.#try({ ...this.#edit, faults }));
+    await deltaDebug(kept, (faults) => this.#try({ ...this.#edit, faults }));
   }
 }

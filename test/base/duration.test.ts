@@ -1,7 +1,7 @@
 /** The duration parser and its error messages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { durationMistake, parseDurationMs } from "../../src/base/duration.ts";
+import { durationError, parseDurationMs } from "../../src/base/duration.ts";
 
 test("parses Go-style durations, with or without spaces", () => {
   const given: Record<string, number | null> = {
@@ -35,8 +35,8 @@ test("parses Go-style durations, with or without spaces", () => {
 });
 
 test("the error for an invalid duration suggests a fix", () => {
-  assert.equal(durationMistake("5"), '"5" is not a duration: add the unit, 5s or 5ms');
-  assert.equal(durationMistake("5 min"), '"5 min" is not a duration: write 500ms, 1.5s or 1m30s');
+  assert.equal(durationError("5"), '"5" is not a duration: add the unit, 5s or 5ms');
+  assert.equal(durationError("5 min"), '"5 min" is not a duration: write 500ms, 1.5s or 1m30s');
 });
 
 test("long input is parsed without catastrophic backtracking", () => {

@@ -1,13 +1,13 @@
 /** `ProgressDeadline` waits for slow progress but not for a stall. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Patience } from "../../src/base/progress-deadline.ts";
+import { ProgressDeadline } from "../../src/base/progress-deadline.ts";
 
 /** The second at which the deadline expires, given the progress counter at each second. */
 function endOf(reached: (second: number) => number): number {
-  const deadline = new Patience({ startMs: 0, idleMs: 20_000, mostMs: 120_000 });
+  const deadline = new ProgressDeadline({ startMs: 0, idleMs: 20_000, maxMs: 120_000 });
   let second = 0;
-  while (!deadline.isOver(second * 1000)) deadline.sees(reached(second), ++second * 1000);
+  while (!deadline.isExpired(second * 1000)) deadline.observe(reached(second), ++second * 1000);
   return second;
 }
 

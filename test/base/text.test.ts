@@ -59,7 +59,7 @@ test("archives and unsupported encodings are identified in the error", () => {
 });
 
 test("a file truncated inside a character is reported as truncated, not as a legacy code page", () => {
-  assert.equal(decodeError(bytes("name: grü").subarray(0, -1)).cut, true);
-  assert.equal(decodeError(bytes("\ufeffa𝟟", "utf16le").subarray(0, -2)).cut, true);
-  assert.equal(decodeError(bytes("grün", "latin1")).cut, false);
+  assert.equal(decodeError(bytes("name: grü").subarray(0, -1)).isTruncated, true);
+  assert.equal(decodeError(bytes("\ufeffa𝟟", "utf16le").subarray(0, -2)).isTruncated, true);
+  assert.equal(decodeError(bytes("grün", "latin1")).isTruncated, false);
 });

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from "commander";
-import { durationMistake, parseDurationMs } from "../../base/duration.ts";
+import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { MEMBERS_MAX, RATE_MAX } from "../../harness/model/plan.ts";
 import type { Scale } from "../../harness/plan/scale.ts";
 
@@ -51,7 +51,7 @@ function readRate(text: string): number {
 
 function checkDuration(text: string): string {
   const ms = parseDurationMs(text);
-  if (ms === null) throw new InvalidArgumentError(`${durationMistake(text)}.`);
+  if (ms === null) throw new InvalidArgumentError(`${durationError(text)}.`);
   if (ms < DURATION_MIN_MS || ms > DURATION_MAX_MS) throw new InvalidArgumentError("a run's load lasts 1s to 24h.");
   return text;
 }

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { InvalidArgumentError, Option } from "commander";
-import { durationMistake, parseDurationMs } from "../../base/duration.ts";
+import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { parseTarget, targetMistake } from "../../harness/plan/target.ts";
 
 /** Readers of options that several commands have. Each throws `InvalidArgumentError`. */
@@ -42,7 +42,7 @@ export function drawSeed(): number {
 /** Milliseconds. `limits` is said of a time outside of them: "a night takes 10s to 168h". */
 export function parseTime(text: string, leastMs: number, mostMs: number, limits: string): number {
   const ms = parseDurationMs(text);
-  if (ms === null) throw new InvalidArgumentError(`${durationMistake(text)}.`);
+  if (ms === null) throw new InvalidArgumentError(`${durationError(text)}.`);
   if (ms < leastMs || ms > mostMs) throw new InvalidArgumentError(`${limits}.`);
   return ms;
 }

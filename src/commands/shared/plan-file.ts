@@ -3,7 +3,7 @@ import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { TextError } from "../../base/text.ts";
-import { readTextFile, STANDARD_INPUT, shownName } from "../../env/node/text-files.ts";
+import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { CHECK_KINDS } from "../../harness/checks/catalogue.ts";
 import { FAULT_KINDS } from "../../harness/faults/catalogue.ts";
 import { RUN_FILES } from "../../harness/history/run-files.ts";
@@ -52,15 +52,15 @@ export async function loadPlan(argument: string, overrides: PlanOverrides, text?
   const proxy = overrides.proxy ?? plan.proxy;
   const limited = Object.values(plan.resources).some((limit) => limit !== null);
   if (limited && runtime === "process" && target.kind !== "endpoints")
-    throw new CommandError(`${shownName(file)}: resources are limits of containers: run it with --runtime docker`);
+    throw new CommandError(`${displayName(file)}: resources are limits of containers: run it with --runtime docker`);
   const faults =
-    overrides.upgradeTo === undefined ? plan.faults : leadingTo(overrides.upgradeTo, plan, shownName(file));
+    overrides.upgradeTo === undefined ? plan.faults : leadingTo(overrides.upgradeTo, plan, displayName(file));
   const other = { ...plan, faults, target, runtime, proxy, members, seed: overrides.seed ?? plan.seed };
-  const asked = overrides.scale === undefined ? other : withScale(other, overrides.scale, shownName(file));
+  const asked = overrides.scale === undefined ? other : withScale(other, overrides.scale, displayName(file));
   const judged = withThresholds(asked, overrides.thresholds ?? [], "--threshold");
   const { thresholdFile } = overrides;
   if (thresholdFile === undefined) return judged;
-  return withThresholds(judged, await readThresholdFile(thresholdFile), shownName(thresholdFile));
+  return withThresholds(judged, await readThresholdFile(thresholdFile), displayName(thresholdFile));
 }
 
 function leadingTo(to: string, { faults }: Plan, file: string): Plan["faults"] {
@@ -86,7 +86,7 @@ function withScale(plan: Plan, scale: Scale, file: string): Plan {
 
 /** A list of them, or a map with such a list under `thresholds`, as plans have it. Rejects with `CommandError`. */
 export async function readThresholdFile(file: string): Promise<readonly string[]> {
-  const written = await readFile(file, (text) => readPlanText(text, shownName(file), "list of thresholds"));
+  const written = await readFile(file, (text) => readPlanText(text, displayName(file), "list of thresholds"));
   const { thresholds = written.value } = (written.value ?? {}) as { readonly thresholds?: unknown };
   const misspelt = Object.keys(thresholds ?? {}).find((key) => nearest(key, ["thresholds"]) !== null);
   if (misspelt !== undefined)
@@ -94,7 +94,7 @@ export async function readThresholdFile(file: string): Promise<readonly string[]
       written.refusal([{ path: [misspelt], message: "unknown setting; did you mean thresholds?" }]).message,
     );
   if (!Array.isArray(thresholds) || !thresholds.every((one) => typeof one === "string"))
-    throw new CommandError(`${shownName(file)}: a list is wanted, with lines such as "- put.steady.p99 < 50ms"`);
+    throw new CommandError(`${displayName(file)}: a list is wanted, with lines such as "- put.steady.p99 < 50ms"`);
   return thresholds;
 }
 
@@ -115,7 +115,7 @@ export function findPlan(argument: string): string | null {
 }
 
 function readPlanFile(file: string, known?: string): Promise<Plan> {
-  return readFile(file, (text) => parsePlan(text, shownName(file), () => randomInt(SEED_BOUND), PLAN_KINDS), known);
+  return readFile(file, (text) => parsePlan(text, displayName(file), () => randomInt(SEED_BOUND), PLAN_KINDS), known);
 }
 
 /** Hands a file's text, or the `known` one, to `read`. What is wrong with the file, or with its text, is a `CommandError`. */
@@ -130,6 +130,6 @@ export async function readFile<Read>(
     if (error instanceof PlanError || error instanceof TextError) throw new CommandError(error.message);
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;
-    throw new CommandError(`${shownName(file)} cannot be read: ${message}`);
+    throw new CommandError(`${displayName(file)} cannot be read: ${message}`);
   }
 }

@@ -1,6 +1,6 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { STANDARD_INPUT, shownName } from "../../env/node/text-files.ts";
+import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import type { Plan } from "../../harness/model/plan.ts";
 import { parseTarget } from "../../harness/plan/target.ts";
 import { type PlanFinder, type PlanWanted, parseSuite } from "../../harness/series/suite/parse.ts";
@@ -31,14 +31,14 @@ export async function loadSuite(argument: string, asked: SuiteAsked, known?: str
   const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file));
   const parsed = await readFile(
     file,
-    (text) => parseSuite(text, shownName(file), find, { targets: target, against }),
+    (text) => parseSuite(text, displayName(file), find, { targets: target, against }),
     known,
   );
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label };
   if (thresholds === undefined) return suite;
   const judged = withThresholds(suite, await readThresholdFile(thresholds));
   if (judged.mistakes.length === 0) return judged.suite;
-  throw new CommandError(judged.mistakes.map(({ message }) => `${shownName(thresholds)}: ${message}`).join("\n"));
+  throw new CommandError(judged.mistakes.map(({ message }) => `${displayName(thresholds)}: ${message}`).join("\n"));
 }
 
 function findSuite(argument: string): string | null {

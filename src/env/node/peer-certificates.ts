@@ -66,7 +66,7 @@ function serialsOf(certificate: tls.DetailedPeerCertificate, anchors: readonly X
   for (const [index, link] of chain.entries()) {
     const isIssuer = (issuer: X509Certificate): boolean => link.checkIssued(issuer) && link.verify(issuer.publicKey);
     const reached = anchors.filter((anchor) => anchor.raw.equals(link.raw) || isIssuer(anchor));
-    if (reached.length > 0) return [...chain, ...reached].map(({ serialNumber }) => serialName(serialNumber));
+    if (reached.length > 0) return [...chain, ...reached].map(({ serialNumber }) => normalizeSerial(serialNumber));
     const next = chain[index + 1];
     if (next === undefined || !isIssuer(next)) break;
   }
@@ -74,6 +74,6 @@ function serialsOf(certificate: tls.DetailedPeerCertificate, anchors: readonly X
 }
 
 /** A serial number in lower-case hex without leading zeros. */
-export function serialName(digits: string): string {
+export function normalizeSerial(digits: string): string {
   return digits.toLowerCase().replace(/^(-?)0+(?=.)/, "$1");
 }

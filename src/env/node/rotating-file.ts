@@ -21,9 +21,9 @@ import { createGzip } from "node:zlib";
 export interface RotationRules {
   readonly maxBytes: number;
   /** Maximum age of a backup; null for no limit. */
-  readonly keptMs: number | null;
+  readonly maxAgeMs: number | null;
   /** Maximum number of backups; null for no limit. */
-  readonly keptFiles: number | null;
+  readonly maxBackups: number | null;
   readonly isLocalTime: boolean;
   readonly isCompressed: boolean;
 }
@@ -89,7 +89,7 @@ export class RotatingFile {
 
   /** Deletes the backups that exceed the age or count limit, oldest first. */
   #pruneBackups(): void {
-    const { keptMs, keptFiles } = this.#rules;
+    const { maxAgeMs, maxBackups } = this.#rules;
     const [before = "", after = ""] = basename(this.#nameOf("*")).split("*");
     const folder = dirname(this.#path);
     const stampIn = (name: string): string =>
@@ -103,9 +103,10 @@ export class RotatingFile {
       )
       .sort()
       .reverse();
-    const oldest = keptMs === null ? "" : stampOf(this.#nowMs() - keptMs);
+    const oldest = maxAgeMs === null ? "" : stampOf(this.#nowMs() - maxAgeMs);
     for (const [i, name] of old.entries())
-      if ((keptFiles !== null && i >= keptFiles) || stampIn(name) < oldest) rmSync(join(folder, name), { force: true });
+      if ((maxBackups !== null && i >= maxBackups) || stampIn(name) < oldest)
+        rmSync(join(folder, name), { force: true });
   }
 }
 

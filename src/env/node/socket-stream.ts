@@ -10,7 +10,8 @@ export const KEEP_ALIVE_MS = 15_000;
 const LINGER_MS = 2_000;
 const BACKLOG = 1_024;
 /** In TLS 1.3 a client certificate is rejected only after the handshake, and Node's servers send no alert for it. */
-const CERT_REJECTED_MESSAGE = "remote error: tls: bad certificate (presumably: the server closed the connection right after the handshake)";
+const CERT_REJECTED_MESSAGE =
+  "remote error: tls: bad certificate (presumably: the server closed the connection right after the handshake)";
 
 export class SocketStream implements ByteStream {
   readonly remote: string;
@@ -55,7 +56,9 @@ export class SocketStream implements ByteStream {
     socket.on("error", (error) => {
       this.#error = error;
     });
-    socket.on("close", () => handler.closed(this.#awaitsFirstByte && !this.#closedLocally ? new Error(CERT_REJECTED_MESSAGE) : this.#error));
+    socket.on("close", () =>
+      handler.closed(this.#awaitsFirstByte && !this.#closedLocally ? new Error(CERT_REJECTED_MESSAGE) : this.#error),
+    );
   }
 
   write(bytes: Uint8Array): boolean {
@@ -96,7 +99,7 @@ export function remoteOf(socket: net.Socket): string {
 }
 
 /** The address in the form that `net.connect` and `Server.listen` take. */
-export function dialledOf({ host, port, path }: StreamAddress): { path: string } | { host: string; port: number } {
+export function socketAddress({ host, port, path }: StreamAddress): { path: string } | { host: string; port: number } {
   return path === undefined ? { host, port } : { path };
 }
 
@@ -115,7 +118,7 @@ export async function listenSockets(
   server.on("connection", accept);
   return new Promise((resolve, reject) => {
     server.once("error", reject);
-    server.listen({ ...dialledOf(address), backlog: BACKLOG }, () => {
+    server.listen({ ...socketAddress(address), backlog: BACKLOG }, () => {
       server.off("error", reject);
       // From here on only accept() can fail (EMFILE). That loses one connection, and the listener keeps running.
       server.on("error", () => {});

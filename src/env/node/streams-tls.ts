@@ -8,12 +8,12 @@ import { commonNameOf, handshakeError, type PeerRules, whyRejected } from "./pee
 import { trustOnly } from "./pem.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 import {
-  dialledOf,
   HIGH_WATER_MARK_BYTES,
   KEEP_ALIVE_MS,
   listenSockets,
   remoteOf,
   SocketStream,
+  socketAddress,
 } from "./socket-stream.ts";
 
 /** Key material in PEM. */
@@ -125,7 +125,7 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
       // SNI must not be an IP address. The certificate is still verified against it.
       const announced = net.isIP(address.host) === 0 ? address.host : "";
       const socket = tls.connect({
-        ...dialledOf(address),
+        ...socketAddress(address),
         secureContext: context,
         servername: options.serverName ?? announced,
         rejectUnauthorized: options.verifyServer ?? true,

@@ -2,12 +2,12 @@
 import net from "node:net";
 import type { StreamNetwork } from "../streams.ts";
 import {
-  dialledOf,
   HIGH_WATER_MARK_BYTES,
   KEEP_ALIVE_MS,
   listenSockets,
   remoteOf,
   SocketStream,
+  socketAddress,
 } from "./socket-stream.ts";
 
 const DIALLING = {
@@ -24,7 +24,7 @@ export const nodeStreams: StreamNetwork = {
   },
 
   connect(address) {
-    const socket = net.connect({ ...dialledOf(address), ...DIALLING });
+    const socket = net.connect({ ...socketAddress(address), ...DIALLING });
     return new SocketStream(socket, `${address.host}:${address.port}`, "connect");
   },
 };

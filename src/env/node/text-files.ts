@@ -8,7 +8,7 @@ import { readText, TextError } from "../../base/text.ts";
 export const STANDARD_INPUT = "-";
 
 /** The name to use for `file` in messages. */
-export function shownName(file: string): string {
+export function displayName(file: string): string {
   return file === STANDARD_INPUT ? "standard input" : file;
 }
 
@@ -45,7 +45,7 @@ async function* prepend(head: Uint8Array, pieces: AsyncIterator<Uint8Array>): As
  * exceeds `bytesMax`. Throws system errors, and `TextError` with the file and line in its message.
  */
 export async function readTextFile(file: string, bytesMax: number): Promise<string> {
-  const name = shownName(file);
+  const name = displayName(file);
   const pieces: Uint8Array[] = [];
   let length = 0;
   for await (const piece of readBytes(file)) {
@@ -58,6 +58,6 @@ export async function readTextFile(file: string, bytesMax: number): Promise<stri
   } catch (error) {
     if (!(error instanceof TextError)) throw error;
     const line = error.linesBefore === null ? "" : `:${error.linesBefore + 1}`;
-    throw new TextError(`${name}${line}: ${error.message}`, error.linesBefore, error.cut);
+    throw new TextError(`${name}${line}: ${error.message}`, error.linesBefore, error.isTruncated);
   }
 }

@@ -1,7 +1,7 @@
 /** Reads certificate revocation lists (RFC 5280, section 5.1). */
 import { CodecError } from "../../base/codec.ts";
 import { DerTag, type DerValue, readDer } from "../../base/der.ts";
-import { serialName } from "../../env/node/peer-certificates.ts";
+import { normalizeSerial } from "../../env/node/peer-certificates.ts";
 import { pemBlocks } from "../../env/node/pem.ts";
 
 const { SEQUENCE, INTEGER, BIT_STRING, UTC_TIME, GENERALIZED_TIME } = DerTag;
@@ -9,7 +9,7 @@ const EXTENSIONS_TAG = 0xa0;
 const NOT_A_CRL = "not a certificate revocation list in DER or PEM";
 
 /**
- * The serial numbers in a file of one or more CRLs, in DER or PEM, as `serialName` writes them. As in etcd, neither a list's
+ * The serial numbers in a file of one or more CRLs, in DER or PEM, as `normalizeSerial` writes them. As in etcd, neither a list's
  * expiry nor its signature is checked. Throws unless the whole file is well-formed: a skipped part would admit revoked clients.
  */
 export function revokedSerials(file: Uint8Array): ReadonlySet<string> {
@@ -46,7 +46,7 @@ function serialOf(entry: DerValue): string {
   const isWellFormed = date !== undefined && extensions.length <= 1 && extensions.every(isExtensions);
   if (serial?.tag !== INTEGER || serial.content.length === 0 || !isWellFormed) throw new CodecError(NOT_A_CRL);
   const digits = Buffer.from(serial.content).toString("hex");
-  if ((serial.content[0] as number) < 0x80) return serialName(digits);
+  if ((serial.content[0] as number) < 0x80) return normalizeSerial(digits);
   // Some CAs issue negative serial numbers, which Node writes as a minus sign and the magnitude.
   return `-${(-BigInt.asIntN(serial.content.length * 8, BigInt(`0x${digits}`))).toString(16)}`;
 }

@@ -6,8 +6,8 @@ export interface LogRotation {
   /** A file that would become larger gets another name, and a new one is begun. */
   readonly maxBytes: number;
   /** Null, as the next: older files stay. */
-  readonly keptMs: number | null;
-  readonly keptFiles: number | null;
+  readonly maxAgeMs: number | null;
+  readonly maxBackups: number | null;
   readonly isLocalTime: boolean;
   readonly isCompressed: boolean;
 }
@@ -32,8 +32,8 @@ export function logRotation(values: Values, outputs: readonly string[]): LogRota
   const rules = { ...DEFAULTS, ...parse(values.text("log-rotation-config-json", "{}")) };
   return {
     maxBytes: (rules.maxsize || DEFAULTS.maxsize) * 1024 ** 2,
-    keptMs: rules.maxage * DAY_MS || null,
-    keptFiles: rules.maxbackups || null,
+    maxAgeMs: rules.maxage * DAY_MS || null,
+    maxBackups: rules.maxbackups || null,
     isLocalTime: rules.localtime,
     isCompressed: rules.compress,
   };

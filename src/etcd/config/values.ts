@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.ts";
-import { durationMistake, parseDurationMs } from "../../base/duration.ts";
+import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { bool, ConfigError, type FlagValues } from "./flags.ts";
 import { TABLE } from "./table.ts";
 
@@ -73,7 +73,7 @@ export class Values {
   durationMs(flag: string, otherwise: string): number {
     const text = this.text(flag, otherwise);
     const ms = parseDurationMs(text);
-    if (ms === null) throw new ConfigError(`--${flag}: ${durationMistake(text)}`);
+    if (ms === null) throw new ConfigError(`--${flag}: ${durationError(text)}`);
     return ms;
   }
 }

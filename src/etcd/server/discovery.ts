@@ -4,9 +4,9 @@ import { isIP } from "node:net";
 import { hex } from "../../base/ids.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { withDefaultScheme } from "../../client/endpoints.ts";
-import { makePrng } from "../../env/node/random-prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { readClientFiles } from "../../env/node/pem.ts";
+import { randomPrng } from "../../env/node/random-prng.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import { tlsStreams } from "../../env/node/streams-tls.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -141,7 +141,7 @@ function clientFor(discovery: Of<"etcd">): EtcdClient {
       network: nodeStreams,
       secureNetwork: tlsStreams({ ...readClientFiles(caFile, certFile, keyFile), verifyServer: !isUnchecked }),
       clock: nodeClock,
-      prng: makePrng(),
+      prng: randomPrng(),
       user,
     });
   } catch (error) {

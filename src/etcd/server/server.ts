@@ -1,8 +1,8 @@
 /** One server of the cluster: data directory -> log -> member -> listeners, and an orderly end. */
 import { hex } from "../../base/ids.ts";
 import { withMethods } from "../../base/with-methods.ts";
-import { makePrng } from "../../env/node/random-prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import { randomPrng } from "../../env/node/random-prng.ts";
 import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
@@ -92,7 +92,7 @@ export async function startServer(
     clock: nodeClock,
     transport,
     trace,
-    prng: makePrng(),
+    prng: randomPrng(),
     soon: (turn) => setImmediate(turn),
     failed: (error) => end.failed(error),
     mayServe: async () => {
@@ -207,7 +207,7 @@ function makeTransport(
     network,
     clock: nodeClock,
     trace,
-    prng: makePrng(),
+    prng: randomPrng(),
     answered: (peer, seconds) => durations.peerAnswered(peer, seconds),
   });
 }

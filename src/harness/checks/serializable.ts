@@ -1,4 +1,4 @@
-import { countWhile } from "../../base/partition-point.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
@@ -69,8 +69,8 @@ function makers(facts: StoreFacts): CanHaveMade {
   const known = facts.claims();
   const begun = numbersOf(facts.unknownWrites, (row) => facts.operations.startNs.get(row));
   return (revision, ns) => {
-    const gaps = revision - facts.initialRevision - countWhile(known, (each) => each <= revision);
-    return gaps <= 0 || gaps <= countWhile(begun, (startNs) => startNs <= ns);
+    const gaps = revision - facts.initialRevision - partitionPoint(known, (each) => each <= revision);
+    return gaps <= 0 || gaps <= partitionPoint(begun, (startNs) => startNs <= ns);
   };
 }
 

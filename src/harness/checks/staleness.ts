@@ -1,4 +1,4 @@
-import { countWhile } from "../../base/partition-point.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { StalenessSummary } from "../model/verdict.ts";
@@ -38,7 +38,7 @@ export function staleness(records: Operations | readonly OperationRecord[]): Lag
     const newest = rises.revisions[known - 1] ?? shown;
     if (newest <= shown) continue;
     revisions[i] = newest - shown;
-    behindNs[i] = calledNs - (rises.atNs[countWhile(rises.revisions, (each) => each <= shown)] as number);
+    behindNs[i] = calledNs - (rises.atNs[partitionPoint(rises.revisions, (each) => each <= shown)] as number);
   }
   return { operations, reads, behindNs, revisions };
 }
@@ -49,7 +49,7 @@ export function stalenessIn<Name extends string>(
   windows: readonly StalenessWindow<Name>[],
 ): StalenessSummary<Name>[] {
   const { startNs, member: members, texts } = operations;
-  const before = (ns: number): number => countWhile(reads, (row) => startNs.get(row) < ns);
+  const before = (ns: number): number => partitionPoint(reads, (row) => startNs.get(row) < ns);
   return windows.flatMap((window) => {
     const rows = new Map<number, { -readonly [Field in keyof StalenessSummary]: StalenessSummary<Name>[Field] }>();
     const end = before(window.endNs);

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
-import { chanceOf } from "../../base/named-prng.ts";
+import { namedPrng } from "../../base/named-prng.ts";
 import type { FaultFigure, RunEvent } from "../model/events.ts";
 import type { PlannedFault } from "../model/plan.ts";
 import { FAULT_KINDS } from "./catalogue.ts";
@@ -105,7 +105,7 @@ export class Injection {
     try {
       this.#effect = await kind.inject(fault, {
         ...{ name, durationMs, cluster, toxiproxy, putLarge, interrupted: this.#interrupted },
-        chance: chanceOf(seed, name),
+        chance: namedPrng(seed, name),
         undo: (step) => {
           // What came before its first step changed nothing.
           atNs ??= nowNs();

@@ -1,5 +1,5 @@
 import { TextError, TextReader } from "../../base/text.ts";
-import { readBytes, shownName } from "../../env/node/text-files.ts";
+import { displayName, readBytes } from "../../env/node/text-files.ts";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
 import { RecordError, readHeader, readRecord } from "./records.ts";
 
@@ -31,7 +31,7 @@ export interface HistoryFile {
  * without a last newline; "-" is standard input. Throws `HistoryError`, or the system's error when the file cannot be read.
  */
 export async function openHistory(file: string): Promise<HistoryFile> {
-  const name = shownName(file);
+  const name = displayName(file);
   const pieces = linesOf(file, name);
   try {
     let number = 1;
@@ -105,7 +105,7 @@ async function* linesOf(file: string, name: string): AsyncGenerator<readonly str
 
 function explained(error: unknown, name: string, line: number): unknown {
   if (error instanceof TextError) {
-    if (error.cut) return cut(name, line);
+    if (error.isTruncated) return cut(name, line);
     const place = error.linesBefore === null ? "" : `:${line + error.linesBefore + 1}`;
     return new HistoryError(`${name}${place}: ${error.message}`);
   }

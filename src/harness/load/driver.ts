@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
-import { Patience } from "../../base/progress-deadline.ts";
+import { ProgressDeadline } from "../../base/progress-deadline.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
@@ -278,15 +278,15 @@ export class LoadDriver {
     const isAsked = (member: number): boolean => through.includes((this.#options.members[member] as LoadMember).name);
     const next = Array.from({ length: members }, (_, member) => (isAsked(member) ? 0 : keys));
     const { clock } = this.#options;
-    const patience = new Patience({ startMs: clock.monotonicMs(), idleMs, mostMs: FINAL_MOST_MS });
+    const patience = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs: FINAL_MOST_MS });
     const source: LaneSource = {
       client: 0,
       kind: GET_LINEARIZABLE,
       key: 0,
       next: (lane) => {
         const nowMs = clock.monotonicMs();
-        patience.sees(this.#calls.tally.ok, nowMs);
-        if (patience.isOver(nowMs)) return false;
+        patience.observe(this.#calls.tally.ok, nowMs);
+        if (patience.isExpired(nowMs)) return false;
         // A member that is done leaves its lanes to the others.
         for (let turn = 0; turn < members; turn++) {
           const member = (lane + turn) % members;

@@ -1,4 +1,4 @@
-import { countWhile } from "../../base/partition-point.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
 import { Numbers } from "../history/numbers.ts";
 import type { OperationClass } from "../model/operations.ts";
 import type { Outage } from "../model/samples.ts";
@@ -39,7 +39,7 @@ export class Acknowledgements {
     let longest: Outage = { startNs: 0, endNs: 0 };
     for (const span of spans) {
       // Only what reaches into the span is looked at: there are many spans, and millions of instants.
-      let next = countWhile(instants, (instant) => instant <= span.startNs);
+      let next = partitionPoint(instants, (instant) => instant <= span.startNs);
       let previousNs = Math.max(first.startNs, instants[next - 1] ?? 0);
       while (previousNs < span.endNs && next <= instants.length) {
         const instant = instants[next++] ?? last.endNs;

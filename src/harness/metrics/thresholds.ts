@@ -1,5 +1,5 @@
 /** Parses thresholds, and evaluates them on the metrics of a run. */
-import { durationMistake, parseDurationMs } from "../../base/duration.ts";
+import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { nearest } from "../../base/nearest.ts";
 import {
   type Figure,
@@ -83,7 +83,7 @@ function limitOf(text: string, unit: FigureUnit): number | string {
   switch (unit) {
     case "ns": {
       const ms = parseDurationMs(text);
-      return ms === null ? durationMistake(text) : ms * 1e6;
+      return ms === null ? durationError(text) : ms * 1e6;
     }
     case "share": {
       const percent = SHARE.exec(text);

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { durationMistake, parseDurationMs } from "../../base/duration.ts";
+import { durationError, parseDurationMs } from "../../base/duration.ts";
 
 const DURATION_MAX_MS = 24 * 3_600_000;
 
@@ -7,7 +7,7 @@ const DURATION_MAX_MS = 24 * 3_600_000;
 export const moment: z.ZodType<number, string> = z.string().transform((text, context) => {
   const ms = parseDurationMs(text);
   if (ms !== null && ms <= DURATION_MAX_MS) return Math.round(ms);
-  const message = ms === null ? durationMistake(text) : `"${text}" is more than 24h`;
+  const message = ms === null ? durationError(text) : `"${text}" is more than 24h`;
   context.addIssue({ code: "custom", message });
   return z.NEVER;
 });

@@ -1,7 +1,7 @@
 /** After the load: waits until members and watchers have caught up, and collects what the checks need of the end. */
 
 import type { Prng } from "../../base/prng.ts";
-import { Patience } from "../../base/progress-deadline.ts";
+import { ProgressDeadline } from "../../base/progress-deadline.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { CHECK_KINDS } from "../checks/catalogue.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -144,7 +144,7 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
   const [startNs, startMs] = [nowNs(), nodeClock.monotonicMs()];
   const idleMs = Math.max(CONVERGE_LIMIT_MS, recoveryMs);
   const mostMs = Math.max(CONVERGE_MOST_MS, 2 * idleMs);
-  const patience = new Patience({ startMs, idleMs, mostMs });
+  const patience = new ProgressDeadline({ startMs, idleMs, maxMs: mostMs });
   const served = new Set<string>();
   const standstill = new Standstill(cluster);
   for (;;) {
@@ -166,8 +166,8 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
     const nowMs = nodeClock.monotonicMs();
     // Where others write, too, no member stands still.
     const behind = agree || needed !== null ? [] : await standstill.behind(living, revisions, nowMs);
-    patience.sees(Math.min(...seen.map((revision) => revision ?? 0)), nowMs);
-    const isOver = patience.isOver(nowMs);
+    patience.observe(Math.min(...seen.map((revision) => revision ?? 0)), nowMs);
+    const isOver = patience.isExpired(nowMs);
     const hasQuorum = hasQuorumWithout(cluster.members.length - living.length, cluster.members.length);
     const isReady = agree && living.every((name) => served.has(name));
     if (isReady || isOver || behind.length > 0 || !hasQuorum || signal.aborted) {

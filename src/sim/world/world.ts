@@ -1,7 +1,7 @@
 /** What all parts of one simulation share: time, chance, the story, the first failure, and what was met on the way. */
 
 import type { MemberId } from "../../base/ids.ts";
-import { chanceOf } from "../../base/named-prng.ts";
+import { namedPrng } from "../../base/named-prng.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Failure, FailureKind, Scenario } from "../model.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -45,7 +45,7 @@ export class World {
   }
 
   chance(consumer: string): Prng {
-    return chanceOf(this.scenario.seed, consumer);
+    return namedPrng(this.scenario.seed, consumer);
   }
 
   /** The first failure is the seed's; what follows from it is not looked at. */

@@ -8,7 +8,13 @@ import { gunzipSync } from "node:zlib";
 import { RotatingFile, type RotationRules } from "../../../src/env/node/rotating-file.ts";
 import { eventually } from "../../support/etcd-server.ts";
 
-const RULES: RotationRules = { maxBytes: 10, keptMs: null, keptFiles: null, isLocalTime: false, isCompressed: false };
+const RULES: RotationRules = {
+  maxBytes: 10,
+  maxAgeMs: null,
+  maxBackups: null,
+  isLocalTime: false,
+  isCompressed: false,
+};
 const DAY_MS = 86_400_000;
 
 function openIn(
@@ -47,8 +53,8 @@ test("a full file is renamed with a timestamp, and no write is split across file
 });
 
 test("only backups beyond the age or count limit are deleted", (context) => {
-  const few = openIn(context, { keptFiles: 1 });
-  const young = openIn(context, { keptMs: 1.5 * DAY_MS });
+  const few = openIn(context, { maxBackups: 1 });
+  const young = openIn(context, { maxAgeMs: 1.5 * DAY_MS });
   for (const { folder, write } of [few, young]) {
     for (const day of [1, 2, 3, 4]) write("ten bytes\n", day * DAY_MS);
     const kept = readdirSync(folder).filter((name) => name.startsWith("etcd-1970"));

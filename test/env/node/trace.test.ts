@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import type { RotationRules } from "../../../src/env/node/rotating-file.ts";
 import { nodeTrace } from "../../../src/env/node/trace.ts";
 
-const SHORT: RotationRules = { maxBytes: 1, keptMs: null, keptFiles: null, isLocalTime: false, isCompressed: false };
+const SHORT: RotationRules = { maxBytes: 1, maxAgeMs: null, maxBackups: null, isLocalTime: false, isCompressed: false };
 const FULL = "/dev/full";
 
 function folderOf(context: TestContext): string {

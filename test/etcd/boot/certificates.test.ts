@@ -5,14 +5,14 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { serialName } from "../../../src/env/node/peer-certificates.ts";
+import { normalizeSerial } from "../../../src/env/node/peer-certificates.ts";
 import { revokedSerials } from "../../../src/etcd/boot/revocations.ts";
 import { makeSelfSigned } from "../../../src/etcd/boot/self-signed.ts";
 import { CA, CLIENT, REVOKED_FILE, SERVER } from "../../support/tls.ts";
 
 test("a list in DER names the serial numbers that were revoked", () => {
   const revoked = revokedSerials(readFileSync(REVOKED_FILE));
-  const isRevoked = (cert: string): boolean => revoked.has(serialName(new X509Certificate(cert).serialNumber));
+  const isRevoked = (cert: string): boolean => revoked.has(normalizeSerial(new X509Certificate(cert).serialNumber));
   assert.equal(revoked.size, 1);
   assert.deepEqual([CLIENT.cert, SERVER.cert].map(isRevoked), [true, false]);
   assert.throws(() => revokedSerials(Buffer.from(CA)), /not a certificate revocation list/);

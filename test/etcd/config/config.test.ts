@@ -322,12 +322,18 @@ test("help and version win over everything else", () => {
 test("log files are kept short by the rules of etcd's logger", () => {
   const rotation = (json: string): unknown =>
     config(["--enable-log-rotation", "--log-outputs=stderr,x.log", `--log-rotation-config-json=${json}`]).logRotation;
-  const usual = { maxBytes: 100 * 1024 ** 2, keptMs: null, keptFiles: null, isLocalTime: false, isCompressed: false };
+  const usual = {
+    maxBytes: 100 * 1024 ** 2,
+    maxAgeMs: null,
+    maxBackups: null,
+    isLocalTime: false,
+    isCompressed: false,
+  };
   assert.equal(config(["--log-outputs=x.log"]).logRotation, null);
   assert.deepEqual(rotation("{}"), usual);
   const rules = { maxsize: 1, maxage: 2, maxbackups: 3, localtime: true, compress: true };
   assert.deepEqual(rotation(JSON.stringify(rules)), {
-    ...{ maxBytes: 1024 ** 2, keptMs: 2 * 86_400_000, keptFiles: 3, isLocalTime: true, isCompressed: true },
+    ...{ maxBytes: 1024 ** 2, maxAgeMs: 2 * 86_400_000, maxBackups: 3, isLocalTime: true, isCompressed: true },
   });
   assert.match(refusal(["--enable-log-rotation"]), /needs a file among --log-outputs/);
   const wrong = {

@@ -1,4 +1,4 @@
-import { countWhile } from "../../../src/base/partition-point.ts";
+import { partitionPoint } from "../../../src/base/partition-point.ts";
 import type {
   CompactionRecord,
   ListRecord,
@@ -48,12 +48,12 @@ export class SimulatedStore {
   /** What the key held at a revision. */
   at(key: string, revision: number = this.revision): ObservedKeyValue | null {
     const changes = this.#byKey.get(key) ?? [];
-    return changes[countWhile(changes, (change) => change.revision <= revision) - 1]?.kv ?? null;
+    return changes[partitionPoint(changes, (change) => change.revision <= revision) - 1]?.kv ?? null;
   }
 
   revisionAt(atNs: number): number {
     return (
-      this.changes[countWhile(this.changes, (change) => change.atNs <= atNs) - 1]?.revision ?? this.initialRevision
+      this.changes[partitionPoint(this.changes, (change) => change.atNs <= atNs) - 1]?.revision ?? this.initialRevision
     );
   }
 

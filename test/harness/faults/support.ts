@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { chanceOf } from "../../../src/base/named-prng.ts";
+import { namedPrng } from "../../../src/base/named-prng.ts";
 import type { ClusterMember, OwnCluster } from "../../../src/harness/cluster/cluster.ts";
 import { clientProxy, peerProxy } from "../../../src/harness/cluster/proxies.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
@@ -139,7 +139,7 @@ export function begin(
       interrupted,
       cluster,
       toxiproxy,
-      chance: chanceOf(seed, name),
+      chance: namedPrng(seed, name),
       undo,
       measured,
     },

@@ -1,4 +1,4 @@
-import { countWhile } from "../../../base/partition-point.ts";
+import { partitionPoint } from "../../../base/partition-point.ts";
 
 /** Rows of a table, in an order that somebody chose. */
 export type Rows = Int32Array;
@@ -103,8 +103,8 @@ function insertInOrder(rows: Rows, numberOf: (row: number) => number, from: numb
 function merge(rows: Rows, numberOf: (row: number) => number, from: number, middle: number, to: number): void {
   const [first, last] = [numberOf(rows[middle] as number), numberOf(rows[middle - 1] as number)];
   if (last <= first) return;
-  const begin = from + countWhile(rows.subarray(from, middle), (row) => numberOf(row) <= first);
-  const end = middle + countWhile(rows.subarray(middle, to), (row) => numberOf(row) < last);
+  const begin = from + partitionPoint(rows.subarray(from, middle), (row) => numberOf(row) <= first);
+  const end = middle + partitionPoint(rows.subarray(middle, to), (row) => numberOf(row) < last);
   const left = rows.slice(begin, middle);
   let [next, right, at] = [0, middle, begin];
   let [value, other] = [numberOf(left[0] as number), first];

@@ -1,5 +1,5 @@
 import { unreachable } from "../../../base/assert.ts";
-import { countWhile } from "../../../base/partition-point.ts";
+import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Model } from "./wgl.ts";
 
 /** One key of a store whose values are strings that can be appended to; empty at first. */
@@ -16,7 +16,7 @@ export function appendModel(observed: ReadonlySet<string>): Model<string | null,
   const values = [...observed].sort();
   const reachable = (state: string): string | null => {
     // The first observed value not below `state` has it as a prefix if any observed value has.
-    const low = countWhile(values, (value) => value < state);
+    const low = partitionPoint(values, (value) => value < state);
     return values[low]?.startsWith(state) ? state : null;
   };
   return {

@@ -1,4 +1,4 @@
-import { countWhile } from "../../../base/partition-point.ts";
+import { partitionPoint } from "../../../base/partition-point.ts";
 import type { StoreFacts } from "../index/key-writes.ts";
 import { type Rows, sortedBy } from "../index/rows.ts";
 import type { FreeRevisions } from "./key-model.ts";
@@ -35,6 +35,6 @@ export function freeRevisions({ facts, unclaimed }: Judged): FreeRevisions {
   const claims = facts.claims();
   const others = Float64Array.from(shown).sort();
   const below = (revision: number): number =>
-    countWhile(claims, (claim) => claim < revision) + countWhile(others, (claim) => claim < revision);
+    partitionPoint(claims, (claim) => claim < revision) + partitionPoint(others, (claim) => claim < revision);
   return (lower, upper) => (upper === Infinity ? Infinity : upper - lower - 1 - (below(upper) - below(lower + 1)));
 }

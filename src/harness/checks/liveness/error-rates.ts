@@ -1,5 +1,5 @@
 /** Counts the errors of each operation class in the fault-free intervals of a run, and sorts them by possible cause. */
-import { countWhile } from "../../../base/partition-point.ts";
+import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { Span, Stretch } from "../../metrics/intervals.ts";
 import { classesOf } from "../../metrics/tally.ts";
@@ -57,7 +57,7 @@ export function errorRates(operations: Operations, context: ErrorContext): reado
   const { texts } = operations;
   for (let row = operations.length - 1; row >= 0; row--) {
     const [intendedNs, endNs] = [operations.intendedNs.get(row), operations.endNs.get(row)];
-    const interval = intervals[countWhile(intervals, (one) => one.endNs <= intendedNs)];
+    const interval = intervals[partitionPoint(intervals, (one) => one.endNs <= intendedNs)];
     if (interval === undefined || intendedNs < interval.startNs || disruptions.spans.touches(intendedNs, endNs))
       continue;
     const member = texts.members.text(operations.member.get(row));
@@ -95,7 +95,7 @@ export function classTotals(operations: Operations, stretches: readonly Span[]):
   const totals = new Map<OperationClass, { requests: number; errors: number }>();
   for (let row = 0; row < operations.length; row++) {
     const intendedNs = operations.intendedNs.get(row);
-    const stretch = stretches[countWhile(stretches, (one) => one.endNs <= intendedNs)];
+    const stretch = stretches[partitionPoint(stretches, (one) => one.endNs <= intendedNs)];
     if (stretch === undefined || intendedNs < stretch.startNs) continue;
     const name = classOf(row);
     const total = totals.get(name) ?? { requests: 0, errors: 0 };

@@ -1,5 +1,5 @@
 /** A set of instants, kept as disjoint spans. */
-import { countWhile } from "../../../base/partition-point.ts";
+import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Span } from "../../metrics/intervals.ts";
 
 export class SpanSet {
@@ -17,7 +17,7 @@ export class SpanSet {
 
   /** Whether any instant from `startNs` to `endNs`, both included, is in the set. Logarithmic time. */
   touches(startNs: number, endNs: number): boolean {
-    const next = this.#spans[countWhile(this.#spans, (span) => span.endNs <= startNs)];
+    const next = this.#spans[partitionPoint(this.#spans, (span) => span.endNs <= startNs)];
     return next !== undefined && next.startNs <= endNs;
   }
 

@@ -1,4 +1,4 @@
-import { countWhile } from "../../../base/partition-point.ts";
+import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { WatchEventRecord } from "../../model/history.ts";
@@ -94,7 +94,7 @@ export class Truth {
   /** Where of the places `low` to below `high` the changes from this revision on begin. */
   #from(revision: number, changes: Rows, low: number, high: number): number {
     const { revision: revisions } = this.changes;
-    return low + countWhile(changes.subarray(low, high), (change) => revisions.get(change) < revision);
+    return low + partitionPoint(changes.subarray(low, high), (change) => revisions.get(change) < revision);
   }
 }
 

@@ -1,4 +1,4 @@
-import { fewest } from "../../../base/delta-debug.ts";
+import { deltaDebug } from "../../../base/delta-debug.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
 import { DECIDING_RUNS_MAX, type Rate } from "../../stats/binomial.ts";
 import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
@@ -146,7 +146,7 @@ class Shrinker {
   async #smaller(): Promise<void> {
     const { loads } = this.#options;
     const all = this.#plan;
-    await fewest(all.faults, (faults) =>
+    await deltaDebug(all.faults, (faults) =>
       this.#try(`${faults.length} of ${all.faults.length} faults`, withFaults(all, faults), DECIDING_RUNS_MAX),
     );
     await this.#fewerPhases();
@@ -155,7 +155,7 @@ class Shrinker {
     await this.#shorter();
     const whole = this.#plan;
     const ways = simplificationsOf(whole, loads);
-    await fewest(ways, (spared) => {
+    await deltaDebug(ways, (spared) => {
       const taken = ways.filter((way) => !spared.includes(way));
       return this.#try(`plainer in ${taken.length} of ${ways.length} ways`, simplified(whole, taken));
     });
@@ -179,7 +179,7 @@ class Shrinker {
   async #fewerPhases(): Promise<void> {
     const all = this.#plan;
     const isNeeded = ({ name }: Phase): boolean => all.faults.some(({ phase }: PlannedFault) => phase === name);
-    await fewest(
+    await deltaDebug(
       all.phases.filter((phase) => !isNeeded(phase)),
       (kept) => {
         const phases = all.phases.filter((phase) => isNeeded(phase) || kept.includes(phase));

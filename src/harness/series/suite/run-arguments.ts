@@ -1,4 +1,4 @@
-import { chanceOf } from "../../../base/named-prng.ts";
+import { namedPrng } from "../../../base/named-prng.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import { refersToBaseline } from "../../metrics/thresholds.ts";
 import type { Shard } from "../../model/suite-run.ts";
@@ -20,7 +20,7 @@ export function seedOf(nightSeed: number, pair: Pair, { index, of }: Shard): num
   // The seed of a search decides its faults, so a missed threshold is measured again with the same one.
   if (part === "search" && needsMeasuringAgain(last)) return (last[0] as Attempt).seed;
   const place = part === "search" ? trials.length * of + index - 1 : ended.length;
-  return chanceOf(nightSeed, `${part} ${entry.name} ${place}`).below(SEED_BOUND);
+  return namedPrng(nightSeed, `${part} ${entry.name} ${place}`).below(SEED_BOUND);
 }
 
 /** What a run is called with, `faultline` itself left out. */

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { durationMistake, parseDurationMs } from "../../../base/duration.ts";
+import { durationError, parseDurationMs } from "../../../base/duration.ts";
 import type { Acceptance } from "../../model/suite-run.ts";
 import { parseAsWanted } from "../../plan/coerce.ts";
 import { duration } from "../../plan/duration.ts";
@@ -99,7 +99,7 @@ const compared = z.strictObject({
 /** Why `faultline compare` would refuse this budget; null where it would not. */
 function budgetMistake(text: string): string | null {
   const ms = parseDurationMs(text);
-  if (ms === null) return durationMistake(text);
+  if (ms === null) return durationError(text);
   return ms < BUDGET_MIN_MS || ms > BUDGET_MAX_MS ? BUDGET_RANGE : null;
 }
 
