@@ -1,11 +1,18 @@
 import type { Clock } from "../../env/clock.ts";
+import type { EtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
 import type { UserWatcher } from "./users.ts";
 
 /** What clients show instead of a password, once they have logged in. */
 export interface Tokens {
-  /** Null: the token is nobody's, or no more. */
-  callerOf(token: string): Caller | null;
+  /**
+   * Present if tokens need asynchronous verification, which must then precede `callerOf`. Returns null if the outcome
+   * is known already, a promise to wait for, or an error if too many verifications are pending. The outcome is kept for
+   * as long as `holder` lives: pass the call's metadata.
+   */
+  verify?(token: string, holder: object): Promise<void> | EtcdError | null;
+  /** Returns null if the token is invalid, expired, revoked or not yet verified for `holder`. */
+  callerOf(token: string, holder: object): Caller | null;
 }
 
 /** Who logs in gets one that he cannot use: where nobody but certificates say who calls. */

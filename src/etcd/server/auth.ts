@@ -4,7 +4,8 @@ import { readFileSync } from "node:fs";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { Trace } from "../../env/trace.ts";
 import { AuditLog } from "../auth/audit.ts";
-import { JwtTokens, KeyError } from "../auth/jwt.ts";
+import { KeyError } from "../auth/jwt/keys.ts";
+import { JwtTokens } from "../auth/jwt/tokens.ts";
 import { Passwords } from "../auth/passwords.ts";
 import { SimpleTokens } from "../auth/tokens.ts";
 import { EnvironmentError, messageOf } from "../boot/environment.ts";
@@ -32,7 +33,7 @@ export function makeAuth({ tokens, bcryptCost, certificatesCount }: AuthConfig, 
     return { callers: new AuthInfo(member, simple, certificatesCount), requests: new AuthService(member, options) };
   }
   const jwt = tokens === null ? null : makeJwt(tokens);
-  const issue = (caller: Caller): string | null => jwt?.issue(caller) ?? null;
+  const issue = async (caller: Caller): Promise<string | null> => jwt?.issue(caller) ?? null;
   return {
     callers: new AuthInfo(member, jwt ?? undefined, certificatesCount),
     requests: new AuthService(member, { ...options, issue }),

@@ -50,8 +50,12 @@ export class AuthInfo {
       return Promise.resolve(member.whenServing()).then(
         (error) => error ?? this.authorize(call, required, isLinearizable),
       );
+    // Also while auth is disabled: a stream may outlive that, and its later checks are synchronous.
+    const verifying = this.#verifyToken(call);
+    if (verifying instanceof Promise) return verifying.then(() => this.authorize(call, required, isLinearizable));
     // Every call comes by here: the member's status, which is put together each time, is for those few that need it.
     if (!member.users.isEnabled) return null;
+    if (verifying !== null) return verifying;
     const caller = this.#find(call);
     if (!isEtcdError(caller))
       return this.#check(caller, required) ?? (isLinearizable ? this.#afterBarrier(call, required) : null);
@@ -94,9 +98,15 @@ export class AuthInfo {
     return caller.authRevision === 0 ? ETCD_ERRORS.userEmpty : null;
   }
 
+  #verifyToken(call: Credentials): Promise<void> | EtcdError | null {
+    if (this.#tokens.verify === undefined) return null;
+    const token = tokenOf(call);
+    return token === null ? null : this.#tokens.verify(token, call.metadata);
+  }
+
   #find(call: Credentials): Caller | EtcdError {
     const token = tokenOf(call);
-    if (token !== null) return this.#tokens.callerOf(token) ?? ETCD_ERRORS.invalidAuthToken;
+    if (token !== null) return this.#tokens.callerOf(token, call.metadata) ?? ETCD_ERRORS.invalidAuthToken;
     if (!this.#usesCertificates || call.commonName === null) return ANONYMOUS;
     return namedCaller(call.commonName, () => this.#member.users.revision);
   }

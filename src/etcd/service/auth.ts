@@ -37,7 +37,7 @@ export interface AuthServiceOptions {
   /** How a token begins that nobody can guess. */
   readonly newToken: () => string;
   /** Makes a token that every member can read; absent: tokens are names for logins in the log. Null: it cannot. */
-  readonly issue?: ((caller: Caller) => string | null) | undefined;
+  readonly issue?: ((caller: Caller) => Promise<string | null>) | undefined;
 }
 
 export type AuthChange = Pick<
@@ -173,7 +173,7 @@ export class AuthService {
       assert(outcome.kind === "authenticate", "a command has the outcome of its kind");
       return outcome.response;
     }
-    const token = issue({ username: name, authRevision: this.#member.users.revision });
+    const token = await issue({ username: name, authRevision: this.#member.users.revision });
     return token === null ? ETCD_ERRORS.authFailed : { header: this.#header(), token };
   }
 

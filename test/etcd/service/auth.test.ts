@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
 import type { TraceFields } from "../../../src/env/trace.ts";
 import { AuditLog } from "../../../src/etcd/auth/audit.ts";
+import { JwtTokens } from "../../../src/etcd/auth/jwt/tokens.ts";
 import { SimpleTokens } from "../../../src/etcd/auth/tokens.ts";
 import { encodeMember } from "../../../src/etcd/cluster/member-codec.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../../src/etcd/errors.ts";
@@ -191,6 +192,20 @@ test("a lease is ended, and joined, by who may write what hangs on it", async ()
   const before = store.revision;
   await world.cluster.until(() => store.revision > before, "the lease ends");
   await world.cluster.stop();
+});
+
+test("a JWT stream that was opened while auth was disabled may create watches once auth is enabled", async () => {
+  const world = await World.start();
+  const [{ auth, node }] = world.members as [Guarded];
+  const key = { method: "HS256", privateKey: bytes("secret"), publicKey: null } as const;
+  const tokens = new JwtTokens({ ...key, ttlMs: 60_000, wallMs: () => 0 });
+  const token = (await tokens.issue({ username: "root", authRevision: 100 })) as string;
+  const stream: Credentials = { metadata: new Map([["token", token]]), commonName: null };
+  const callers = new AuthInfo(node.member, tokens);
+  await world.done(auth.change({ authDisable: {} }, SERVER_CALLER, CALL));
+  assert.equal(await callers.authorize(stream, null), null);
+  await world.done(auth.change({ authEnable: {} }, SERVER_CALLER, CALL));
+  assert.equal(callers.authorizeWatch(stream, WatchCreateRequest.create(keys("a", "b"))), null);
 });
 
 test("who is refused hears why, before and after he logs in", async () => {

@@ -5,7 +5,7 @@ import { type TestContext, test } from "node:test";
 import type { EtcdClient } from "../../../src/client/client.ts";
 import type { Password } from "../../../src/client/credentials.ts";
 import type { WatchError } from "../../../src/client/watch.ts";
-import { JwtTokens } from "../../../src/etcd/auth/jwt.ts";
+import { JwtTokens } from "../../../src/etcd/auth/jwt/tokens.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
@@ -94,7 +94,7 @@ test("who has a signed token needs no password", async (context) => {
   await open.auth.enable();
   const options = { method: "HS256", privateKey: readFileSync(key), publicKey: null } as const;
   const tokens = new JwtTokens({ ...options, ttlMs: 60_000, wallMs: Date.now });
-  const token = tokens.issue({ username: "u", authRevision: 100 }) ?? "";
+  const token = (await tokens.issue({ username: "u", authRevision: 100 })) ?? "";
   const ask = async (...command: string[]): Promise<string> => {
     const { stdout, stderr } = await etcdctl(endpoint, command);
     return stdout + stderr;

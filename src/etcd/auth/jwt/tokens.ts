@@ -1,0 +1,135 @@
+/**
+ * JSON Web Tokens with etcd's claims: any member that has the key identifies the user from the token alone. jose signs
+ * and verifies asynchronously, so verified tokens are cached and only a token's first use waits.
+ */
+import { ETCD_ERRORS, type EtcdError } from "../../errors.ts";
+import type { Caller } from "../../model.ts";
+import type { Tokens } from "../tokens.ts";
+import { hasValidSignature, isShortRsaKey, signWithShortRsaKey } from "./fallback.ts";
+import { type JwtKeyOptions, type JwtKeys, parseKeys } from "./keys.ts";
+
+export interface JwtOptions extends JwtKeyOptions {
+  readonly ttlMs: number;
+  readonly wallMs: () => number;
+}
+
+interface Claims {
+  readonly caller: Caller;
+  /** `nbf` and `exp`, in seconds since the epoch. They are checked at every use, not once at verification. */
+  readonly notBefore: number;
+  readonly expiresAt: number;
+}
+
+/** The outcome of a verification. `claims` is null if the token is invalid. */
+interface Verification {
+  readonly token: string;
+  readonly claims: Claims | null;
+}
+
+const CACHED_TOKENS_MAX = 1_000;
+/** Maximum number of distinct tokens that wait for verification. */
+const PENDING_TOKENS_MAX = 4_096;
+/** Kept low because verifications share Node's thread pool with the WAL's fsyncs. */
+const CONCURRENT_VERIFICATIONS_MAX = 8;
+const TOKEN_MAX_CHARACTERS = 8_192;
+/** jose's error codes for a token that it rejects because of its form, whatever its signature. */
+const FORMAT_ERRORS: ReadonlySet<unknown> = new Set(["ERR_JWS_INVALID", "ERR_JOSE_NOT_SUPPORTED"]);
+
+export class JwtTokens implements Tokens {
+  readonly #options: JwtOptions;
+  readonly #keys: JwtKeys;
+  /** Imported here, so that a server without JWT does not load it. */
+  readonly #jose = import("jose");
+  /** Tokens with a valid signature, oldest first. */
+  readonly #cache = new Map<string, Verification>();
+  /** Keeps each outcome for as long as its call lives: eviction from the cache must not end a stream or a lock wait. */
+  readonly #byHolder = new WeakMap<object, Verification>();
+  readonly #pending = new Map<string, Promise<Verification>>();
+  /** The last verification of each queue. Each queue runs one at a time, and the queues take new tokens in turn. */
+  readonly #queues: Promise<unknown>[] = Array.from({ length: CONCURRENT_VERIFICATIONS_MAX }, () => Promise.resolve());
+
+  /** Throws `KeyError`. */
+  constructor(options: JwtOptions) {
+    this.#options = options;
+    this.#keys = parseKeys(options);
+  }
+
+  /** Resolves with a signed token, or with null if the member has no private key. */
+  async issue({ username, authRevision }: Caller): Promise<string | null> {
+    const { method, signingKey } = this.#keys;
+    if (signingKey === null) return null;
+    const exp = Math.floor((this.#options.wallMs() + this.#options.ttlMs) / 1000);
+    const header = { alg: method, typ: "JWT" };
+    const claims = { exp, revision: authRevision, username };
+    if (isShortRsaKey(signingKey)) return signWithShortRsaKey(method, signingKey, header, claims);
+    const { SignJWT } = await this.#jose;
+    return new SignJWT(claims).setProtectedHeader(header).sign(signingKey);
+  }
+
+  verify(token: string, holder: object): Promise<void> | EtcdError | null {
+    if (this.#byHolder.get(holder)?.token === token || token.length > TOKEN_MAX_CHARACTERS) return null;
+    const cached = this.#cache.get(token);
+    if (cached !== undefined) {
+      this.#byHolder.set(holder, cached);
+      return null;
+    }
+    // Requests with the same token share one promise, so they resume in the order of their arrival.
+    let pending = this.#pending.get(token);
+    if (pending === undefined) {
+      if (this.#pending.size >= PENDING_TOKENS_MAX) return ETCD_ERRORS.tooManyRequests;
+      pending = (this.#queues.shift() as Promise<unknown>).then(() => this.#verifyAndCache(token));
+      this.#queues.push(pending);
+      this.#pending.set(token, pending);
+    }
+    return pending.then((verification) => void this.#byHolder.set(holder, verification));
+  }
+
+  callerOf(token: string, holder: object): Caller | null {
+    const verification = this.#byHolder.get(holder);
+    if (verification?.token !== token || verification.claims === null) return null;
+    const { caller, notBefore, expiresAt } = verification.claims;
+    const now = this.#options.wallMs() / 1000;
+    return notBefore <= now && now < expiresAt ? caller : null;
+  }
+
+  /** Never rejects: any error makes the token invalid. */
+  async #verifyAndCache(token: string): Promise<Verification> {
+    const verification = { token, claims: await this.#verifiedClaims(token).catch(() => null) };
+    this.#pending.delete(token);
+    if (verification.claims === null) return verification;
+    if (this.#cache.size >= CACHED_TOKENS_MAX) this.#cache.delete(this.#cache.keys().next().value as string);
+    this.#cache.set(token, verification);
+    return verification;
+  }
+
+  async #verifiedClaims(token: string): Promise<Claims | null> {
+    const { method, verifyingKey } = this.#keys;
+    const [header, payload = "", signature, extra] = token.split(".");
+    if (!isShortRsaKey(verifyingKey)) {
+      const { compactVerify } = await this.#jose;
+      try {
+        await compactVerify(token, verifyingKey, { algorithms: [method] });
+        return claimsOf(payload);
+      } catch (error) {
+        if (!FORMAT_ERRORS.has((error as { readonly code?: unknown }).code)) return null;
+      }
+    }
+    if (header === undefined || signature === undefined || extra !== undefined) return null;
+    const isValid =
+      decode(header)["alg"] === method && hasValidSignature(this.#keys, `${header}.${payload}`, signature);
+    return isValid ? claimsOf(payload) : null;
+  }
+}
+
+/** As in Go etcd, `exp` and `nbf` are optional and other claims are ignored. jose's `jwtVerify` would check `iat`. */
+function claimsOf(payload: string): Claims | null {
+  const { username, revision, exp = Number.POSITIVE_INFINITY, nbf = 0 } = decode(payload);
+  if (typeof exp !== "number" || typeof nbf !== "number" || typeof username !== "string") return null;
+  if (typeof revision !== "number" || !Number.isSafeInteger(revision) || revision < 0) return null;
+  return { caller: { username, authRevision: revision }, notBefore: nbf, expiresAt: exp };
+}
+
+/** Throws if the token segment is not JSON. */
+function decode(segment: string): Readonly<Record<string, unknown>> {
+  return JSON.parse(Buffer.from(segment, "base64url").toString()) ?? {};
+}
