@@ -10,7 +10,7 @@ export class BodyBuffer {
     return this.#length;
   }
 
-  /** Appends bytes[start, end). Memory grows with what has arrived, not with what was announced. */
+  /** Appends bytes[start, end). Memory grows with the bytes received, not with the announced content-length. */
   append(bytes: Buffer, start: number, end: number): void {
     const length = this.#length + end - start;
     if (length > this.#bytes.length) {

@@ -1,7 +1,8 @@
+/** Per-method call counters, the source of the `grpc_server_*` metrics. */
 import type { Method } from "../base/codec.ts";
 import { StatusCode } from "./status.ts";
 
-/** What became of one method's calls since the server serves it. Bytes are those of messages, without frames and headers. */
+/** Counters for one method since it was registered. Byte counts cover messages only, without frames and headers. */
 export class CallCounts {
   readonly method: Method<unknown, unknown>;
   started = 0;
@@ -9,7 +10,7 @@ export class CallCounts {
   receivedBytes = 0;
   sentMessages = 0;
   sentBytes = 0;
-  /** By status code. */
+  /** Number of finished calls, indexed by status code. */
   readonly ended: number[] = Object.values(StatusCode).map(() => 0);
 
   constructor(method: Method<unknown, unknown>) {

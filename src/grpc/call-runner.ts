@@ -1,22 +1,22 @@
-/** The server's side of the calls of one connection, whatever carries them: handlers, deadlines, metrics and statuses. */
+/** The transport-independent part of serving one connection's calls: handlers, deadlines, metrics and statuses. */
 import { CodecError, type Method, type Pieces } from "../base/codec.ts";
 import type { Clock } from "../env/clock.ts";
 import type { Trace } from "../env/trace.ts";
-import type { Bugs } from "./bugs.ts";
 import type { Deadlines } from "./deadlines.ts";
-import { type AnswerTime, LateAnswers, type LateAnswersOwner } from "./deferred-responses.ts";
+import { DeferredResponses, type DeferredResponsesOwner, type ResponseBudget } from "./deferred-responses.ts";
+import type { ErrorReporter } from "./error-reporter.ts";
 import type { RequestHead } from "./heads.ts";
 import { MESSAGE_MAX_BYTES } from "./messages.ts";
 import type { CallOwner, Route, ServerRpc } from "./server-call.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
-/** In place of a request that its handler has. */
+/** Placeholder for a request that was already passed to its stream handler. */
 const HANDED_OVER = new Uint8Array(0);
 
 export interface SlowCalls {
-  /** They took longer than that. */
-  readonly overMs: number;
-  told(call: SlowCall): void;
+  /** Calls that take longer than this are reported. */
+  readonly thresholdMs: number;
+  report(call: SlowCall): void;
 }
 
 export interface SlowCall {
@@ -29,48 +29,48 @@ export interface SlowCall {
 
 export interface CallRunnerOptions {
   readonly trace: Trace;
-  readonly bugs: Bugs;
+  readonly reporter: ErrorReporter;
   readonly clock: Clock;
   readonly deadlines: Deadlines;
-  readonly answerTime: AnswerTime;
+  readonly responseBudget: ResponseBudget;
   readonly routes: ReadonlyMap<string, Route>;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
   /**
-   * Unsent responses over all streams, above which late answers wait and new calls are refused. Also the most for one
-   * stream, and for incomplete requests.
+   * Limit on unsent response bytes over all streams. Above it, deferred responses wait and new calls are refused. The
+   * same limit applies to a single stream's queue and to the total of incomplete requests.
    */
   readonly connectionQueueBytes: number;
-  /** Null: call durations are not measured. */
+  /** Receives each call's duration. If null, durations are not measured. */
   readonly callEnded: ((method: Method<unknown, unknown>, seconds: number) => void) | null;
-  /** Null: slow calls are not reported. */
+  /** If null, slow calls are not reported. */
   readonly slowCalls: SlowCalls | null;
 }
 
-export abstract class CallRunner implements CallOwner, LateAnswersOwner {
+export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   readonly remote: string;
   readonly commonName: string | null;
   protected readonly options: CallRunnerOptions;
-  protected readonly late: LateAnswers;
+  protected readonly deferred: DeferredResponses;
 
   constructor(remote: string, commonName: string | null, options: CallRunnerOptions) {
     this.remote = remote;
     this.commonName = commonName;
     this.options = options;
-    this.late = new LateAnswers(options.answerTime, this);
+    this.deferred = new DeferredResponses(options.responseBudget, this);
   }
 
-  abstract get hasRoom(): boolean;
+  abstract get hasCapacity(): boolean;
   abstract resumeCredit(call: ServerRpc): void;
-  /** Sends or queues one response. False: the handler should wait for `drained`. */
+  /** Sends or queues one response. Returns false if the handler should wait for `drained`. */
   protected abstract transmit(call: ServerRpc, bytes: Uint8Array): boolean;
   protected abstract transmitPieces(call: ServerRpc, message: Pieces): boolean;
   /** Sends `call.error` after the queued responses. */
   protected abstract transmitStatus(call: ServerRpc): void;
-  /** Tells the client that its stream ends because too much is queued. */
+  /** Tells the client that its stream was terminated because its send queue overflowed. */
   protected abstract overflowed(call: ServerRpc): void;
 
-  // ------------------------------------------------------------------------------------------------- requests come in
+  // ---- Requests ----
 
   protected start(call: ServerRpc, head: RequestHead): void {
     const route = this.options.routes.get(head.path);
@@ -85,12 +85,12 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
     call.route = route;
     route.counts.started++;
     if (this.options.callEnded !== null) call.startedMs = this.options.clock.monotonicMs();
-    // The time runs while the request is still on its way, too.
+    // The deadline also covers the time the request body takes to arrive.
     if (head.timeoutMs !== null) this.options.deadlines.add(call, head.timeoutMs);
     if (route.kind === "stream") this.run(call, () => route.handler(call));
   }
 
-  /** One whole message of a call whose request did not come in one piece. */
+  /** Handles one complete request message. Not used for a unary request that arrived in a single frame. */
   received(call: ServerRpc, bytes: Uint8Array): void {
     const { route } = call;
     if (call.finished || route === null) return;
@@ -112,7 +112,7 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
     }
   }
 
-  /** The client has sent its last message. */
+  /** Called when the client has half-closed the call. */
   requestsEnded(call: ServerRpc): void {
     const { route, handler } = call;
     if (call.finished || route === null) return;
@@ -122,7 +122,7 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
     else if (handler !== null) this.run(call, () => handler.ended());
   }
 
-  // -------------------------------------------------------------------------------------------------- handlers run
+  // ---- Handlers ----
 
   #runUnary(call: ServerRpc, route: Route & { kind: "unary" }): void {
     let response: unknown;
@@ -130,37 +130,37 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
       response = route.handler(this.#decode(route, call.request as Uint8Array), call);
       call.request = null;
       if (!(response instanceof Promise)) {
-        this.#answer(call, route, response);
+        this.#respond(call, route, response);
         return;
       }
     } catch (error) {
       this.fail(call, error);
       return;
     }
-    // Nothing is slow that was answered at once, and those are to cost nothing.
-    if (this.options.slowCalls !== null) call.waitsSinceMs = this.options.clock.monotonicMs();
+    // Only asynchronous responses can be slow, so the synchronous fast path does not read the clock.
+    if (this.options.slowCalls !== null) call.deferredAtMs = this.options.clock.monotonicMs();
     response.then(
-      (answer) => this.late.add(call, answer),
+      (result) => this.deferred.add(call, result),
       (error) => this.fail(call, error),
     );
   }
 
-  whenRoom(call: ServerRpc, action: () => void): void {
-    this.late.add(call, action);
+  whenWritable(call: ServerRpc, action: () => void): void {
+    this.deferred.add(call, action);
   }
 
-  answerLate(call: ServerRpc, answer: unknown): void {
+  sendDeferred(call: ServerRpc, result: unknown): void {
     const route = call.route as Route;
-    if (route.kind === "stream") this.run(call, answer as () => void);
-    else this.run(call, () => this.#answer(call, route, typeof answer === "function" ? answer() : answer));
+    if (route.kind === "stream") this.run(call, result as () => void);
+    else this.run(call, () => this.#respond(call, route, typeof result === "function" ? result() : result));
   }
 
-  #answer(call: ServerRpc, route: Route, response: unknown): void {
+  #respond(call: ServerRpc, route: Route, response: unknown): void {
     if (call.finished) return;
     const { response: codec } = route.method;
     const message = codec.pieces?.(response) ?? null;
     if (message === null) this.sendResponse(call, codec.encode(response));
-    else this.sendPieces(call, checked(message));
+    else this.sendPieces(call, checkSize(message));
     this.finish(call, null);
   }
 
@@ -172,42 +172,42 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
     }
   }
 
-  /** A handler or a codec threw. */
+  /** Ends the call after a handler or codec threw. Anything but a `GrpcError` is logged and sent as INTERNAL. */
   fail(call: ServerRpc, error: unknown): void {
     if (error instanceof GrpcError) {
       this.finish(call, error);
     } else {
-      this.options.bugs.report("a handler failed", error, { method: call.head?.path ?? "" });
+      this.options.reporter.report("gRPC handler failed", error, { method: call.head?.path ?? "" });
       this.finish(call, new GrpcError(StatusCode.INTERNAL, "internal error"));
     }
     if (call.handler !== null && !call.cancelled) this.cancel(call);
   }
 
-  // ------------------------------------------------------------------------------------------------ responses go out
+  // ---- Responses ----
 
   sendResponse(call: ServerRpc, bytes: Uint8Array): boolean {
     if (call.detached) return true;
     countSent(call, bytes.length);
-    return this.#sentOne(call, this.transmit(call, bytes));
+    return this.#checkOverflow(call, this.transmit(call, bytes));
   }
 
   sendPieces(call: ServerRpc, message: Pieces): boolean {
     if (call.detached) return true;
     countSent(call, message.length);
-    return this.#sentOne(call, this.transmitPieces(call, message));
+    return this.#checkOverflow(call, this.transmitPieces(call, message));
   }
 
-  #sentOne(call: ServerRpc, more: boolean): boolean {
+  #checkOverflow(call: ServerRpc, more: boolean): boolean {
     if (!more && call.route?.kind === "stream" && call.queuedBytes > this.options.connectionQueueBytes) {
-      // A handler that does not wait for `drained` must not fill the memory.
-      this.options.trace.warn("a stream's queue overflowed", { method: call.head?.path ?? "", remote: this.remote });
+      // Bounds the memory used by a handler that ignores backpressure.
+      this.options.trace.warn("stream send queue overflowed", { method: call.head?.path ?? "", remote: this.remote });
       this.overflowed(call);
       this.cancel(call);
     }
     return more;
   }
 
-  /** Ends a call with a status; the first end counts. */
+  /** Ends a call with a status. Does nothing if the call has already ended. */
   finish(call: ServerRpc, error: GrpcError | null): void {
     if (call.finished) return;
     this.#count(call, error?.code ?? StatusCode.OK);
@@ -217,15 +217,15 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
     if (!call.detached) this.transmitStatus(call);
   }
 
-  #count({ route, startedMs, waitsSinceMs, bodyBytes: requestBytes }: ServerRpc, code: number): void {
+  #count({ route, startedMs, deferredAtMs, bodyBytes: requestBytes }: ServerRpc, code: number): void {
     if (route === null) return;
     route.counts.ended[code] = (route.counts.ended[code] ?? 0) + 1;
     const { callEnded, slowCalls, clock } = this.options;
     callEnded?.(route.method, (clock.monotonicMs() - startedMs) / 1000);
-    if (slowCalls === null || waitsSinceMs === 0) return;
-    const tookMs = clock.monotonicMs() - waitsSinceMs;
+    if (slowCalls === null || deferredAtMs === 0) return;
+    const tookMs = clock.monotonicMs() - deferredAtMs;
     const { path } = route.method;
-    if (tookMs > slowCalls.overMs) slowCalls.told({ path, remote: this.remote, tookMs, requestBytes });
+    if (tookMs > slowCalls.thresholdMs) slowCalls.report({ path, remote: this.remote, tookMs, requestBytes });
   }
 
   drained(call: ServerRpc): void {
@@ -233,11 +233,11 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
     if (handler?.drained !== undefined) this.run(call, () => handler.drained?.());
   }
 
-  relieved(): void {
-    this.late.relieved();
+  queueShrank(): void {
+    this.deferred.resume();
   }
 
-  // ------------------------------------------------------------------------------------------------------- endings
+  // ---- Cancellation ----
 
   abort(call: ServerRpc, error: GrpcError): void {
     if (call.finished) return;
@@ -245,7 +245,7 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
     this.cancel(call);
   }
 
-  /** The client no longer waits for the call: tells its handler, once. */
+  /** Marks the call as cancelled and notifies its handler and listeners, once. */
   cancel(call: ServerRpc): void {
     if (call.cancelled) return;
     if (!call.finished) this.#count(call, StatusCode.CANCELLED);
@@ -255,7 +255,7 @@ export abstract class CallRunner implements CallOwner, LateAnswersOwner {
     const handler = call.handler;
     call.handler = null;
     if (handler !== null) this.run(call, () => handler.cancelled());
-    for (const waiter of call.waiters ?? []) this.run(call, waiter);
+    for (const waiter of call.cancelListeners ?? []) this.run(call, waiter);
   }
 }
 
@@ -265,8 +265,8 @@ function countSent({ route }: ServerRpc, bytes: number): void {
   route.counts.sentBytes += bytes;
 }
 
-/** Refused as etcd refuses it, where it is longer than one message may be. */
-function checked(message: Pieces): Pieces {
+/** Throws RESOURCE_EXHAUSTED with etcd's error text if the message exceeds the maximum size. */
+function checkSize(message: Pieces): Pieces {
   const { length } = message;
   if (length <= MESSAGE_MAX_BYTES) return message;
   const text = `grpc: trying to send message larger than max (${length} vs. ${MESSAGE_MAX_BYTES})`;

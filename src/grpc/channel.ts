@@ -1,3 +1,4 @@
+/** A gRPC client channel: a lazily dialled connection to one address, with reconnect backoff. */
 import type { Method } from "../base/codec.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Clock, Timer } from "../env/clock.ts";
@@ -18,9 +19,9 @@ export interface ChannelOptions {
   readonly clock: Clock;
   readonly prng: Prng;
   readonly authority?: string;
-  /** As `ConnectionOptions.scheme`. */
+  /** The `:scheme` of every request. Default: "http". */
   readonly scheme?: "http" | "https";
-  /** A dialled server that has not said hello by then is given up. Default 5 s. */
+  /** Timeout for connecting and receiving the server's SETTINGS. Default: 5 s. */
   readonly dialTimeoutMs?: number;
 }
 
@@ -28,8 +29,9 @@ const BACKOFF_FIRST_MS = 50;
 const BACKOFF_MAX_MS = 3_000;
 
 /**
- * Calls to one address over one connection at a time: dialled by the first call, and again by the first call after a break.
- * While a broken address is backing off, calls fail at once (UNAVAILABLE, not reached): whether to wait is the caller's choice.
+ * Sends calls to one address over one connection at a time. The first call dials, and so does the first call after a
+ * disconnect. During backoff, calls fail fast with UNAVAILABLE and `reached` false; the caller decides whether to
+ * retry.
  */
 export class GrpcChannel {
   readonly #options: ChannelOptions;
@@ -37,7 +39,10 @@ export class GrpcChannel {
   #dialTimer: Timer | null = null;
   #backoffMs = BACKOFF_FIRST_MS;
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  /** Why the last connection broke, such as a rejected certificate: a caller that retries reports only its last error. */
+  /**
+   * Why the last connection failed, such as a rejected certificate. Repeated in backoff errors, because a caller that
+   * retries reports only its last error.
+   */
   #cause: Error | null = null;
   #closed = false;
 
@@ -45,28 +50,28 @@ export class GrpcChannel {
     this.#options = options;
   }
 
-  /** As `GrpcConnection.unary`. */
+  /** Starts a unary call. `done` is called exactly once, and never synchronously. */
   unary<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     options: CallOptions,
     done: UnaryDone<Response>,
   ): ClientCall {
-    const connection = this.#usable();
+    const connection = this.#usableConnection();
     if (connection !== null) return connection.unary(method, request, options, done);
-    queueMicrotask(() => done(this.#refusal(), null));
+    queueMicrotask(() => done(this.#unavailableError(), null));
     return NOTHING_TO_CANCEL;
   }
 
-  /** As `GrpcConnection.stream`. */
+  /** Starts a streaming call. `handler.closed` is called exactly once. */
   stream<Request, Response>(
     method: Method<Request, Response>,
     options: CallOptions,
     handler: ClientStreamHandler<Response>,
   ): ClientStream<Request> {
-    const connection = this.#usable();
+    const connection = this.#usableConnection();
     if (connection !== null) return connection.stream(method, options, handler);
-    queueMicrotask(() => handler.closed(this.#refusal()));
+    queueMicrotask(() => handler.closed(this.#unavailableError()));
     return {
       ...NOTHING_TO_CANCEL,
       send: () => true,
@@ -92,7 +97,7 @@ export class GrpcChannel {
     });
   }
 
-  /** Null while there is none: never dialled, backing off, or closed. */
+  /** The current connection, or null before the first call, during backoff and after `close`. */
   get connection(): GrpcConnection | null {
     return this.#connection;
   }
@@ -104,7 +109,7 @@ export class GrpcChannel {
     this.#connection = null;
   }
 
-  #usable(): GrpcConnection | null {
+  #usableConnection(): GrpcConnection | null {
     if (this.#closed) return null;
     const connection = this.#connection;
     if (connection !== null && connection.state !== "closed" && !connection.draining) return connection;
@@ -112,9 +117,9 @@ export class GrpcChannel {
     return this.#dial();
   }
 
-  #refusal(): GrpcError {
+  #unavailableError(): GrpcError {
     const cause = this.#cause === null ? "" : ` (${this.#cause.message})`;
-    const text = this.#closed ? "the channel is closed" : `the address does not answer${cause}; backing off`;
+    const text = this.#closed ? "the channel is closed" : `cannot connect${cause}; backing off`;
     return new GrpcError(StatusCode.UNAVAILABLE, text, false);
   }
 

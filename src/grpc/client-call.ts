@@ -1,3 +1,4 @@
+/** The client side of a single gRPC call: its public interfaces and its per-call state. */
 import type { Method } from "../base/codec.ts";
 import type { ResponseHead } from "./heads.ts";
 import { Http2Stream } from "./http2-stream.ts";
@@ -5,41 +6,41 @@ import type { MessageReader, MessageSink } from "./messages.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
 export interface CallOptions {
-  /** The call fails with DEADLINE_EXCEEDED after this; the server is told. */
+  /** Timeout after which the call fails with DEADLINE_EXCEEDED. Sent to the server as `grpc-timeout`. */
   readonly timeoutMs?: number;
-  /** Lower-case names, visible ASCII values. */
+  /** Request metadata. Names must be lower case, values printable ASCII. */
   readonly metadata?: ReadonlyMap<string, string>;
 }
 
 export interface ClientCall {
-  /** Ends the call with CANCELLED unless it has ended; the server is told. */
+  /** Ends the call with CANCELLED and resets its stream. Does nothing if the call has already ended. */
   cancel(): void;
 }
 
 export interface ClientStream<Request> extends ClientCall {
-  /** False: above the stream's queue limit, wait for `drained`. What is sent after the end is dropped. */
+  /** Returns false if the send queue is over its limit: wait for `drained`. Messages sent after the end are dropped. */
   send(request: Request): boolean;
-  /** The same with a request that is encoded already. */
+  /** Like `send`, for an already encoded request. */
   sendEncoded(request: Uint8Array): boolean;
-  /** Nothing more will be sent. */
+  /** Half-closes the stream: no more requests follow. */
   end(): void;
   readonly queuedBytes: number;
-  /** Stops and resumes the server: what it may still send is bounded by the stream's window. */
+  /** Applies backpressure until `resume`. The server can still send up to one stream window. */
   pause(): void;
   resume(): void;
 }
 
 export interface ClientStreamHandler<Response> {
   message(response: Response): void;
-  /** The queue is empty again after `send` has returned false. */
+  /** Called when the send queue is empty again after `send` returned false. */
   drained?(): void;
-  /** Exactly once, last; null means status OK. */
+  /** Called exactly once, as the last callback. `error` is null for status OK. */
   closed(error: GrpcError | null): void;
 }
 
 export type UnaryDone<Response> = (error: GrpcError | null, response: Response | null) => void;
 
-/** The connection a call belongs to, as the call needs it. */
+/** What a call needs from its connection. */
 export interface ClientCallOwner {
   sendRequest(call: ClientRpc, bytes: Uint8Array, last: boolean): boolean;
   endRequest(call: ClientRpc): void;
@@ -48,16 +49,16 @@ export interface ClientCallOwner {
   resumeCredit(call: ClientRpc): void;
 }
 
-/** One call on a client: the HTTP/2 stream, and what the caller holds. */
+/** One client call: both the HTTP/2 stream and the handle given to the caller. */
 export class ClientRpc extends Http2Stream implements ClientStream<unknown>, MessageSink {
   readonly owner: ClientCallOwner;
   readonly method: Method<unknown, unknown>;
   readonly options: CallOptions;
-  /** One of the two hears how the call ends. */
+  /** Completion callback of a unary call. Streaming calls have `handler` instead. */
   readonly done: UnaryDone<unknown> | null;
   readonly handler: ClientStreamHandler<unknown> | null;
-  /** Requests made before the stream could be opened. */
-  early: Uint8Array[] | null = null;
+  /** Request messages buffered until the stream is opened. */
+  buffered: Uint8Array[] | null = null;
   requestEnded = false;
   finished = false;
   head: ResponseHead | null = null;
@@ -79,7 +80,7 @@ export class ClientRpc extends Http2Stream implements ClientStream<unknown>, Mes
     this.handler = handler;
   }
 
-  /** The request may have reached the application: its HEADERS were handed to the connection. */
+  /** True once HEADERS were written, after which the request may have reached the server's handler. */
   get opened(): boolean {
     return this.id > 0;
   }

@@ -1,3 +1,4 @@
+/** The gRPC client's side of one HTTP/2 connection. */
 import { assert } from "../base/assert.ts";
 import type { Method } from "../base/codec.ts";
 import type { Clock } from "../env/clock.ts";
@@ -18,7 +19,7 @@ import { Http2Connection } from "./http2.ts";
 import type { Http2Owner } from "./http2-owner.ts";
 import { MESSAGE_PREFIX_BYTES } from "./output.ts";
 import { RequestBlocks } from "./request-blocks.ts";
-import { answer, type ResponseSink, Responses } from "./responses.ts";
+import { completeUnary, type ResponseSink, Responses } from "./responses.ts";
 import { codeOfReset, GrpcError, StatusCode } from "./status.ts";
 
 export type { CallOptions, ClientCall, ClientStream, ClientStreamHandler, UnaryDone } from "./client-call.ts";
@@ -29,19 +30,19 @@ export interface ConnectionOptions {
   readonly authority?: string;
   /** Default "http"; "https" over TLS. */
   readonly scheme?: "http" | "https";
-  /** Calls that wait for the connection or for the server's limit of streams; more fail at once. Default 10,000. */
+  /** Maximum number of calls waiting for the connection or for a free stream. Further calls fail. Default: 10,000. */
   readonly maxWaitingCalls?: number;
-  /** Above this much unsent, a stream's `send` says to wait. Default 1 MiB. */
+  /** Unsent bytes above which a stream's `send` returns false. Default: 1 MiB. */
   readonly streamQueueBytes?: number;
 }
 
 const PINGS_MAX = 64;
-/** What a server answers that does not know HTTP/2. */
-const OLDER_HTTP = Buffer.from("HTTP/1");
+/** How the response of a server without HTTP/2 support starts. */
+const HTTP1_PREFIX = Buffer.from("HTTP/1");
 
 /**
- * The client's half of one HTTP/2 connection, never re-dialled. Calls may start at once; they leave when the server's settings
- * have arrived, so that a call on a connection that never came up is known not to have reached anybody.
+ * A client connection that is never redialled. Calls may start immediately, but are sent only after the server's
+ * SETTINGS arrive. A call on a connection that never came up is therefore known not to have reached the server.
  */
 export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, ClientCallOwner, ResponseSink {
   readonly #http2: Http2Connection<ClientRpc, ResponseHead>;
@@ -52,11 +53,11 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
   readonly #pings: ((error: Error | null) => void)[] = [];
   readonly #onReady: (() => void)[] = [];
   readonly #onClosed: ((error: Error | null) => void)[] = [];
-  /** Calls that could not be opened yet, in order. */
+  /** Calls whose streams could not be opened yet, oldest first. */
   #waiting = new Set<ClientRpc>();
   #state: "connecting" | "ready" | "closed" = "connecting";
   #draining = false;
-  #isHeard = false;
+  #hasReceived = false;
 
   constructor(stream: ByteStream, options: ConnectionOptions) {
     this.#options = options;
@@ -72,10 +73,10 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     this.#responses = new Responses(this);
     stream.handle({
       data: (bytes) => {
-        this.#isHeard = true;
+        this.#hasReceived = true;
         const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-        if (this.#state === "connecting" && buffer.subarray(0, OLDER_HTTP.length).equals(OLDER_HTTP))
-          http2.close(new Error("the server speaks no HTTP/2, but HTTP/1"));
+        if (this.#state === "connecting" && buffer.subarray(0, HTTP1_PREFIX.length).equals(HTTP1_PREFIX))
+          http2.close(new Error("the server responded with HTTP/1; gRPC requires HTTP/2"));
         else http2.data(buffer);
       },
       drained: () => http2.drained(),
@@ -88,28 +89,28 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     return this.#state;
   }
 
-  /** The server has asked for calls to go elsewhere: new ones fail, running ones may end. */
+  /** True after GOAWAY, or when stream ids are exhausted: new calls fail, running calls may finish. */
   get draining(): boolean {
     return this.#draining;
   }
 
-  /** Calls that have not ended. */
+  /** Number of open and waiting calls. */
   get activeCalls(): number {
     return this.#http2.streams.size + this.#waiting.size;
   }
 
-  /** Whether any byte has come from the server since the last call. */
-  takeHeard(): boolean {
-    const isHeard = this.#isHeard;
-    this.#isHeard = false;
-    return isHeard;
+  /** Returns whether any byte has arrived from the server since this method was last called. */
+  takeReceived(): boolean {
+    const hasReceived = this.#hasReceived;
+    this.#hasReceived = false;
+    return hasReceived;
   }
 
   onReady(fn: () => void): void {
     this.#onReady.push(fn);
   }
 
-  /** `fn` runs once, after every call has ended; null after an orderly end. */
+  /** Calls `fn` once when the connection has closed and all calls have ended. `error` is null for a graceful close. */
   onClosed(fn: (error: Error | null) => void): void {
     this.#onClosed.push(fn);
   }
@@ -124,7 +125,7 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     call.requestEnded = true;
     const bytes = method.request.encode(request);
     if (this.#begin(call)) this.#http2.sender.send(call, bytes, true);
-    else call.early = [bytes];
+    else call.buffered = [bytes];
     return call;
   }
 
@@ -144,31 +145,33 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     return call as ClientStream<unknown> as ClientStream<Request>;
   }
 
-  /** `done` hears of the answer, or of the connection's end. The caller decides how long to wait. */
+  /** Sends a PING. `done` is called on its ACK or when the connection closes. There is no timeout. */
   ping(done: (error: Error | null) => void): void {
     if (this.#state === "closed" || this.#pings.length >= PINGS_MAX) {
-      queueMicrotask(() => done(new GrpcError(StatusCode.UNAVAILABLE, "the connection cannot be asked", false)));
+      queueMicrotask(() =>
+        done(new GrpcError(StatusCode.UNAVAILABLE, "cannot send PING: closed or too many pending", false)),
+      );
       return;
     }
     this.#pings.push(done);
     this.#http2.output.ping(false, Buffer.alloc(8));
   }
 
-  /** What was sent leaves now, not at the end of this turn. */
+  /** Writes buffered frames now instead of at the end of this event-loop turn. */
   flush(): void {
     this.#http2.output.flush();
   }
 
-  /** Ends every call with UNAVAILABLE and closes. */
+  /** Closes the connection and fails every call with UNAVAILABLE. */
   close(): void {
     if (this.#state === "closed") return;
     this.#http2.goaway(ErrorCode.NO_ERROR);
     this.#http2.close(null);
   }
 
-  // --------------------------------------------------------------------------------------------------- calls go out
+  // ---- Requests ----
 
-  /** Opens the call's stream, or lets it wait. False: nothing was written. */
+  /** Opens the call's stream or queues the call. Returns false if the stream was not opened. */
   #begin(call: ClientRpc): boolean {
     const timeoutMs = call.options.timeoutMs;
     if (this.#state === "closed" || this.#draining) {
@@ -176,33 +179,33 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
       return false;
     }
     if (timeoutMs !== undefined) this.#deadlines.add(call, timeoutMs);
-    if (this.#state === "ready" && this.#waiting.size === 0 && this.#room()) {
+    if (this.#state === "ready" && this.#waiting.size === 0 && this.#hasFreeStream()) {
       this.#open(call);
       return !call.finished && call.opened;
     }
     if (this.#waiting.size >= (this.#options.maxWaitingCalls ?? 10_000)) {
-      this.#failLater(call, new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "too many calls wait", false));
+      this.#failLater(call, new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "too many pending calls", false));
       return false;
     }
     this.#waiting.add(call);
     return false;
   }
 
-  /** Callers hear of a failure only after they hold the call. */
+  /** Fails the call asynchronously, so that its callback runs after the caller has received the handle. */
   #failLater(call: ClientRpc, error: GrpcError): void {
     queueMicrotask(() => this.finish(call, error));
   }
 
-  #room(): boolean {
+  #hasFreeStream(): boolean {
     return this.#http2.streams.size < this.#http2.peer.maxConcurrentStreams;
   }
 
   #open(call: ClientRpc): void {
     const id = this.#http2.streams.ids.next();
     if (id === 0) {
-      // Stream ids are used up: this connection ends like one that was asked to go away.
+      // Stream ids are exhausted: drain the connection as after a GOAWAY.
       this.#draining = true;
-      this.#failLater(call, new GrpcError(StatusCode.UNAVAILABLE, "the connection is used up", false));
+      this.#failLater(call, new GrpcError(StatusCode.UNAVAILABLE, "HTTP/2 stream ids exhausted", false));
       return;
     }
     call.id = id;
@@ -212,18 +215,18 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
 
   #openWaiting(): void {
     for (const call of this.#waiting) {
-      if (this.#state !== "ready" || !this.#room()) return;
+      if (this.#state !== "ready" || !this.#hasFreeStream()) return;
       this.#waiting.delete(call);
       this.#open(call);
-      if (call.opened) this.#sendEarly(call);
+      if (call.opened) this.#sendBuffered(call);
     }
   }
 
-  /** Sends what the caller gave before the stream could be opened. */
-  #sendEarly(call: ClientRpc): void {
-    const early = call.early ?? [];
+  /** Sends the requests that were buffered before the stream was opened. */
+  #sendBuffered(call: ClientRpc): void {
+    const early = call.buffered ?? [];
     const blocked = call.blocked;
-    call.early = null;
+    call.buffered = null;
     call.queuedBytes = 0;
     call.blocked = false;
     for (let i = 0; i < early.length; i++) {
@@ -231,15 +234,15 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     }
     if (early.length === 0 && call.requestEnded) this.#http2.sender.end(call, "data");
     if (!blocked || call.finished) return;
-    // The caller was told to wait: it hears of it now or when the rest has left.
+    // `send` returned false earlier, so the caller expects `drained`: now, or once the queue is empty.
     if (call.queue === null) this.drained(call);
     else call.blocked = true;
   }
 
   sendRequest(call: ClientRpc, bytes: Uint8Array, last: boolean): boolean {
     if (call.opened) return call.detached ? true : this.#http2.sender.send(call, bytes, last);
-    call.early ??= [];
-    call.early.push(bytes);
+    call.buffered ??= [];
+    call.buffered.push(bytes);
     call.queuedBytes += bytes.length + MESSAGE_PREFIX_BYTES;
     call.blocked = call.queuedBytes > (this.#options.streamQueueBytes ?? 1024 * 1024);
     return !call.blocked;
@@ -249,13 +252,13 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     if (call.opened && !call.detached) this.#http2.sender.end(call, "data");
   }
 
-  // ----------------------------------------------------------------------------------------------- responses come in
+  // ---- Responses ----
 
   interpret(fields: readonly string[], tooLarge: boolean): ResponseHead {
     return readResponseHead(fields, tooLarge);
   }
 
-  /** Servers open no streams. */
+  /** Refuses every stream that a server tries to open. */
   open(): null {
     return null;
   }
@@ -272,9 +275,9 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     this.#responses.received(call, bytes);
   }
 
-  // ---------------------------------------------------------------------------------------------------------- endings
+  // ---- Ending calls and the connection ----
 
-  /** Ends a call for its caller, once, and lets the server know unless it knows. */
+  /** Completes a call exactly once, and resets its stream if that is still open. */
   finish(call: ClientRpc, error: GrpcError | null): void {
     if (call.finished) return;
     call.finished = true;
@@ -282,17 +285,17 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     if (!call.opened) this.#waiting.delete(call);
     else if (!call.detached && !(call.remoteClosed && call.localClosed))
       this.#http2.streams.reset(call, ErrorCode.CANCEL);
-    if (call.done !== null) answer(call, call.done, error);
+    if (call.done !== null) completeUnary(call, call.done, error);
     else call.handler?.closed(error);
   }
 
   reset(call: ClientRpc, code: number, byPeer: boolean): void {
     const reached = code !== ErrorCode.REFUSED_STREAM || !byPeer;
-    const text = byPeer ? `the server reset the stream (code ${code})` : `the server broke the stream (code ${code})`;
+    const text = byPeer ? `the server reset the stream (code ${code})` : `HTTP/2 stream error (code ${code})`;
     this.finish(call, new GrpcError(byPeer ? codeOfReset(code) : StatusCode.INTERNAL, text, reached));
   }
 
-  /** END_STREAM was sent; the answer is still to come. */
+  /** Called when END_STREAM has been sent. The response may still be outstanding. */
   sent(call: ClientRpc): void {
     this.#http2.streams.localEnd(call);
   }
@@ -310,9 +313,9 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     else call.creditPaused = false;
   }
 
-  relieved(): void {}
+  queueShrank(): void {}
 
-  settled(): void {
+  settingsReceived(): void {
     if (this.#state === "connecting") {
       this.#state = "ready";
       for (const fn of this.#onReady) fn();
@@ -322,13 +325,13 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
 
   goaway(lastStreamId: number, code: number): void {
     this.#draining = true;
-    const error = new GrpcError(StatusCode.UNAVAILABLE, `the server goes away (code ${code})`, false);
+    const error = new GrpcError(StatusCode.UNAVAILABLE, `the server sent GOAWAY (code ${code})`, false);
     for (const call of [...this.#waiting]) this.finish(call, error);
     for (const call of [...this.#http2.streams.values()]) if (call.id > lastStreamId) this.finish(call, error);
     this.#closeIfDrained();
   }
 
-  /** Later, so that a call hears of its end before anything follows from it. */
+  /** Defers its work, so that a call's own callback runs before the connection closes or opens the next stream. */
   released(): void {
     if (this.#draining) queueMicrotask(() => this.#closeIfDrained());
     else if (this.#waiting.size > 0) queueMicrotask(() => this.#openWaiting());
@@ -344,7 +347,7 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
 
   closed(error: Error | null): void {
     this.#state = "closed";
-    const text = error === null ? "the connection was closed" : `the connection broke: ${error.message}`;
+    const text = error === null ? "the connection was closed" : `connection failed: ${error.message}`;
     for (const call of [...this.#http2.streams.values()]) {
       call.detached = true;
       this.finish(call, new GrpcError(StatusCode.UNAVAILABLE, text, true));

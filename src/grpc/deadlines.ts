@@ -1,12 +1,13 @@
+/** Tracks the deadlines of many calls with a single timer. */
 import { assert } from "../base/assert.ts";
 import type { Clock, Timer } from "../env/clock.ts";
 
-/** Something that ends at a time unless it is removed before. Its fields belong to `Deadlines`. */
+/** An item that expires at a deadline unless it is removed first. Only `Deadlines` may modify its fields. */
 export abstract class Expiring {
   deadlineMs = 0;
   slot = -1;
-  earlier: Expiring | null = null;
-  later: Expiring | null = null;
+  previous: Expiring | null = null;
+  next: Expiring | null = null;
   abstract expired(): void;
 }
 
@@ -14,16 +15,15 @@ const SLOT_MS = 10;
 const SLOTS = 1_024;
 
 /**
- * Deadlines of many calls with one timer: a hashed wheel (Varghese and Lauck, 1987). Adding and removing cost a few
- * assignments, and while calls end in time the timer fires about once per time-out. A deadline is never early and at most
- * `SLOT_MS` and the timer's own delay late.
+ * A hashed timing wheel (Varghese and Lauck, 1987). Adding and removing are O(1), and while calls finish in time the
+ * timer fires about once per timeout period. Items never expire early, and late by at most `SLOT_MS` plus timer delay.
  */
 export class Deadlines {
   readonly #clock: Clock;
   readonly #slots: (Expiring | null)[] = new Array<Expiring | null>(SLOTS).fill(null);
   #count = 0;
   #timer: Timer | null = null;
-  /** The tick the timer waits for, and the last one that was looked at. */
+  /** The tick that the timer is armed for. `#seenTick` is the last tick that was processed. */
   #timerTick = 0;
   #seenTick = 0;
 
@@ -32,7 +32,7 @@ export class Deadlines {
   }
 
   add(item: Expiring, timeoutMs: number): void {
-    assert(item.slot < 0, "an item waits for one deadline at a time");
+    assert(item.slot < 0, "an item has at most one deadline");
     const nowMs = this.#clock.monotonicMs();
     item.deadlineMs = nowMs + timeoutMs;
     if (this.#count === 0) this.#seenTick = Math.floor(nowMs / SLOT_MS);
@@ -40,23 +40,23 @@ export class Deadlines {
     const slot = tick % SLOTS;
     const first = this.#slots[slot]!;
     item.slot = slot;
-    item.earlier = null;
-    item.later = first;
-    if (first !== null) first.earlier = item;
+    item.previous = null;
+    item.next = first;
+    if (first !== null) first.previous = item;
     this.#slots[slot] = item;
     this.#count++;
     if (this.#timer === null || tick < this.#timerTick) this.#arm(nowMs, tick);
   }
 
-  /** Harmless for an item that does not wait. */
+  /** Does nothing if the item has no pending deadline. */
   remove(item: Expiring): void {
     if (item.slot < 0) return;
-    if (item.earlier === null) this.#slots[item.slot] = item.later;
-    else item.earlier.later = item.later;
-    if (item.later !== null) item.later.earlier = item.earlier;
+    if (item.previous === null) this.#slots[item.slot] = item.next;
+    else item.previous.next = item.next;
+    if (item.next !== null) item.next.previous = item.previous;
     item.slot = -1;
-    item.earlier = null;
-    item.later = null;
+    item.previous = null;
+    item.next = null;
     this.#count--;
   }
 
@@ -77,13 +77,13 @@ export class Deadlines {
     const tick = Math.floor(nowMs / SLOT_MS);
     const due: Expiring[] = [];
     for (let seen = Math.max(this.#seenTick + 1, tick - SLOTS + 1); seen <= tick; seen++) {
-      for (let item = this.#slots[seen % SLOTS] as Expiring | null; item !== null; item = item.later) {
+      for (let item = this.#slots[seen % SLOTS] as Expiring | null; item !== null; item = item.next) {
         if (item.deadlineMs <= nowMs) due.push(item);
       }
     }
     this.#seenTick = Math.max(this.#seenTick, tick);
     for (const item of due) {
-      // One expiry may have removed the next.
+      // An earlier item's `expired` callback may have removed this one.
       if (item.slot < 0) continue;
       this.remove(item);
       item.expired();
@@ -92,8 +92,8 @@ export class Deadlines {
   }
 
   /**
-   * Waits for the next slot with anything in it, also when an expiry has added something later; items that are due only in a later round
-   * are looked at in vain.
+   * Arms the timer for the next non-empty slot, even if an `expired` callback has already armed it for a later one. A
+   * slot whose items are due only in a later revolution causes a harmless early wake-up.
    */
   #armNext(): void {
     if (this.#count === 0) return;

@@ -1,61 +1,62 @@
+/** Builds and sends asynchronous responses with backpressure, and within a time budget per event-loop turn. */
 import { Queue } from "../base/queue.ts";
 import type { Clock } from "../env/clock.ts";
 import type { ServerRpc } from "./server-call.ts";
 
-/** What late answers may take of one turn of the event loop; the last of them may exceed it. */
+/** Time that deferred responses may use per event-loop turn. The last response of a slice may overrun it. */
 const SLICE_MS = 10;
 
-/** Work that takes turns within `AnswerTime`, and charges it for the time taken. */
-export interface Steps {
-  /** Does one step; true: there may be another. */
-  makeNext(): boolean;
+/** A task that `ResponseBudget` runs step by step. The task charges its own time to the budget. */
+export interface SlicedTask {
+  /** Runs one step. Returns true if more steps may remain. */
+  runStep(): boolean;
 }
 
-export interface LateAnswersOwner {
-  /** Little enough is queued on the connection to queue one more answer. */
-  readonly hasRoom: boolean;
-  /** Makes, encodes and sends. `answer` is what the handler's promise came to. */
-  answerLate(call: ServerRpc, answer: unknown): void;
+export interface DeferredResponsesOwner {
+  /** True while the connection's send queue is within its limit. */
+  readonly hasCapacity: boolean;
+  /** Builds, encodes and sends a response. `result` is the value of the handler's promise. */
+  sendDeferred(call: ServerRpc, result: unknown): void;
 }
 
 /**
- * Answers that were not there when their handlers returned, on one connection, in order. A round of reads may settle thousands at
- * once, so each is made and encoded only when the connection has room for it, and when there is time (`AnswerTime`).
+ * One connection's FIFO queue of responses whose handlers returned a promise. One ReadIndex round can resolve thousands
+ * at once, so each is built and encoded only when the send queue has capacity and `ResponseBudget` has time left.
  */
-export class LateAnswers implements Steps {
-  readonly #time: AnswerTime;
-  readonly #owner: LateAnswersOwner;
-  /** At most one for each call that was open when its promise settled. */
-  #waiting = new Queue<{ readonly call: ServerRpc; readonly answer: unknown }>();
+export class DeferredResponses implements SlicedTask {
+  readonly #budget: ResponseBudget;
+  readonly #owner: DeferredResponsesOwner;
+  /** Holds at most one entry per call that was still open when its promise settled. */
+  #waiting = new Queue<{ readonly call: ServerRpc; readonly result: unknown }>();
 
-  constructor(time: AnswerTime, owner: LateAnswersOwner) {
-    this.#time = time;
+  constructor(budget: ResponseBudget, owner: DeferredResponsesOwner) {
+    this.#budget = budget;
     this.#owner = owner;
   }
 
-  add(call: ServerRpc, answer: unknown): void {
+  add(call: ServerRpc, result: unknown): void {
     if (call.finished) return;
-    if (this.#waiting.length === 0 && !this.#time.spent && this.#owner.hasRoom) {
-      this.#make(call, answer);
+    if (this.#waiting.length === 0 && !this.#budget.spent && this.#owner.hasCapacity) {
+      this.#send(call, result);
       return;
     }
-    this.#waiting.push({ call, answer });
-    this.relieved();
+    this.#waiting.push({ call, result });
+    this.resume();
   }
 
-  /** There may be room again. */
-  relieved(): void {
-    if (this.#waiting.length > 0 && this.#owner.hasRoom) this.#time.wait(this);
+  /** Schedules the waiting responses if the send queue has capacity again. */
+  resume(): void {
+    if (this.#waiting.length > 0 && this.#owner.hasCapacity) this.#budget.schedule(this);
   }
 
-  /** Makes one answer; true: there may be another. */
-  makeNext(): boolean {
+  /** Sends one response. Returns true if more may be waiting. */
+  runStep(): boolean {
     for (;;) {
-      if (!this.#owner.hasRoom) return false;
+      if (!this.#owner.hasCapacity) return false;
       const next = this.#waiting.shift();
       if (next === undefined) return false;
       if (next.call.finished) continue;
-      this.#make(next.call, next.answer);
+      this.#send(next.call, next.result);
       return true;
     }
   }
@@ -64,19 +65,22 @@ export class LateAnswers implements Steps {
     this.#waiting = new Queue();
   }
 
-  #make(call: ServerRpc, answer: unknown): void {
-    const startMs = this.#time.nowMs();
-    this.#owner.answerLate(call, answer);
-    this.#time.charge(startMs);
+  #send(call: ServerRpc, result: unknown): void {
+    const startMs = this.#budget.nowMs();
+    this.#owner.sendDeferred(call, result);
+    this.#budget.charge(startMs);
   }
 }
 
-/** The time that all connections' late answers share: when a slice is used up, ticks and other requests go first. */
-export class AnswerTime {
+/**
+ * The time budget shared by the deferred responses of all connections. When a slice is spent, it yields to the event
+ * loop so that Raft ticks and other requests are not starved.
+ */
+export class ResponseBudget {
   readonly #clock: Clock;
-  /** Connections that could make an answer, in the order of their turns. */
-  readonly #ready = new Set<Steps>();
-  /** Since the last rest, which may be many turns ago: one rest too many costs nothing. */
+  /** Tasks that can make progress, in round-robin order. */
+  readonly #ready = new Set<SlicedTask>();
+  /** Time charged since the last yield, which may be many turns ago. That causes at most one needless yield. */
   #spentMs = 0;
   #scheduled = false;
 
@@ -96,13 +100,13 @@ export class AnswerTime {
     this.#spentMs += this.#clock.monotonicMs() - startMs;
   }
 
-  /** Gives `answers` a turn, not now but soon. */
-  wait(answers: Steps): void {
-    this.#ready.add(answers);
-    this.#schedule();
+  /** Schedules `task` for a later event-loop turn. */
+  schedule(task: SlicedTask): void {
+    this.#ready.add(task);
+    this.#scheduleSlice();
   }
 
-  #schedule(): void {
+  #scheduleSlice(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
     setImmediate(() => this.#slice());
@@ -111,12 +115,12 @@ export class AnswerTime {
   #slice(): void {
     this.#scheduled = false;
     this.#spentMs = 0;
-    // One that is added again during the loop comes up again: it has made an answer, or it is not added.
-    for (const answers of this.#ready) {
+    // Set iteration revisits a task that is re-added. Only tasks that made progress are re-added, so the loop ends.
+    for (const task of this.#ready) {
       if (this.spent) break;
-      this.#ready.delete(answers);
-      if (answers.makeNext()) this.#ready.add(answers);
+      this.#ready.delete(task);
+      if (task.runStep()) this.#ready.add(task);
     }
-    if (this.#ready.size > 0) this.#schedule();
+    if (this.#ready.size > 0) this.#scheduleSlice();
   }
 }

@@ -1,38 +1,39 @@
+/** Rate-limits HTTP/2 frames that a peer could abuse for denial of service. */
 import type { Clock } from "../env/clock.ts";
 
 /**
- * Counts frames that cost us work and the peer nothing (pings, settings, resets, empty frames): `burst` at once, `perSecond`
- * for ever. More than that is an attack (RFC 9113, section 10.5).
+ * A token bucket for frames that are cheap to send but cost the receiver work (PING, SETTINGS, RST_STREAM, empty
+ * frames). Exceeding `burst` and `perSecond` is treated as an attack (RFC 9113, section 10.5).
  */
 export class FloodGuard {
   readonly #clock: Clock;
   readonly #burst: number;
   readonly #perSecond: number;
-  #left: number;
-  #countedAtMs: number;
+  #tokens: number;
+  #refilledAtMs: number;
 
   constructor(clock: Clock, burst: number, perSecond: number) {
     this.#clock = clock;
     this.#burst = burst;
     this.#perSecond = perSecond;
-    this.#left = burst;
-    this.#countedAtMs = clock.monotonicMs();
+    this.#tokens = burst;
+    this.#refilledAtMs = clock.monotonicMs();
   }
 
-  /** So many frames that were worth their work: they pay for as many that are not. */
+  /** Adds one token for each useful frame (DATA), up to the burst size. */
   earn(frames: number): void {
-    this.#left = Math.min(this.#burst, this.#left + frames);
+    this.#tokens = Math.min(this.#burst, this.#tokens + frames);
   }
 
-  /** False: one too many. */
+  /** Takes one token. Returns false if the limit is exceeded. */
   allow(): boolean {
-    if (this.#left < 1) {
+    if (this.#tokens < 1) {
       const nowMs = this.#clock.monotonicMs();
-      this.#left = Math.min(this.#burst, this.#left + ((nowMs - this.#countedAtMs) / 1_000) * this.#perSecond);
-      this.#countedAtMs = nowMs;
-      if (this.#left < 1) return false;
+      this.#tokens = Math.min(this.#burst, this.#tokens + ((nowMs - this.#refilledAtMs) / 1_000) * this.#perSecond);
+      this.#refilledAtMs = nowMs;
+      if (this.#tokens < 1) return false;
     }
-    this.#left--;
+    this.#tokens--;
     return true;
   }
 }

@@ -1,4 +1,4 @@
-/** HTTP/2 frames: RFC 9113, sections 4 and 6. Pure: bytes in, frames out. */
+/** HTTP/2 frame constants, parser and header writer (RFC 9113, sections 4 and 6). No I/O. */
 
 export const FrameType = {
   DATA: 0,
@@ -33,10 +33,10 @@ export const ErrorCode = {
 } as const;
 
 export const FRAME_HEADER_BYTES = 9;
-/** What a client says first (RFC 9113, section 3.4). */
+/** The client connection preface (RFC 9113, section 3.4). */
 export const PREFACE: Buffer = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
-/** The peer broke the protocol in a way that ends the connection: GOAWAY with this code, then close. */
+/** An HTTP/2 connection error: the receiver sends GOAWAY with `code`, then closes. */
 export class ConnectionError extends Error {
   override readonly name = "ConnectionError";
   readonly code: number;
@@ -47,20 +47,20 @@ export class ConnectionError extends Error {
 }
 
 export interface FrameSink {
-  /** The payload is bytes[start, end). Whatever it throws comes out of `push`, and the parser is not used again. */
+  /** The payload is bytes[start, end). An exception propagates out of `push` and leaves the parser unusable. */
   frame(type: number, flags: number, streamId: number, bytes: Buffer, start: number, end: number): void;
 }
 
 /**
- * Cuts a byte stream into frames, however it is split. A frame that lies in one chunk is handed on without a copy; one that
- * does not is gathered in a buffer of its own, so views into either stay valid.
+ * Splits a byte stream into frames, across any chunk boundaries. A frame within one chunk is passed on without a copy.
+ * A frame that spans chunks is copied into a new buffer, so views of a payload always stay valid.
  */
 export class FrameParser {
   readonly #maxPayloadBytes: number;
   readonly #sink: FrameSink;
   readonly #header: Buffer = Buffer.alloc(FRAME_HEADER_BYTES);
   #headerLength = 0;
-  /** The payload being gathered; null between frames and inside a header. */
+  /** The partial payload of a frame that spans chunks. Null between frames and within a frame header. */
   #payload: Buffer | null = null;
   #payloadLength = 0;
   /** Set by the sink to make `push` return after the current frame. */
@@ -72,8 +72,8 @@ export class FrameParser {
   }
 
   /**
-   * Returns how many bytes of `chunk` it took: all, unless it was interrupted. Throws `ConnectionError` for a frame
-   * above the limit, as soon as its header is there.
+   * Returns the number of bytes consumed: all of `chunk` unless interrupted. Throws `ConnectionError` as soon as the
+   * header of an oversized frame has arrived.
    */
   push(chunk: Buffer): number {
     let offset = 0;
@@ -95,7 +95,7 @@ export class FrameParser {
     return chunk.length;
   }
 
-  /** Continues the frame that is being gathered, emits it when it is complete, and returns how much of `chunk` it took. */
+  /** Adds to the partial frame and emits it once complete. Returns the number of bytes consumed from `chunk`. */
   #finishSplitFrame(chunk: Buffer): number {
     let offset = 0;
     if (this.#payload === null) {
@@ -122,7 +122,7 @@ export class FrameParser {
 
   #checkLength(length: number): void {
     if (length > this.#maxPayloadBytes) {
-      throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "a frame above the announced size");
+      throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "frame exceeds SETTINGS_MAX_FRAME_SIZE");
     }
   }
 }
@@ -135,7 +135,7 @@ function streamIdAt(bytes: Buffer, offset: number): number {
 /** Reads 31 bits, the first bit ignored: a window increment or a stream id. */
 export const uint31At: (bytes: Buffer, offset: number) => number = streamIdAt;
 
-/** Writes a frame's header and returns the offset behind it. */
+/** Writes a frame header and returns the offset after it. */
 export function writeFrameHeader(
   target: Buffer,
   offset: number,

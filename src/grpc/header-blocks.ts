@@ -1,23 +1,27 @@
+/** Reassembles and decodes HTTP/2 header blocks. */
 import { ConnectionError, ErrorCode, Flag, uint31At } from "./frames.ts";
 import { HpackDecoder, HpackError } from "./hpack.ts";
 
 export const HEADER_TABLE_BYTES = 4_096;
 export const HEADER_LIST_MAX_BYTES: number = 16 * 1024;
-/** Compressed, over HEADERS and CONTINUATION. */
+/** Maximum compressed size of a header block, over HEADERS and all CONTINUATION frames. */
 const HEADER_BLOCK_MAX_BYTES = 64 * 1024;
 const CONTINUATIONS_MAX = 16;
 const PRIORITY_BYTES = 5;
 
 export interface BlockSink<Head> {
-  /** The fields of one HEADERS frame and what continues it. */
+  /** Receives one decoded header block. */
   block(streamId: number, endStream: boolean, head: Head): void;
 }
 
-/** From HEADERS and CONTINUATION to complete, decompressed field sections (RFC 9113, section 4.3), with a limit on both. */
+/**
+ * Joins HEADERS and CONTINUATION frames into decoded field sections (RFC 9113, section 4.3), limiting both their
+ * compressed and their decoded size.
+ */
 export class HeaderBlocks<Head> {
   readonly #decoder: HpackDecoder<Head>;
   readonly #sink: BlockSink<Head>;
-  /** A block that CONTINUATION must complete. */
+  /** The incomplete header block, while CONTINUATION frames are outstanding. */
   #open: { readonly stream: number; readonly endStream: boolean; readonly parts: Buffer[]; bytes: number } | null =
     null;
 
@@ -30,7 +34,7 @@ export class HeaderBlocks<Head> {
     this.#sink = sink;
   }
 
-  /** The stream whose block is incomplete: until it ends, nothing but its CONTINUATION may come. 0: none. */
+  /** Id of the stream with an incomplete header block, or 0. Only CONTINUATION on that stream may arrive next. */
   get openStream(): number {
     return this.#open === null ? 0 : this.#open.stream;
   }
@@ -45,7 +49,7 @@ export class HeaderBlocks<Head> {
       checkDependency(streamId, bytes, start);
       start += PRIORITY_BYTES;
     }
-    if (start + padding > end) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "padding beyond the frame");
+    if (start + padding > end) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "padding exceeds the frame");
     end -= padding;
     const endStream = (flags & Flag.END_STREAM) !== 0;
     if ((flags & Flag.END_HEADERS) !== 0) {
@@ -58,18 +62,18 @@ export class HeaderBlocks<Head> {
 
   continuation(flags: number, bytes: Buffer, start: number, end: number): void {
     const open = this.#open;
-    if (open === null) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "CONTINUATION continues nothing");
+    if (open === null) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "CONTINUATION without HEADERS");
     open.parts.push(bytes.subarray(start, end));
     open.bytes += end - start;
     if (open.bytes > HEADER_BLOCK_MAX_BYTES || open.parts.length > CONTINUATIONS_MAX) {
-      throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "a header block without end");
+      throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "header block too large");
     }
     if ((flags & Flag.END_HEADERS) === 0) return;
     this.#open = null;
     this.#complete(open.stream, open.endStream, Buffer.concat(open.parts), 0, open.bytes);
   }
 
-  /** Every block is decoded, wanted or not: the compression state must stay in step. */
+  /** Decodes every block, even one that will be ignored, to keep the HPACK dynamic table in sync. */
   #complete(streamId: number, endStream: boolean, bytes: Buffer, start: number, end: number): void {
     let head: Head;
     try {
@@ -82,10 +86,10 @@ export class HeaderBlocks<Head> {
   }
 }
 
-/** The rules for a PRIORITY frame, which otherwise is ignored. */
+/** Validates a PRIORITY frame. Priorities themselves are ignored. */
 export function checkPriority(streamId: number, bytes: Buffer, start: number, end: number): void {
   if (streamId === 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "PRIORITY on stream 0");
-  if (end - start !== PRIORITY_BYTES) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "PRIORITY is 5 bytes long");
+  if (end - start !== PRIORITY_BYTES) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "PRIORITY must be 5 bytes");
   checkDependency(streamId, bytes, start);
 }
 

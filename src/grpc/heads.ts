@@ -1,34 +1,37 @@
-/** What header blocks mean: HTTP/2's rules for fields (RFC 9113, section 8) and gRPC's own fields. Results are immutable. */
+/**
+ * Validates and interprets decoded header blocks by the rules of HTTP/2 (RFC 9113, section 8) and gRPC. The results are
+ * immutable, so the HPACK decoder can cache them.
+ */
 import { parseTimeout } from "./timeout.ts";
 
 export interface RequestHead {
-  /** Against the rules of HTTP: the stream is reset. */
+  /** The fields violate HTTP/2's rules, so the stream must be reset. */
   readonly malformed: boolean;
   readonly tooLarge: boolean;
-  /** Without pseudo-headers: these are trailers. */
+  /** The block has no pseudo-headers, which makes it a trailer section. */
   readonly trailers: boolean;
   readonly method: string;
   readonly path: string;
   readonly grpc: boolean;
-  /** -1 when not announced. */
+  /** The content-length header, or -1 if absent. */
   readonly contentLength: number;
   readonly timeoutMs: number | null;
   readonly timeoutMalformed: boolean;
   /** The messages of a gRPC request may be compressed with gzip. */
   readonly gzip: boolean;
-  /** All regular fields, with `:authority` as `host`: what a handler of plain HTTP sees. */
+  /** All regular fields, plus `:authority` as `host`. Passed to plain HTTP handlers. */
   readonly headers: ReadonlyMap<string, string>;
-  /** What the application may see: everything but pseudo-headers and gRPC's own. */
+  /** Application metadata: all fields except pseudo-headers, transport fields and `grpc-*`. */
   readonly metadata: ReadonlyMap<string, string>;
 }
 
 export interface ResponseHead {
   readonly malformed: boolean;
   readonly tooLarge: boolean;
-  /** Null in trailers. */
+  /** The `:status` pseudo-header, or null in trailers. */
   readonly httpStatus: number | null;
   readonly grpc: boolean;
-  /** Null when absent. */
+  /** The `grpc-status` field, or null if absent. */
   readonly grpcStatus: number | null;
   readonly grpcMessage: string;
   readonly metadata: ReadonlyMap<string, string>;
@@ -36,9 +39,9 @@ export interface ResponseHead {
 
 const CONNECTION_SPECIFIC = new Set(["connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade"]);
 const TRANSPORT_FIELDS = new Set(["te", "content-type", "content-length", "user-agent", "host"]);
-/** Tokens of RFC 9110 without upper case. */
+/** A valid field name: an RFC 9110 token without upper-case letters. */
 const NAME = /^[!#$%&'*+.^_`|~0-9a-z-]+$/;
-/** No NUL, CR or LF, no blank at either end (RFC 9113, section 8.2.1). */
+/** A valid field value: no NUL, CR or LF, and no leading or trailing whitespace (RFC 9113, section 8.2.1). */
 const VALUE = /^(?:[^\0\r\n\t ](?:[^\0\r\n]*[^\0\r\n\t ])?)?$/;
 
 interface Fields {
@@ -46,7 +49,10 @@ interface Fields {
   readonly regular: Map<string, string>;
 }
 
-/** Sorts and checks a field list; null when it is malformed. Repeated fields are joined with ", " (RFC 9110, section 5.3). */
+/**
+ * Splits a field list into pseudo-headers and regular fields. Returns null if it is malformed. Repeated fields are
+ * joined with ", " (RFC 9110, section 5.3).
+ */
 function readFields(fields: readonly string[], allowedPseudo: ReadonlySet<string>): Fields | null {
   const pseudo = new Map<string, string>();
   const regular = new Map<string, string>();
@@ -116,7 +122,7 @@ export function readResponseHead(fields: readonly string[], tooLarge: boolean): 
   };
 }
 
-/** application/grpc, with "+proto" or another subtype or parameters behind it. */
+/** Matches application/grpc, optionally followed by a subtype such as "+proto" or by parameters. */
 function isGrpc(regular: ReadonlyMap<string, string>): boolean {
   const type = regular.get("content-type") ?? "";
   return /^application\/grpc(?:$|[+;])/.test(type);
@@ -130,7 +136,7 @@ function metadataOf(regular: ReadonlyMap<string, string>): ReadonlyMap<string, s
   return metadata;
 }
 
-/** What an application may send as metadata: visible ASCII and inner blanks under a name that is not the protocol's. */
+/** Whether an application may send this metadata: an unreserved name, and printable ASCII without outer spaces. */
 export function isMetadata(name: string, value: string): boolean {
   if (!NAME.test(name) || name.startsWith("grpc-")) return false;
   if (CONNECTION_SPECIFIC.has(name) || TRANSPORT_FIELDS.has(name)) return false;

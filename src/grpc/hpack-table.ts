@@ -1,6 +1,7 @@
+/** HPACK's static and dynamic tables (RFC 7541, section 2.3). */
 import { assert } from "../base/assert.ts";
 
-/** RFC 7541, appendix A: name and value alternate; entry n of the table (from 1) stands at 2n - 2. */
+/** The static table (RFC 7541, appendix A) as alternating names and values. Entry n (from 1) starts at 2n - 2. */
 // biome-ignore format: one entry a line
 const STATIC: readonly string[] = [
   ":authority", "",
@@ -67,7 +68,7 @@ const STATIC: readonly string[] = [
 ];
 
 const STATIC_COUNT = 61;
-/** What each entry costs beside its two strings (RFC 7541, section 4.1). */
+/** Size that each entry counts for in addition to its name and value (RFC 7541, section 4.1). */
 const ENTRY_OVERHEAD_BYTES = 32;
 
 const staticByField = new Map<string, number>();
@@ -83,22 +84,21 @@ export function entryBytes(name: string, value: string): number {
 }
 
 /**
- * The static and the dynamic table under one index (RFC 7541, section 2.3): the newest dynamic entry is 62. The dynamic part is
- * a ring; `generation` changes whenever an index may have changed its meaning, so what was derived from indices can be kept
- * until then.
+ * The static and dynamic tables in one index space, in which the newest dynamic entry is 62. The dynamic table is a
+ * ring buffer. `generation` changes whenever indices may have shifted, which invalidates cached header blocks.
  */
 export class HpackTable {
   generation = 0;
   #names: string[];
   #values: string[];
   #mask: number;
-  /** Entries ever inserted: the newest stands at (inserted - 1) & mask. */
+  /** Total number of insertions. The newest entry is in slot (inserted - 1) & mask. */
   #inserted = 0;
   #count = 0;
   #bytes = 0;
   #maxBytes: number;
 
-  /** `maxBytes` may be lowered and raised again later, but never above what is given here. */
+  /** `maxBytes` sizes the ring buffer, so `resize` must never exceed it. */
   constructor(maxBytes: number) {
     const slots = 2 ** Math.ceil(Math.log2(Math.max(1, Math.floor(maxBytes / ENTRY_OVERHEAD_BYTES))));
     this.#names = new Array<string>(slots).fill("");
@@ -119,7 +119,7 @@ export class HpackTable {
     return index >= 1 && index <= STATIC_COUNT + this.#count;
   }
 
-  /** The index must exist: ask `has` about one that came from outside. */
+  /** `index` must exist. Check an index from the peer with `has` first. */
   name(index: number): string {
     if (index <= STATIC_COUNT) return STATIC[2 * index - 2]!;
     return this.#names[this.#slot(index)]!;
@@ -130,7 +130,7 @@ export class HpackTable {
     return this.#values[this.#slot(index)]!;
   }
 
-  /** Index of the whole field, or 0. */
+  /** Returns the index of an entry with this name and value, or 0. */
   findField(name: string, value: string): number {
     const index = staticByField.get(`${name}\n${value}`);
     if (index !== undefined) return index;
@@ -141,7 +141,7 @@ export class HpackTable {
     return 0;
   }
 
-  /** Index of a field with this name, or 0. */
+  /** Returns the index of an entry with this name, or 0. */
   findName(name: string): number {
     const index = staticByName.get(name);
     if (index !== undefined) return index;

@@ -1,9 +1,12 @@
-/** Header compression for HTTP/2: RFC 7541. Names and values are latin1 strings; a field list is name, value, name, value. */
+/**
+ * HPACK header compression (RFC 7541). Names and values are latin1 strings, and a field list is a flat array of
+ * alternating names and values.
+ */
 import { assert } from "../base/assert.ts";
 import { entryBytes, HpackTable } from "./hpack-table.ts";
 import { huffmanDecode, huffmanDecodedMaxBytes, huffmanEncode, huffmanLength } from "./huffman.ts";
 
-/** Malformed compression: it breaks the connection (COMPRESSION_ERROR), because the two tables no longer agree. */
+/** A malformed header block. It is a connection error (COMPRESSION_ERROR), as the dynamic tables are out of sync. */
 export class HpackError extends Error {
   override readonly name = "HpackError";
 }
@@ -13,7 +16,7 @@ export interface HpackDecoderOptions<Head> {
   readonly tableMaxBytes: number;
   /** Uncompressed size (RFC 9113, section 10.5.1) above which fields are dropped and `tooLarge` is reported. */
   readonly listMaxBytes: number;
-  /** What a field list means to the caller. It must be immutable: equal blocks share one. */
+  /** Converts a field list to the caller's type. The result must be immutable, because identical blocks share it. */
   interpret(fields: readonly string[], tooLarge: boolean): Head;
 }
 
@@ -25,12 +28,12 @@ interface CachedBlock<Head> {
 
 const CACHE_SLOTS = 64;
 const CACHED_BLOCK_MAX_BYTES = 128;
-/** Five continuation bytes hold more than any length we accept. */
+/** Maximum continuation bytes of an integer. Five can encode more than any length we accept. */
 const INTEGER_MAX_BYTES = 5;
 
 /**
- * Decodes header blocks. Calls of one method mostly repeat the same few bytes, so a block that neither changed the table nor
- * was decoded under an older one is answered from a small cache, interpretation included.
+ * Decodes header blocks. Calls to one method mostly repeat the same few bytes, so the interpreted result of a block
+ * that does not modify the dynamic table is cached until the table changes.
  */
 export class HpackDecoder<Head> {
   readonly #options: HpackDecoderOptions<Head>;
@@ -46,7 +49,7 @@ export class HpackDecoder<Head> {
     this.#table = new HpackTable(options.tableMaxBytes);
   }
 
-  /** For tests and metrics. */
+  /** Current size of the dynamic table. Used by tests. */
   get tableBytes(): number {
     return this.#table.bytes;
   }
@@ -76,7 +79,7 @@ export class HpackDecoder<Head> {
     while (this.#offset < end) {
       const first = bytes[this.#offset]!;
       if ((first & 0xe0) === 0x20) {
-        if (listBytes > 0) throw new HpackError("a table size update stands only at the start of a block");
+        if (listBytes > 0) throw new HpackError("table size update after the start of a block");
         this.#resize();
         continue;
       }
@@ -107,38 +110,38 @@ export class HpackDecoder<Head> {
 
   #resize(): void {
     const maxBytes = this.#integer(5);
-    if (maxBytes > this.#options.tableMaxBytes) throw new HpackError("a table size above the announced limit");
+    if (maxBytes > this.#options.tableMaxBytes) throw new HpackError("table size exceeds SETTINGS_HEADER_TABLE_SIZE");
     this.#table.resize(maxBytes);
   }
 
   #index(prefixBits: number): number {
     const index = this.#integer(prefixBits);
-    if (!this.#table.has(index)) throw new HpackError("an index that no table has");
+    if (!this.#table.has(index)) throw new HpackError("invalid table index");
     return index;
   }
 
-  /** RFC 7541, section 5.1. */
+  /** Reads a prefixed integer (RFC 7541, section 5.1). */
   #integer(prefixBits: number): number {
     const mask = (1 << prefixBits) - 1;
     let value = this.#bytes[this.#offset++]! & mask;
     if (value < mask) return value;
     for (let i = 0; i < INTEGER_MAX_BYTES; i++) {
-      if (this.#offset >= this.#end) throw new HpackError("an integer is cut off");
+      if (this.#offset >= this.#end) throw new HpackError("truncated integer");
       const byte = this.#bytes[this.#offset++]!;
       value += (byte & 0x7f) * 2 ** (7 * i);
       if (byte < 0x80) return value;
     }
-    throw new HpackError("an integer is too large");
+    throw new HpackError("integer too large");
   }
 
-  /** RFC 7541, section 5.2. */
+  /** Reads a string literal (RFC 7541, section 5.2). */
   #string(): string {
-    if (this.#offset >= this.#end) throw new HpackError("a string is missing");
+    if (this.#offset >= this.#end) throw new HpackError("missing string");
     const huffman = this.#bytes[this.#offset]! >= 0x80;
     const length = this.#integer(7);
     const start = this.#offset;
     const end = start + length;
-    if (end > this.#end) throw new HpackError("a string is cut off");
+    if (end > this.#end) throw new HpackError("truncated string");
     this.#offset = end;
     if (!huffman) return this.#bytes.toString("latin1", start, end);
     const decodedMaxBytes = huffmanDecodedMaxBytes(length);
@@ -162,19 +165,21 @@ function equal(block: Uint8Array, bytes: Uint8Array, start: number, end: number)
   return true;
 }
 
-/** How a literal travels: into the dynamic table, beside it, or marked so that no intermediary may ever put it there. */
+/** The literal representations of RFC 7541, section 6.2: with incremental indexing, without indexing, never indexed. */
 export type Indexing = "index" | "plain" | "never";
 
 /**
- * Encodes header blocks: `field` for each field, then `finish`. Blocks must leave in the order they were finished. A finished
- * block may be sent again as long as `generation` is what it was both before and after it was encoded.
+ * Encodes header blocks: call `field` for each field, then `finish`. Blocks must be sent in the order they were
+ * encoded. A block may be reused as long as `generation` has not changed since before it was encoded.
  */
 export class HpackEncoder {
   readonly #tableMaxBytes: number;
   readonly #table: HpackTable;
   #target: Buffer = Buffer.allocUnsafeSlow(512);
   #offset = 0;
-  /** The smallest table size since the last block, still to be announced; -1 when nothing changed (RFC 7541, section 4.2). */
+  /**
+   * The smallest table size since the last block, which must be signalled, or -1 if unchanged (RFC 7541, section 4.2).
+   */
   #smallestResize = -1;
 
   constructor(tableMaxBytes: number) {
@@ -186,7 +191,7 @@ export class HpackEncoder {
     return this.#table.generation;
   }
 
-  /** The peer's SETTINGS_HEADER_TABLE_SIZE. Our own maximum stays a limit. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE, capped at our own maximum. */
   setPeerLimit(maxBytes: number): void {
     const size = Math.min(maxBytes, this.#tableMaxBytes);
     if (size === this.#table.maxBytes) return;
@@ -211,7 +216,7 @@ export class HpackEncoder {
     if (indexing === "index") this.#table.insert(name, value);
   }
 
-  /** The block, copied. */
+  /** Returns a copy of the encoded block and starts a new one. */
   finish(): Buffer {
     this.#announceResize();
     const block = Buffer.from(this.#target.subarray(0, this.#offset));

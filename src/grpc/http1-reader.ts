@@ -1,18 +1,21 @@
-/** Cuts the bytes of an HTTP/1.1 connection into requests (RFC 9112). Each byte is scanned once, however they are split. */
+/**
+ * Splits the bytes of an HTTP/1.1 connection into requests (RFC 9112). Each byte is scanned once, however the input is
+ * fragmented.
+ */
 import { Queue } from "../base/queue.ts";
 import { BodyBuffer } from "./body-buffer.ts";
 import {
   checkFirstByte,
+  Http1Error,
   type Http1Head,
   parseHead,
   parseRequestLine,
-  Refusal,
   type RequestLine,
 } from "./http1-head.ts";
 
-/** Of the request line and the header fields together; trailers get the same again. */
+/** Maximum size of the request line plus header fields. The same limit applies separately to trailers. */
 export const HEAD_MAX_BYTES: number = 16 * 1024;
-/** Of a chunk's size line, extensions included. */
+/** Maximum length of a chunk-size line, including extensions. */
 const CHUNK_LINE_MAX_BYTES = 256;
 const CHUNK_LINE = /^([0-9a-fA-F]{1,8})[ \t]*(?:;.*)?\r$/;
 const LF = 0x0a;
@@ -28,23 +31,23 @@ export class Http1Reader {
   readonly #maxBodyBytes: number;
   readonly #sendContinue: () => void;
   readonly #input = new Queue<Buffer>();
-  /** How much of the first input buffer is consumed. */
+  /** Bytes already consumed from the first input buffer. */
   #offset = 0;
   #state: State = "head";
-  /** The part of a line whose end has not arrived. */
+  /** The partial line read so far. */
   #line = "";
-  /** Consumed by the current head, chunk line or trailer section. */
+  /** Bytes consumed by the current head, chunk-size line or trailer section. */
   #sectionBytes = 0;
   #requestLine: RequestLine | null = null;
   #fields: string[] = [];
   #head: Http1Head | null = null;
   readonly #body = new BodyBuffer();
-  /** Still to come of the body, or of the current chunk. */
+  /** Bytes still expected for the body or the current chunk. */
   #missingBytes = 0;
-  /** Pushed and not yet consumed. */
+  /** Bytes pushed but not yet consumed. */
   bufferedBytes = 0;
 
-  /** `sendContinue` is called when an acceptable head says `Expect: 100-continue`. */
+  /** `sendContinue` is called when a valid request head contains `Expect: 100-continue`. */
   constructor(maxBodyBytes: number, sendContinue: () => void) {
     this.#maxBodyBytes = maxBodyBytes;
     this.#sendContinue = sendContinue;
@@ -56,7 +59,9 @@ export class Http1Reader {
     this.bufferedBytes += bytes.length;
   }
 
-  /** The next request, or null while it is incomplete. Throws `Refusal`, after which the reader must not be used. */
+  /**
+   * Returns the next request, or null while it is incomplete. Throws `Http1Error`, which leaves the reader unusable.
+   */
   next(): Http1Message | null {
     while (this.#state !== "complete") {
       const bytes = this.#input.first;
@@ -102,31 +107,32 @@ export class Http1Reader {
     else if (this.#state === "chunk-size") this.#chunkSize(line);
     else if (this.#state === "trailers") this.#trailerLine(line);
     else if (line === "\r") this.#enter("chunk-size");
-    else throw new Refusal(400, "malformed chunk");
+    else throw new Http1Error(400, "malformed chunk");
   }
 
   #checkSectionSize(): void {
     if (this.#state === "head" || this.#state === "trailers") {
       if (this.#sectionBytes <= HEAD_MAX_BYTES) return;
-      throw new Refusal(431, this.#state === "head" ? "request head too large" : "trailers too large");
+      throw new Http1Error(431, this.#state === "head" ? "request head too large" : "trailers too large");
     }
     if (this.#sectionBytes > (this.#state === "chunk-end" ? 2 : CHUNK_LINE_MAX_BYTES))
-      throw new Refusal(400, "malformed chunk");
+      throw new Http1Error(400, "malformed chunk");
   }
 
   #headLine(line: string): void {
     if (this.#requestLine === null) {
       // Empty lines before a request are ignored (RFC 9112, section 2.2).
       if (line === "\r") return;
-      // Parsed at once: a client of another protocol may never send the empty line that ends a head.
+      // Parse the request line immediately: a client of another protocol may never send the empty line that ends a
+      // head.
       this.#requestLine = parseRequestLine(line.endsWith("\r") ? line.slice(0, -1) : line);
-      withoutReturn(line);
+      stripCr(line);
     } else if (line === "\r") {
       const head = parseHead(this.#requestLine, this.#fields);
       this.#requestLine = null;
       this.#fields = [];
       this.#beginBody(head);
-    } else this.#fields.push(withoutReturn(line));
+    } else this.#fields.push(stripCr(line));
   }
 
   #beginBody(head: Http1Head): void {
@@ -138,25 +144,25 @@ export class Http1Reader {
 
   #chunkSize(line: string): void {
     const digits = CHUNK_LINE.exec(line)?.[1];
-    if (digits === undefined) throw new Refusal(400, "malformed chunk");
+    if (digits === undefined) throw new Http1Error(400, "malformed chunk");
     const length = Number.parseInt(digits, 16);
     this.#expectData(length, length === 0 ? "trailers" : "chunk-data");
   }
 
   #expectData(length: number, state: State): void {
-    if (this.#body.length + length > this.#maxBodyBytes) throw new Refusal(413, "request body too large");
+    if (this.#body.length + length > this.#maxBodyBytes) throw new Http1Error(413, "request body too large");
     this.#missingBytes = length;
     this.#enter(state);
   }
 
   /** Trailers are read and dropped. */
   #trailerLine(line: string): void {
-    if (withoutReturn(line) === "") this.#enter("complete");
+    if (stripCr(line) === "") this.#enter("complete");
   }
 }
 
-/** Refuses a line that ends with a bare LF: a proxy in front may have read it differently. */
-function withoutReturn(line: string): string {
-  if (!line.endsWith("\r")) throw new Refusal(400, "a line must end with CR LF");
+/** Strips the trailing CR. Rejects a bare LF line ending, which an upstream proxy may have parsed differently. */
+function stripCr(line: string): string {
+  if (!line.endsWith("\r")) throw new Http1Error(400, "a line must end with CR LF");
   return line.slice(0, -1);
 }

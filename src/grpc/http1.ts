@@ -1,22 +1,22 @@
-/** HTTP/1.1 on a gRPC server's port, and the handler interface that plain requests over HTTP/2 share with it. */
+/** HTTP/1.1 on a gRPC server's port, and the handler interface that it shares with non-gRPC HTTP/2 requests. */
 import type { ByteStream, StreamPeer } from "../env/streams.ts";
-import type { Bugs } from "./bugs.ts";
-import { type Http1Head, NO_ANSWER, Refusal } from "./http1-head.ts";
+import type { ErrorReporter } from "./error-reporter.ts";
+import { Http1Error, type Http1Head, NO_RESPONSE } from "./http1-head.ts";
 import { HEAD_MAX_BYTES, type Http1Message, Http1Reader } from "./http1-reader.ts";
 
 export interface Http1Request {
   readonly method: string;
-  /** As sent, without the query, not decoded. */
+  /** The request path without the query string, not percent-decoded. */
   readonly path: string;
   readonly query: URLSearchParams;
-  /** Lower-case names; a repeated one is joined with ", ". */
+  /** Header fields by lower-case name. Repeated fields are joined with ", ". */
   readonly headers: ReadonlyMap<string, string>;
   readonly body: Uint8Array;
-  /** The same object for all requests of one connection. */
+  /** Identifies the connection: all its requests get the same object. */
   readonly client: StreamPeer;
   /** "host:port" of the client. */
   readonly remote: string;
-  /** Has `action` called when the client goes before it has all of its answer. Of several the last counts. */
+  /** Registers `action` to run if the client disconnects before the response is complete. Replaces an earlier one. */
   whenCancelled(action: () => void): void;
 }
 
@@ -26,17 +26,17 @@ export interface Http1Response {
   readonly body: string | Uint8Array | StreamedBody;
 }
 
-/** A body that comes bit by bit. Who makes it asks the request to be told when the client has gone. */
+/** A streamed response body. Its producer learns of a disconnect through `Http1Request.whenCancelled`. */
 export interface StreamedBody {
-  /** Called once, when the head is on its way. */
+  /** Called once, after the response headers have been written. */
   begin(sink: BodySink): BodySource;
 }
 
 export interface BodySink {
-  /** False: more waits than should, wait for `drained`. */
+  /** Returns false if too much is buffered: wait for `drained`. */
   write(bytes: Uint8Array): boolean;
   end(): void;
-  /** Logs an unexpected exception and breaks the response off, so that the client cannot take it for complete. */
+  /** Logs an unexpected exception and aborts the response, so that the client cannot mistake it for complete. */
   fail(error: unknown): void;
 }
 
@@ -47,18 +47,18 @@ export interface BodySource {
 export type Http1Handler = (request: Http1Request) => Http1Response | Promise<Http1Response>;
 
 export interface Http1Options {
-  readonly bugs: Bugs;
+  readonly reporter: ErrorReporter;
   readonly handler: Http1Handler | null;
   readonly maxBodyBytes: number;
-  /** A whole request is there. */
+  /** Called when a complete request has arrived. */
   received(): void;
-  /** It was answered: the next may come. Not called behind a request that was refused. */
-  answered(): void;
+  /** Called when the response is complete. Not called after a request that failed to parse. */
+  responded(): void;
 }
 
 /**
- * Many clients read the response only after their whole upload, and would see a reset instead of the 413. So the rest
- * is read and dropped, for as long as an acceptable request may take: the server's request timeout still runs.
+ * How long to keep reading and discarding an oversized upload. Many clients read the response only after sending the
+ * whole body, and would see a reset instead of the 413. The server's request timeout still applies.
  */
 const UPLOAD_LINGER_MS = 60_000;
 
@@ -87,20 +87,20 @@ const REASONS: Readonly<Record<number, string>> = {
 };
 
 /**
- * A small HTTP/1.1 server (RFC 9112) for health, metrics, version and the JSON gateway: GET, HEAD and POST, keep-alive, bodies with a length or
- * in chunks. Requests are answered one after the other; while one is being answered, reading stops.
+ * A minimal HTTP/1.1 server connection (RFC 9112) for health, metrics, version and the JSON gateway. Supports GET,
+ * HEAD, POST and OPTIONS, keep-alive, and fixed-length or chunked bodies. Requests are handled one at a time.
  */
 export class Http1Connection {
   readonly #stream: ByteStream;
   readonly #options: Http1Options;
   readonly #reader: Http1Reader;
-  /** A handler is at work. */
+  /** True while an asynchronous handler or a streamed body is in progress. */
   #busy = false;
-  /** Of the body that is being sent. */
+  /** The producer of the streamed body being sent. */
   #source: BodySource | null = null;
-  /** For whoever is at work on an answer and wants to know. */
+  /** The callback that the current request registered with `whenCancelled`. */
   #cancel: (() => void) | null = null;
-  /** The client does not read its answers, so it gets no further ones. */
+  /** True while the socket's write buffer is full. No further requests are served until it drains. */
   #full = false;
   #draining = false;
   #closed = false;
@@ -139,7 +139,7 @@ export class Http1Connection {
     this.#cancel?.();
   }
 
-  /** Closes behind the answer that is being made, or at once. */
+  /** Closes the connection after the current response, or immediately if it is idle. */
   drain(): void {
     this.#draining = true;
     if (!this.#busy && !this.#closed) this.#stream.end();
@@ -153,20 +153,23 @@ export class Http1Connection {
         this.#serve(message);
       }
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof Http1Error)) throw error;
       if (error.status === 413) this.#lingerMs = UPLOAD_LINGER_MS;
-      if (error.status === NO_ANSWER) this.#close();
+      if (error.status === NO_RESPONSE) this.#close();
       else this.#write({ status: error.status, body: `${error.message}\n` }, false, false);
     }
   }
 
-  /** An ended stream waits only briefly for its reader, so a backlog must leave first. The idle timeout bounds that. */
+  /**
+   * Delays `end` until the write buffer has drained, because an ended stream lingers only briefly. The idle timeout
+   * bounds the wait.
+   */
   #close(): void {
     this.#closed = true;
     if (!this.#full) this.#stream.end(this.#lingerMs);
   }
 
-  /** Runs a step that no event of the stream has started, so that an exception costs this connection only. */
+  /** Runs an asynchronous step, so that an exception in it closes only this connection. */
   #guarded(step: () => void): void {
     try {
       step();
@@ -176,7 +179,7 @@ export class Http1Connection {
   }
 
   #abort(error: unknown): void {
-    this.#options.bugs.report("a connection failed", error, { remote: this.#stream.remote });
+    this.#options.reporter.report("connection handler failed", error, { remote: this.#stream.remote });
     this.#closed = true;
     this.#stream.destroy();
   }
@@ -204,38 +207,38 @@ export class Http1Connection {
       response = this.#failed(request.path, error);
     }
     if (!(response instanceof Promise)) {
-      this.#answer(response, head, bodiless);
+      this.#respond(response, head, bodiless);
       return;
     }
     this.#busy = true;
-    // A client that has gone is noticed by reading alone.
+    // Keep reading if the handler registered for cancellation: only a read detects a disconnect.
     if (this.#cancel === null) this.#stream.pause();
-    const answer = (value: Http1Response): void =>
+    const respond = (value: Http1Response): void =>
       this.#guarded(() => {
         this.#busy = false;
         if (this.#closed) return;
-        this.#answer(value, head, bodiless);
+        this.#respond(value, head, bodiless);
         this.#proceed();
       });
     const { path } = request;
-    response.then(answer, (error) => answer(this.#failed(path, error)));
+    response.then(respond, (error) => respond(this.#failed(path, error)));
   }
 
-  #answer(response: Http1Response, { keepAlive, chunks }: Http1Head, bodiless: boolean): void {
+  #respond(response: Http1Response, { keepAlive, chunks }: Http1Head, bodiless: boolean): void {
     const { body } = response;
     if (typeof body === "string" || body instanceof Uint8Array) {
       this.#cancel = null;
       this.#write({ ...response, body }, keepAlive, bodiless);
-      this.#options.answered();
-    } else this.#begin(response, body, keepAlive, chunks);
+      this.#options.responded();
+    } else this.#beginStreaming(response, body, keepAlive, chunks);
   }
 
-  /** Reading goes on meanwhile, as where somebody wants to know whether the client has gone. */
-  #begin(response: Http1Response, body: StreamedBody, keepAlive: boolean, chunks: boolean): void {
-    const stays = keepAlive && chunks && !this.#draining;
+  /** Starts a streamed response. The socket keeps being read, in order to detect a disconnect. */
+  #beginStreaming(response: Http1Response, body: StreamedBody, keepAlive: boolean, chunks: boolean): void {
+    const keepOpen = keepAlive && chunks && !this.#draining;
     const coding = chunks ? "transfer-encoding: chunked\r\n" : "";
     this.#stream.write(
-      Buffer.from(`${headOf(response)}${coding}${stays ? "" : "connection: close\r\n"}\r\n`, "latin1"),
+      Buffer.from(`${headOf(response)}${coding}${keepOpen ? "" : "connection: close\r\n"}\r\n`, "latin1"),
     );
     this.#busy = true;
     this.#stream.resume();
@@ -248,9 +251,9 @@ export class Http1Connection {
       if (this.#closed) return;
       this.#busy = false;
       if (chunks && !this.#stream.write(LAST_CHUNK)) this.#full = true;
-      this.#options.answered();
-      if (!stays || this.#draining) this.#close();
-      // The next request is not served from inside the writer of this body.
+      this.#options.responded();
+      if (!keepOpen || this.#draining) this.#close();
+      // Deferred, so that the next request is not served on the stack of this body's producer.
       else queueMicrotask(() => this.#guarded(() => this.#proceed()));
     };
     const source = body.begin({
@@ -268,15 +271,15 @@ export class Http1Connection {
   }
 
   #failed(path: string, error: unknown): Http1Response {
-    this.#options.bugs.report("an HTTP handler failed", error, { path });
+    this.#options.reporter.report("HTTP handler failed", error, { path });
     return { status: 500, body: "internal error\n" };
   }
 
   #write(response: Http1Response & { body: string | Uint8Array }, keepAlive: boolean, bodiless: boolean): void {
     const body = typeof response.body === "string" ? Buffer.from(response.body, "utf8") : response.body;
-    const stays = keepAlive && !this.#draining;
+    const keepOpen = keepAlive && !this.#draining;
     const length = `content-length: ${body.length}\r\n`;
-    const head = `${headOf(response)}${length}${stays ? "" : "connection: close\r\n"}\r\n`;
+    const head = `${headOf(response)}${length}${keepOpen ? "" : "connection: close\r\n"}\r\n`;
     const writable = this.#stream.write(
       bodiless ? Buffer.from(head, "latin1") : Buffer.concat([Buffer.from(head, "latin1"), body]),
     );
@@ -284,10 +287,10 @@ export class Http1Connection {
       this.#full = true;
       this.#stream.pause();
     }
-    if (!stays) this.#close();
+    if (!keepOpen) this.#close();
   }
 
-  /** Serves the requests that have arrived meanwhile, then reads on. */
+  /** Serves any pipelined requests, then resumes reading. */
   #proceed(): void {
     this.#advance();
     if (!this.#closed && !this.#busy && !this.#full) this.#stream.resume();
@@ -299,7 +302,7 @@ const CRLF = Buffer.from("\r\n");
 const LAST_CHUNK = Buffer.from("0\r\n\r\n");
 const CONTINUE = Buffer.from("HTTP/1.1 100 Continue\r\n\r\n");
 
-/** But for what says how long the body is, and the empty line. */
+/** Formats the status line and headers, without the framing header (length or chunked) and the final empty line. */
 function headOf({ status, headers }: Http1Response): string {
   const fields = Object.entries(headers ?? {}).map(([name, value]) => `${name}: ${value}\r\n`);
   return `HTTP/1.1 ${status} ${REASONS[status] ?? "Unknown"}\r\n${fields.join("")}`;

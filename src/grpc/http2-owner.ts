@@ -1,3 +1,4 @@
+/** The options of an `Http2Connection` and the callbacks through which it drives the gRPC client or server. */
 import type { Clock } from "../env/clock.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 import type { SenderOwner } from "./sender.ts";
@@ -5,34 +6,34 @@ import type { SenderOwner } from "./sender.ts";
 export interface Http2Options {
   readonly clock: Clock;
   readonly role: "client" | "server";
-  /** Peer-opened streams at a time; 0 for a client, whose server must not push. */
+  /** Maximum number of concurrent streams opened by the peer. 0 for a client, since server push is disabled. */
   readonly maxConcurrentStreams: number;
-  /** A stream's queue above which `send` says to wait. */
+  /** Queued bytes per stream above which `send` returns false. */
   readonly streamQueueBytes: number;
-  /** How rarely the peer may send pings. Default: the limit for all control frames is enough. */
-  readonly pingMinMs?: number | undefined;
-  /** While bytes arrive, a PING or the answer to one leaves about so often. Default: only answers do. */
-  readonly receiptEveryMs?: number | undefined;
+  /** Minimum interval between the peer's PINGs. Default: only the general control-frame rate limit applies. */
+  readonly minPingIntervalMs?: number | undefined;
+  /** While bytes keep arriving, send a PING at this interval unless a PING ACK was sent. Default: send only ACKs. */
+  readonly pingWhileReceivingMs?: number | undefined;
 }
 
-/** The half above: a server's or a client's calls. `Head` is what a header block means to it. */
+/** The layer above HTTP/2: the calls of a gRPC server or client. `Head` is its interpretation of a header block. */
 export interface Http2Owner<S extends Http2Stream, Head> extends SenderOwner<S> {
   interpret(fields: readonly string[], tooLarge: boolean): Head;
-  /** The peer opens a stream; null refuses it. Servers only. */
+  /** Called when the peer opens a stream (servers only). Returning null refuses the stream. */
   open(id: number, sendWindow: number, receiveWindow: number): S | null;
-  /** A complete field section; `stream.remoteClosed` says whether anything follows. */
+  /** Receives a complete header block. `stream.remoteClosed` is true if it ended the stream. */
   head(stream: S, head: Head): void;
   /** Body bytes [start, end), without padding. Called with an empty range when only END_STREAM arrives. */
   data(stream: S, bytes: Buffer, start: number, end: number): void;
-  /** The stream ended before its time; it is detached already. `byPeer` false: we saw it break the protocol. */
+  /** The stream was reset and is already detached. `byPeer` is false if we reset it for a protocol violation. */
   reset(stream: S, code: number, byPeer: boolean): void;
-  /** The peer's settings have arrived or changed. */
-  settled(): void;
-  /** The peer takes no stream above `lastStreamId` any more. */
+  /** Called after each SETTINGS frame from the peer has been applied. */
+  settingsReceived(): void;
+  /** Called on GOAWAY: the peer will not process streams above `lastStreamId`. */
   goaway(lastStreamId: number, code: number): void;
   pong(payload: Buffer): void;
-  /** A stream is gone: there is room for another, or nothing left. Called in the middle of things. */
+  /** Called when a stream has been detached. Runs in the middle of frame processing, so real work must be deferred. */
   released(stream: S): void;
-  /** Last call. Every stream is still attached. */
+  /** The final callback, when the connection has closed. All streams are still attached. */
   closed(error: Error | null): void;
 }

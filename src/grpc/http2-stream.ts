@@ -1,41 +1,42 @@
+/** Per-stream HTTP/2 state. */
 import type { Queue } from "../base/queue.ts";
 import { Expiring } from "./deadlines.ts";
 
 /**
- * One HTTP/2 stream as the connection sees it: identity, state, both windows, and the bytes that wait to be sent. The two
- * halves of gRPC derive their calls from it, so that a call is one object.
+ * One HTTP/2 stream: its id, state, flow-control windows and send queue. Client and server calls extend this class, so
+ * that each call allocates a single object.
  */
 export abstract class Http2Stream extends Expiring {
-  /** 0 until the stream is opened. */
+  /** The stream id, or 0 until the stream is opened. */
   id: number;
-  /** Bytes the peer lets us send; negative after it has lowered its initial window. */
+  /** Send window in bytes. Can be negative after the peer lowers SETTINGS_INITIAL_WINDOW_SIZE. */
   sendWindow: number;
-  /** Bytes we still accept. */
+  /** Receive window in bytes. */
   receiveWindow: number;
-  /** Received and not yet given back to the peer's window. */
+  /** Bytes received but not yet returned to the peer by WINDOW_UPDATE. */
   uncredited = 0;
-  /** While true, received bytes are not given back: the peer stops when its window is used up. */
+  /** While true, no WINDOW_UPDATE is sent, so the peer stops once its window is exhausted. */
   creditPaused = false;
   /** The peer has sent END_STREAM. */
   remoteClosed = false;
   /** We have sent END_STREAM. */
   localClosed = false;
-  /** The stream is not reset after a complete response: the rest of the request is read and dropped. */
+  /** If true, the rest of the request is read and discarded after the response, instead of resetting the stream. */
   lingers = false;
-  /** The connection no longer knows the stream: nothing is sent, nothing arrives. */
+  /** The stream was removed from its connection and neither sends nor receives. */
   detached = false;
-  /** What is sent are gRPC messages, each behind its length prefix; otherwise plain body bytes. */
+  /** True if sent items are length-prefixed gRPC messages, false for plain body bytes. */
   framed = true;
-  /** Pieces of what is to be sent, prefixes among them. */
+  /** Buffers waiting to be sent, including message prefixes. Null when empty. */
   queue: Queue<Uint8Array> | null = null;
-  /** Bytes of the first queued piece that are already sent. */
+  /** Bytes of the first queued buffer that were already sent. */
   sentBytes = 0;
   queuedBytes = 0;
-  /** To be told of each queued piece that has left. */
+  /** Called for each queued buffer once it has been copied to the output, so that it can be reused. */
   pieceDone: ((piece: Uint8Array) => void) | null = null;
-  /** What follows the queue: nothing yet, END_STREAM on the last DATA, or trailers. */
+  /** How the stream ends after its queue: not yet, with END_STREAM on the last DATA frame, or with trailers. */
   ending: "open" | "data" | "trailers" = "open";
-  /** `send` has said no and `drained` is owed. */
+  /** `send` returned false, and `drained` has not been called yet. */
   blocked = false;
 
   constructor(id: number, sendWindow: number, receiveWindow: number) {

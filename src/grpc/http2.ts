@@ -1,3 +1,4 @@
+/** The HTTP/2 connection state machine (RFC 9113), shared by the gRPC client and server. */
 import type { Timer } from "../env/clock.ts";
 import type { ByteStream } from "../env/streams.ts";
 import { FloodGuard } from "./flood.ts";
@@ -28,17 +29,17 @@ import { ReceiveWindows, STREAM_WINDOW_BYTES } from "./receive-windows.ts";
 import { Sender } from "./sender.ts";
 import { applySettings, defaultSettings, encodeSettings, type PeerSettings, Setting } from "./settings.ts";
 
-/** What we announce. Frames stay at the smallest maximum: larger ones would only be gathered from several reads. */
+/** Largest frame we accept, the protocol's default. Larger frames would span socket reads and need copying. */
 const FRAME_MAX_BYTES = 16_384;
-/** How long a peer may take to acknowledge our settings (RFC 9113, section 6.5.3); a client's dialling is part of it. */
-const SETTINGS_ACK_MS = 20_000;
+/** Timeout for the peer to acknowledge our SETTINGS (RFC 9113, section 6.5.3). For a client it includes dialling. */
+const SETTINGS_ACK_TIMEOUT_MS = 20_000;
 const CONTROL_BURST = 1_000;
 const CONTROL_PER_SECOND = 200;
 
 /**
- * One HTTP/2 connection (RFC 9113) over a byte stream: takes its frames apart, says hello and goodbye, and hands
- * everything else to who knows: `HeaderBlocks`, `OpenStreams`, `ReceiveWindows`, `Sender`. It owns the byte stream; a peer that
- * breaks a rule gets RST_STREAM or GOAWAY as the RFC demands.
+ * One HTTP/2 connection, which owns its byte stream. It parses frames, handles SETTINGS, PING and GOAWAY, and delegates
+ * the rest to `HeaderBlocks`, `OpenStreams`, `ReceiveWindows` and `Sender`. Protocol violations get RST_STREAM or
+ * GOAWAY as the RFC requires.
  */
 export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, BlockSink<Head>, OutputSource {
   readonly encoder: HpackEncoder = new HpackEncoder(HEADER_TABLE_BYTES);
@@ -55,14 +56,14 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
   readonly #control: FloodGuard;
   readonly #pings: PingPolicy | null;
   #settingsSeen = false;
-  /** Runs until the peer has acknowledged our settings. */
+  /** Timer for SETTINGS_TIMEOUT, cancelled by the peer's ACK. */
   #ackTimer: Timer | null = null;
   #closed = false;
   #readPaused = false;
-  /** Received bytes that wait for `readOn`; null while reading is not interrupted. */
+  /** Received bytes held until `resumeReading`. Null unless reading is interrupted. */
   #unread: Buffer | null = null;
-  /** When a PING or the answer to one left last. */
-  #receiptAtMs: number;
+  /** When we last sent a PING ACK or an unsolicited PING. */
+  #lastPingAtMs: number;
 
   constructor(stream: ByteStream, owner: Http2Owner<S, Head>, options: Http2Options) {
     this.#stream = stream;
@@ -75,16 +76,17 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.#blocks = new HeaderBlocks<Head>((fields, tooLarge) => owner.interpret(fields, tooLarge), this);
     this.#windows = new ReceiveWindows(this.output);
     this.#control = new FloodGuard(options.clock, CONTROL_BURST, CONTROL_PER_SECOND);
-    this.#receiptAtMs = options.clock.monotonicMs();
-    this.#pings = options.pingMinMs === undefined ? null : new PingPolicy(options.clock, options.pingMinMs);
+    this.#lastPingAtMs = options.clock.monotonicMs();
+    this.#pings =
+      options.minPingIntervalMs === undefined ? null : new PingPolicy(options.clock, options.minPingIntervalMs);
   }
 
-  /** The peer's settings have arrived. */
-  get greeted(): boolean {
+  /** True once the peer's first SETTINGS frame has arrived. */
+  get hasPeerSettings(): boolean {
     return this.#settingsSeen;
   }
 
-  /** Says hello: the preface (clients), our settings and the connection's window. */
+  /** Sends the connection preface (clients only), our SETTINGS and the initial connection WINDOW_UPDATE. */
   start(): void {
     const server = this.#options.role === "server";
     if (!server) this.output.raw(PREFACE);
@@ -96,14 +98,14 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
       ]),
     );
     this.#windows.open();
-    this.#ackTimer = this.#options.clock.after(SETTINGS_ACK_MS, () => {
-      this.fail(new ConnectionError(ErrorCode.SETTINGS_TIMEOUT, "our settings were not acknowledged"));
+    this.#ackTimer = this.#options.clock.after(SETTINGS_ACK_TIMEOUT_MS, () => {
+      this.fail(new ConnectionError(ErrorCode.SETTINGS_TIMEOUT, "timed out waiting for SETTINGS ACK"));
     });
   }
 
-  // ------------------------------------------------------------------------------------------------- the byte stream
+  // ---- Byte stream events ----
 
-  /** Bytes from the peer, any preface taken off. */
+  /** Processes bytes from the peer. The caller has already removed the client preface. */
   data(chunk: Buffer): void {
     if (this.#closed) return;
     if (this.#unread !== null) {
@@ -118,26 +120,26 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
         this.#unread = chunk.subarray(taken);
         this.#stream.pause();
       }
-      this.#giveReceipt();
+      this.#pingIfDue();
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
       this.fail(error);
     } finally {
       this.output.uncork();
     }
-    // A server that cannot get its answers out reads no further requests. A client always reads: or both might wait for ever.
+    // A server stops reading requests while its output is congested. A client always reads, or both could deadlock.
     if (this.#options.role === "server" && !this.#readPaused && this.sender.congested) {
       this.#readPaused = true;
       this.#stream.pause();
     }
   }
 
-  /** Stops reading after the current frame, until `readOn`. */
+  /** Stops reading after the current frame, until `resumeReading`. */
   interrupt(): void {
     this.#parser.isInterrupted = true;
   }
 
-  readOn(): void {
+  resumeReading(): void {
     const unread = this.#unread;
     if (unread === null) return;
     this.#parser.isInterrupted = false;
@@ -146,12 +148,12 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     if (this.#unread === null && !this.#readPaused) this.#stream.resume();
   }
 
-  #giveReceipt(): void {
-    const { receiptEveryMs, clock } = this.#options;
-    if (receiptEveryMs === undefined || this.#closed) return;
+  #pingIfDue(): void {
+    const { pingWhileReceivingMs, clock } = this.#options;
+    if (pingWhileReceivingMs === undefined || this.#closed) return;
     const nowMs = clock.monotonicMs();
-    if (nowMs - this.#receiptAtMs < receiptEveryMs) return;
-    this.#receiptAtMs = nowMs;
+    if (nowMs - this.#lastPingAtMs < pingWhileReceivingMs) return;
+    this.#lastPingAtMs = nowMs;
     this.output.ping(false, Buffer.alloc(8));
   }
 
@@ -170,7 +172,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.sender.pump();
   }
 
-  /** The byte stream is gone. */
+  /** Called when the byte stream has closed. */
   disconnected(error: Error | null): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -179,32 +181,32 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.#owner.closed(error);
   }
 
-  // ------------------------------------------------------------------------------------------------------ for the owner
+  // ---- Operations for the owner ----
 
   headers(stream: S, block: Uint8Array, endStream: boolean): void {
     this.output.headers(stream.id, block, endStream, this.peer.maxFrameBytes);
     if (endStream) this.streams.localEnd(stream);
   }
 
-  /** Gives received bytes back to the peer's window again. */
+  /** Resumes sending WINDOW_UPDATE for a paused stream. */
   resumeCredit(stream: S): void {
     stream.creditPaused = false;
     this.#windows.credit(stream, 0);
   }
 
-  /** Takes no new streams from now on; those that run go on. */
+  /** Sends GOAWAY once: new streams are ignored, open streams continue. */
   goaway(code: number): void {
     if (!this.#closed && this.streams.ids.stop()) this.output.goaway(this.streams.ids.lastPeerStream, code);
   }
 
-  /** Ends the connection because the peer broke it. */
+  /** Handles a connection error: sends GOAWAY with its code, then closes. */
   fail(error: ConnectionError): void {
     if (this.#closed) return;
     this.output.goaway(this.streams.ids.lastPeerStream, error.code, error.message);
     this.close(error);
   }
 
-  /** Sends what is written, then closes; `error` is what the owner's calls get to hear. */
+  /** Flushes the output and closes. `error` is passed to the owner's `closed`. */
   close(error: Error | null): void {
     if (this.#closed) return;
     this.output.flush();
@@ -215,7 +217,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.#owner.closed(error);
   }
 
-  // ----------------------------------------------------------------------------------------------------------- frames
+  // ---- Frame handlers ----
 
   frame(type: number, flags: number, streamId: number, bytes: Buffer, start: number, end: number): void {
     if (this.#closed) return;
@@ -245,7 +247,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
         this.#onSettings(flags, streamId, bytes, start, end);
         return;
       case FrameType.PUSH_PROMISE:
-        throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "nobody may push here");
+        throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "server push is not supported");
       case FrameType.PING:
         this.#onPing(flags, streamId, bytes, start, end);
         return;
@@ -274,17 +276,17 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
       return;
     }
     if (stream.remoteClosed) {
-      this.streams.broken(stream, ErrorCode.STREAM_CLOSED);
+      this.streams.streamError(stream, ErrorCode.STREAM_CLOSED);
       return;
     }
     if ((flags & Flag.PADDED) !== 0) {
       const padding = size > 0 ? bytes[start++]! : 0;
-      if (start + padding > end) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "padding beyond the frame");
+      if (start + padding > end) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "padding exceeds the frame");
       end -= padding;
     }
     stream.receiveWindow -= size;
     if (stream.receiveWindow < 0) {
-      this.streams.broken(stream, ErrorCode.FLOW_CONTROL_ERROR);
+      this.streams.streamError(stream, ErrorCode.FLOW_CONTROL_ERROR);
       return;
     }
     if ((flags & Flag.END_STREAM) !== 0) {
@@ -305,7 +307,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
       if (opened === null) return;
       stream = opened;
     } else if (stream.remoteClosed) {
-      this.streams.broken(stream, ErrorCode.STREAM_CLOSED);
+      this.streams.streamError(stream, ErrorCode.STREAM_CLOSED);
       return;
     }
     stream.remoteClosed = endStream;
@@ -315,7 +317,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
 
   #onReset(streamId: number, bytes: Buffer, start: number, end: number): void {
     if (streamId === 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "RST_STREAM on stream 0");
-    if (end - start !== 4) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "RST_STREAM is 4 bytes long");
+    if (end - start !== 4) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "RST_STREAM must be 4 bytes");
     this.streams.ids.checkNotIdle(streamId);
     this.streams.countReset("too many RST_STREAM");
     const stream = this.streams.get(streamId);
@@ -328,7 +330,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     if (streamId !== 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "SETTINGS on a stream");
     this.#countControl();
     if ((flags & Flag.ACK) !== 0) {
-      if (start !== end) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "a SETTINGS acknowledgement is empty");
+      if (start !== end) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "SETTINGS ACK must be empty");
       this.#ackTimer?.cancel();
       return;
     }
@@ -339,13 +341,13 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     if (growth !== 0) this.sender.adjust(this.streams.values(), growth);
     this.output.settingsAck();
     this.#settingsSeen = true;
-    this.#owner.settled();
+    this.#owner.settingsReceived();
     this.sender.pump();
   }
 
   #onPing(flags: number, streamId: number, bytes: Buffer, start: number, end: number): void {
     if (streamId !== 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "PING on a stream");
-    if (end - start !== 8) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "PING is 8 bytes long");
+    if (end - start !== 8) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "PING must be 8 bytes");
     const payload = bytes.subarray(start, end);
     if ((flags & Flag.ACK) !== 0) {
       this.#owner.pong(payload);
@@ -353,26 +355,26 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     }
     const hasSent = this.#countControl();
     if (this.#pings?.allow(hasSent, this.streams.size > 0) === false) {
-      // Clients know these words, and ask more rarely from then on.
+      // gRPC clients recognize this debug data and increase their keepalive interval.
       this.fail(new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings"));
       return;
     }
-    this.#receiptAtMs = this.#options.clock.monotonicMs();
+    this.#lastPingAtMs = this.#options.clock.monotonicMs();
     this.output.ping(true, payload);
   }
 
   #onGoaway(streamId: number, bytes: Buffer, start: number, end: number): void {
     if (streamId !== 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "GOAWAY on a stream");
-    if (end - start < 8) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "GOAWAY has at least 8 bytes");
+    if (end - start < 8) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "GOAWAY must be at least 8 bytes");
     this.#countControl();
     this.#owner.goaway(uint31At(bytes, start), bytes.readUInt32BE(start + 4));
   }
 
   #onWindowUpdate(streamId: number, bytes: Buffer, start: number, end: number): void {
-    if (end - start !== 4) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "WINDOW_UPDATE is 4 bytes long");
+    if (end - start !== 4) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "WINDOW_UPDATE must be 4 bytes");
     const increment = uint31At(bytes, start);
     if (streamId === 0) {
-      if (increment === 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "a window update of 0");
+      if (increment === 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "WINDOW_UPDATE with an increment of 0");
       this.sender.grow(increment);
       return;
     }
@@ -380,13 +382,16 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     const stream = this.streams.get(streamId);
     if (stream === undefined) return;
     if (increment === 0) {
-      this.streams.broken(stream, ErrorCode.PROTOCOL_ERROR);
+      this.streams.streamError(stream, ErrorCode.PROTOCOL_ERROR);
       return;
     }
-    if (!this.sender.growStream(stream, increment)) this.streams.broken(stream, ErrorCode.FLOW_CONTROL_ERROR);
+    if (!this.sender.growStream(stream, increment)) this.streams.streamError(stream, ErrorCode.FLOW_CONTROL_ERROR);
   }
 
-  /** Whether data left since the last one. Go's grpc sends a PING for about every frame of data in either direction, to learn the connection's bandwidth: those are none too many. */
+  /**
+   * Charges a control frame to the rate limit, and returns whether DATA was sent since the previous one. DATA frames
+   * earn tokens, because grpc-go sends about one PING per DATA frame to estimate the bandwidth-delay product.
+   */
   #countControl(): boolean {
     const frames = this.output.takeDataFrames();
     this.#control.earn(frames);

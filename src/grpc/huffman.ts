@@ -1,8 +1,9 @@
+/** Huffman coding of HPACK string literals (RFC 7541, section 5.2). */
 import { assert } from "../base/assert.ts";
 
 /**
- * HPACK's Huffman code (RFC 7541, appendix B). It is canonical: codes of one length are consecutive in the order of their
- * symbols, so the lengths below say everything. Symbol 256 is the end of the string, whose leading ones pad the last byte.
+ * Code length of each symbol (RFC 7541, appendix B). The code is canonical, so the lengths determine it. Symbol 256 is
+ * EOS, whose leading one-bits pad the last byte.
  */
 // biome-ignore format: a table of 16 columns
 const LENGTHS: readonly number[] = [
@@ -29,8 +30,8 @@ const END_OF_STRING = 256;
 const CODES: Uint32Array = assignCodes();
 
 /**
- * Decoding goes eight bits at a time: tables of 256 slots, one for each prefix of whole bytes. A slot holds symbol << 8 | bits
- * of it that lie in this byte, or the negated number of the next table.
+ * Decoding tables of 256 slots each, indexed by the next eight input bits. A slot holds either `symbol << 8 | bits
+ * consumed`, or the negated index of the table for the following byte.
  */
 const TABLES: readonly Int32Array[] = buildTables();
 
@@ -66,23 +67,23 @@ function buildTables(): Int32Array[] {
   return tables;
 }
 
-/** Bytes that `text` (latin1) takes when coded. */
+/** Returns the encoded length of `text` (latin1) in bytes. */
 export function huffmanLength(text: string): number {
   let bits = 0;
   for (let i = 0; i < text.length; i++) bits += LENGTHS[text.charCodeAt(i)]!;
   return (bits + 7) >>> 3;
 }
 
-/** Writes the coded `text` (latin1) and returns the offset behind it. */
+/** Encodes `text` (latin1) into `target` and returns the offset after it. */
 export function huffmanEncode(text: string, target: Uint8Array, offset: number): number {
-  let pending = 0; // the last `bits` bits are not yet written
+  let pending = 0; // the low `bits` bits are not yet written
   let bits = 0;
   for (let i = 0; i < text.length; i++) {
     const symbol = text.charCodeAt(i);
     let code = CODES[symbol]!;
     let length = LENGTHS[symbol]!;
     if (length > 16) {
-      // In two halves, so that 7 pending bits and the code fit into 32.
+      // Write a long code in two parts, so that it fits into 32 bits together with up to 7 pending bits.
       pending = (pending << (length - 16)) | (code >>> 16);
       bits += length - 16;
       for (; bits >= 8; bits -= 8) target[offset++] = pending >>> (bits - 8);
@@ -97,12 +98,15 @@ export function huffmanEncode(text: string, target: Uint8Array, offset: number):
   return offset;
 }
 
-/** The most bytes that `length` coded bytes can stand for: the shortest code has five bits. */
+/** Upper bound on the decoded size of `length` encoded bytes. The shortest code has five bits. */
 export function huffmanDecodedMaxBytes(length: number): number {
   return Math.floor((length * 8) / 5);
 }
 
-/** Decodes bytes[start, end) into `target` and returns the length, or -1 when the coding is invalid (RFC 7541, section 5.2). */
+/**
+ * Decodes bytes[start, end) into `target` and returns the length, or -1 when the coding is invalid (RFC 7541, section
+ * 5.2).
+ */
 export function huffmanDecode(bytes: Uint8Array, start: number, end: number, target: Uint8Array): number {
   let table = TABLES[0]!;
   let pending = 0;
@@ -131,7 +135,7 @@ export function huffmanDecode(bytes: Uint8Array, start: number, end: number, tar
     bits -= slot & 0xff;
     table = TABLES[0]!;
   }
-  // What is left must be padding: fewer than eight ones, which no symbol's code ends in.
+  // The remaining bits must be padding: fewer than eight, and all ones.
   const ones = (1 << bits) - 1;
   return table === TABLES[0] && (pending & ones) === ones ? length : -1;
 }

@@ -1,29 +1,29 @@
 /**
- * gRPC calls from inside the server's process, on behalf of one client connection of another protocol. They pass the
- * same handlers, metrics, deadlines and per-connection limits as calls over HTTP/2, but responses are not copied: the
- * caller pulls them, still encoded, at the pace of its own client.
+ * In-process gRPC calls on behalf of one client connection of another protocol (the JSON gateway). They use the same
+ * handlers, metrics, deadlines and per-connection limits as HTTP/2 calls. Responses are not copied: the caller pulls
+ * them, still encoded, as fast as its own client reads.
  */
 import type { Method, Pieces } from "../base/codec.ts";
 import { Queue } from "../base/queue.ts";
 import { CallRunner, type CallRunnerOptions } from "./call-runner.ts";
-import type { AnswerTime, Steps } from "./deferred-responses.ts";
+import type { ResponseBudget, SlicedTask } from "./deferred-responses.ts";
 import { type RequestHead, readRequestHead } from "./heads.ts";
 import { messageTooLarge } from "./messages.ts";
 import { MESSAGE_PREFIX_BYTES } from "./output.ts";
 import { ServerRpc } from "./server-call.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
-/** Above this much unread, a stream's `send` says to wait. Small, because there is no round trip to cover. */
+/** Unread bytes above which a stream's `send` returns false. Small, because there is no network round trip to cover. */
 const STREAM_QUEUE_BYTES = 64 * 1024;
 const HEAD: RequestHead = readRequestHead([":method", "POST", ":scheme", "http", ":path", "/"], false);
 
 export interface LocalCallOptions {
-  /** Lower-case names. */
+  /** Request metadata, with lower-case names. */
   readonly metadata: ReadonlyMap<string, string>;
   readonly timeoutMs: number | null;
   /**
-   * Does a short piece of the caller's work and returns whether there is more. It runs in a later turn after each
-   * change of the call's state and after `wake`, within the time that all late answers share. It must not throw.
+   * Does a bounded piece of the caller's work and returns whether more remains. Runs in a later event-loop turn after
+   * each state change of the call and after `wake`, within the shared `ResponseBudget`. Must not throw.
    */
   step(): boolean;
 }
@@ -32,24 +32,24 @@ export class LocalConnection extends CallRunner {
   readonly #calls = new Map<ServerRpc, LocalCall>();
   #queuedBytes = 0;
 
-  /** `remote` is the client's "host:port". Its certificate does not count as a login here. */
+  /** `remote` is the client's "host:port". Client certificates do not authenticate local calls. */
   constructor(remote: string, options: CallRunnerOptions) {
     super(remote, null, options);
   }
 
   /** Starts a call, which its caller must `close`. Throws UNAVAILABLE when the connection is at one of its limits. */
   open({ path }: Method<unknown, unknown>, { metadata, timeoutMs, step }: LocalCallOptions): LocalCall {
-    if (!this.hasRoom || this.#calls.size >= this.options.maxConcurrentStreams)
+    if (!this.hasCapacity || this.#calls.size >= this.options.maxConcurrentStreams)
       throw new GrpcError(StatusCode.UNAVAILABLE, "too many calls or unread responses on this connection", false);
     const rpc = new ServerRpc(this, 0, 0, 0);
-    const call = new LocalCall(this, rpc, this.options.answerTime, step);
+    const call = new LocalCall(this, rpc, this.options.responseBudget, step);
     this.#calls.set(rpc, call);
     rpc.head = { ...HEAD, path, metadata, timeoutMs };
     this.start(rpc, rpc.head);
     return call;
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#queuedBytes <= this.options.connectionQueueBytes;
   }
 
@@ -59,7 +59,7 @@ export class LocalConnection extends CallRunner {
     this.#calls.get(rpc)?.wake();
   }
 
-  /** Hands one encoded request to the call's handler. */
+  /** Passes one encoded request to the call's handler. */
   request(rpc: ServerRpc, bytes: Uint8Array): void {
     const { maxRequestBytes } = this.options;
     rpc.bodyBytes += MESSAGE_PREFIX_BYTES + bytes.length;
@@ -67,11 +67,11 @@ export class LocalConnection extends CallRunner {
     else this.run(rpc, () => this.received(rpc, bytes));
   }
 
-  /** `bytes` of the call's responses have been read. */
+  /** Records that the caller has read `bytes` of the call's responses, and lifts backpressure. */
   consumed(rpc: ServerRpc, bytes: number): void {
     rpc.queuedBytes -= bytes;
     this.#queuedBytes -= bytes;
-    this.relieved();
+    this.queueShrank();
     if (rpc.queuedBytes > 0 || !rpc.blocked || rpc.finished) return;
     rpc.blocked = false;
     this.drained(rpc);
@@ -80,7 +80,7 @@ export class LocalConnection extends CallRunner {
   release(rpc: ServerRpc): void {
     if (!this.#calls.delete(rpc)) return;
     rpc.detached = true;
-    // As over HTTP/2, a handler that has ended its call is not told of a cancellation unless responses were lost.
+    // As over HTTP/2, a handler that has ended its call sees a cancellation only if responses were left unread.
     if (!rpc.finished || rpc.queuedBytes > 0) this.cancel(rpc);
     this.consumed(rpc, rpc.queuedBytes);
   }
@@ -107,37 +107,37 @@ export class LocalConnection extends CallRunner {
 }
 
 /** The caller's end of one local call. */
-export class LocalCall implements Steps {
+export class LocalCall implements SlicedTask {
   readonly #connection: LocalConnection;
   readonly #rpc: ServerRpc;
-  readonly #time: AnswerTime;
+  readonly #budget: ResponseBudget;
   readonly #step: () => boolean;
   #responses = new Queue<Pieces>();
 
-  constructor(connection: LocalConnection, rpc: ServerRpc, time: AnswerTime, step: () => boolean) {
+  constructor(connection: LocalConnection, rpc: ServerRpc, budget: ResponseBudget, step: () => boolean) {
     this.#connection = connection;
     this.#rpc = rpc;
-    this.#time = time;
+    this.#budget = budget;
     this.#step = step;
   }
 
-  /** False after the last request, and while the handler pushes back or its responses are not read. */
-  get takesRequests(): boolean {
+  /** False after the last request, while the handler has paused the stream, and while responses are backed up. */
+  get acceptsRequests(): boolean {
     const { finished, remoteClosed, creditPaused, blocked } = this.#rpc;
     return !finished && !remoteClosed && !creditPaused && !blocked;
   }
 
-  /** No response follows those that are queued. */
+  /** True once the call has a status. Queued responses may still be unread. */
   get finished(): boolean {
     return this.#rpc.finished;
   }
 
-  /** The status of a finished call; null is OK. */
+  /** The status of a finished call, or null for OK. */
   get error(): GrpcError | null {
     return this.#rpc.error;
   }
 
-  /** The oldest response. It counts against the limits until `consume`. */
+  /** The oldest unread response. It counts against the queue limits until `consume`. */
   get response(): Pieces | undefined {
     return this.#responses.first;
   }
@@ -146,7 +146,7 @@ export class LocalCall implements Steps {
     this.#connection.request(this.#rpc, request);
   }
 
-  /** No request follows. */
+  /** Half-closes the call: no more requests follow. */
   end(): void {
     this.#rpc.remoteClosed = true;
     this.#connection.requestsEnded(this.#rpc);
@@ -168,9 +168,9 @@ export class LocalCall implements Steps {
     this.#connection.release(this.#rpc);
   }
 
-  /** Has `step` called soon. */
+  /** Schedules `step` for a later event-loop turn. */
   wake(): void {
-    this.#time.wait(this);
+    this.#budget.schedule(this);
   }
 
   enqueue(response: Pieces): void {
@@ -178,11 +178,11 @@ export class LocalCall implements Steps {
     this.wake();
   }
 
-  makeNext(): boolean {
+  runStep(): boolean {
     if (this.#rpc.detached) return false;
-    const startMs = this.#time.nowMs();
+    const startMs = this.#budget.nowMs();
     const hasMore = this.#step();
-    this.#time.charge(startMs);
+    this.#budget.charge(startMs);
     return hasMore;
   }
 }

@@ -1,10 +1,14 @@
+/** gRPC's length-prefixed message framing, on the receiving side. */
 import { MESSAGE_PREFIX_BYTES } from "./output.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
-/** What etcd sends at most in one message, and its clients take: a watcher far behind is sent a thousand revisions at once. */
+/**
+ * Largest message that etcd sends and its clients accept. A watcher that is far behind gets up to 1,000 revisions in
+ * one message.
+ */
 export const MESSAGE_MAX_BYTES: number = 2 ** 31 - 1;
 
-/** Receives the whole messages of one stream, in order. Views into what was pushed where possible. */
+/** Receives the complete messages of one stream, in order. Where possible they are views of the input, not copies. */
 export interface MessageSink {
   message(bytes: Uint8Array): void;
 }
@@ -13,8 +17,9 @@ export interface MessageSink {
 export type Inflate = (bytes: Uint8Array) => Uint8Array;
 
 /**
- * Cuts the DATA of one stream into gRPC messages (a flag, a length, the bytes), however they are split. Throws `GrpcError` for
- * a compressed message without `inflate` (UNIMPLEMENTED) and for one above the limit (RESOURCE_EXHAUSTED), as soon as its prefix is there.
+ * Reassembles gRPC messages (compression flag, length, payload) from one stream's DATA frames. Throws `GrpcError` as
+ * soon as a prefix announces a compressed message without `inflate` (UNIMPLEMENTED) or an oversized one
+ * (RESOURCE_EXHAUSTED).
  */
 export class MessageReader {
   readonly #maxBytes: number;
@@ -30,12 +35,12 @@ export class MessageReader {
     this.#inflate = inflate;
   }
 
-  /** Bytes of an incomplete message are held. */
+  /** True while a message is incomplete. */
   get partial(): boolean {
     return this.#prefixLength > 0;
   }
 
-  /** Memory that the incomplete message takes. */
+  /** Bytes allocated for the incomplete message. */
   get heldBytes(): number {
     return this.#body === null ? 0 : this.#body.length;
   }
@@ -76,7 +81,7 @@ export class MessageReader {
     return start + taken;
   }
 
-  /** Grows with what has arrived, not with what was announced: a length costs the peer nothing. */
+  /** Grows the buffer with the bytes received, not the announced length, which a peer can inflate for free. */
   #reserve(bytes: number): void {
     const body = this.#body;
     if (body !== null && body.length >= bytes) return;
@@ -85,7 +90,7 @@ export class MessageReader {
     this.#body = larger;
   }
 
-  /** Checks the flag and returns the length. */
+  /** Validates the compression flag and the size, and returns the message length. */
   #readPrefix(): number {
     if ((this.#prefix[0] as number) > (this.#inflate === null ? 0 : 1))
       throw new GrpcError(StatusCode.UNIMPLEMENTED, "compressed messages are not supported");
@@ -99,7 +104,7 @@ export class MessageReader {
   }
 }
 
-/** In grpc-go's words, which clients match. */
+/** Uses grpc-go's error text, which clients match on. */
 export function messageTooLarge(length: number, maxBytes: number): GrpcError {
   const text = `grpc: received message larger than max (${length} vs. ${maxBytes})`;
   return new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text);

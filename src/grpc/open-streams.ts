@@ -1,3 +1,4 @@
+/** The table of open streams of one HTTP/2 connection. */
 import { FloodGuard } from "./flood.ts";
 import { ConnectionError, ErrorCode } from "./frames.ts";
 import type { Http2Options, Http2Owner } from "./http2-owner.ts";
@@ -11,7 +12,7 @@ import { StreamIds } from "./stream-ids.ts";
 const RESET_BURST = 20_000;
 const RESETS_PER_SECOND = 2_000;
 
-/** The streams of one connection: how they are opened by either end, closed in two halves, reset, and forgotten. */
+/** Manages the stream lifecycle: opening, half-closing, resetting and detaching. */
 export class OpenStreams<S extends Http2Stream> {
   readonly ids: StreamIds;
   readonly #streams = new Map<number, S>();
@@ -50,19 +51,19 @@ export class OpenStreams<S extends Http2Stream> {
     return this.#streams.values();
   }
 
-  /** The connection is gone: nothing is sent any more, and the owner knows. */
+  /** Drops all streams without sending frames or notifying the owner. For use after the connection has closed. */
   clear(): void {
     this.#streams.clear();
   }
 
-  /** Registers a stream that we open; HEADERS must follow at once. */
+  /** Registers a locally opened stream. The caller must send HEADERS immediately. */
   attach(stream: S): void {
     stream.sendWindow = this.#peer.initialWindowBytes;
     stream.receiveWindow = STREAM_WINDOW_BYTES;
     this.#streams.set(stream.id, stream);
   }
 
-  /** HEADERS on a stream that is not open. Null: it stays closed. */
+  /** Handles HEADERS on a stream that is not open. Returns the new stream, or null if it is ignored or refused. */
   openByPeer(streamId: number): S | null {
     if (!this.ids.opens(streamId)) return null;
     const stream =
@@ -79,13 +80,13 @@ export class OpenStreams<S extends Http2Stream> {
     return stream;
   }
 
-  /** END_STREAM has been sent on this stream. */
+  /** Records that END_STREAM has been sent on this stream. */
   localEnd(stream: S): void {
     stream.localClosed = true;
     if (stream.remoteClosed) {
       this.detach(stream);
     } else if (this.#options.role === "server" && !stream.lingers) {
-      // The answer is complete, so the rest of the request is of no interest (RFC 9113, section 8.1).
+      // The response is complete, so tell the client to stop sending the request (RFC 9113, section 8.1).
       this.reset(stream, ErrorCode.NO_ERROR);
     }
   }
@@ -94,7 +95,7 @@ export class OpenStreams<S extends Http2Stream> {
     if (stream.remoteClosed && stream.localClosed && !stream.detached) this.detach(stream);
   }
 
-  /** Ends a stream from our side; the owner hears nothing. */
+  /** Sends RST_STREAM and detaches the stream, without calling the owner's `reset`. */
   reset(stream: S, code: number): void {
     if (stream.detached) return;
     this.detach(stream);
@@ -102,14 +103,14 @@ export class OpenStreams<S extends Http2Stream> {
     this.#output.reset(stream.id, code);
   }
 
-  /** The peer has broken a rule on this stream alone: it is reset, and the owner hears of it. */
-  broken(stream: S, code: number): void {
+  /** Handles a stream error caused by the peer: resets the stream and notifies the owner. */
+  streamError(stream: S, code: number): void {
     this.countReset("too many stream errors");
     this.reset(stream, code);
     this.#owner.reset(stream, code, false);
   }
 
-  /** A reset that the peer has sent or is the reason for: cheap for it, not for us. */
+  /** Charges a reset that the peer sent or caused to the rate limit, against rapid-reset attacks. */
   countReset(message: string): void {
     if (!this.#resets.allow()) throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, message);
   }

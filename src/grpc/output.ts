@@ -1,22 +1,23 @@
+/** Serializes and batches the outgoing frames of one HTTP/2 connection. */
 import type { ByteStream } from "../env/streams.ts";
 import { Flag, FRAME_HEADER_BYTES, FrameType, writeFrameHeader } from "./frames.ts";
 
 const SLAB_MIN_BYTES = 4 * 1024;
 const SLAB_MAX_BYTES = 64 * 1024;
 const SLAB_KEPT_BYTES = 2 * SLAB_MAX_BYTES;
-/** A gRPC message's compression flag and length. */
+/** Size of a gRPC message's prefix: the compression flag and the length. */
 export const MESSAGE_PREFIX_BYTES = 5;
 
 export interface OutputSource {
-  /** The stream took everything and would take more. */
+  /** Called after a flush if the byte stream can accept more. */
   writable(): void;
 }
 
 /**
- * The frames a connection wants to send. Everything written in one turn of the event loop leaves in one `stream.write`: at the
- * end of `data` for what answers the bytes just read, otherwise behind the promises that it settles. Where the
- * stream copies what it is given, one slab serves again and again, and what would not fit into it leaves before the turn is over;
- * elsewhere written bytes are never touched again: the next frames go behind them until the slab is used up.
+ * Batches all frames of one event-loop turn into one `stream.write`: at `uncork` for responses to the bytes just read,
+ * otherwise on the next tick.
+ * If the stream copies what it is given, one slab is reused and flushed early when it fills up. Otherwise written bytes
+ * are never modified: new frames are appended until the slab is full, and then a new slab is allocated.
  */
 export class Output {
   readonly #stream: ByteStream;
@@ -34,12 +35,12 @@ export class Output {
     this.#source = source;
   }
 
-  /** Bytes that wait here and in the stream. */
+  /** Unsent bytes, buffered here or in the byte stream. */
   get queuedBytes(): number {
     return this.#end - this.#start + this.#stream.queuedBytes;
   }
 
-  /** Until `uncork`, nothing leaves. */
+  /** Holds back scheduled flushes until `uncork`. */
   cork(): void {
     this.#corked = true;
   }
@@ -55,7 +56,7 @@ export class Output {
     }
   }
 
-  /** Hands over what waits. True: the stream would take more. */
+  /** Writes the buffered frames. Returns true if the stream can accept more. */
   #write(): boolean {
     const bytes = this.#slab.subarray(this.#start, this.#end);
     this.#start = this.#end;
@@ -63,19 +64,19 @@ export class Output {
     if (this.#stream.copies === true && this.#stream.queuedBytes === 0) {
       this.#start = 0;
       this.#end = 0;
-      // One large message must not hold its memory for as long as the connection lives.
+      // Release a slab that grew for one large message, instead of keeping it for the connection's lifetime.
       if (this.#slab.length > SLAB_KEPT_BYTES) this.#slab = Buffer.allocUnsafeSlow(SLAB_MAX_BYTES);
     }
     return more;
   }
 
-  /** Drops what is queued, now and later. */
+  /** Discards the buffered frames and any that are written later. */
   close(): void {
     this.#closed = true;
     this.#start = this.#end;
   }
 
-  /** HEADERS, with CONTINUATION when the block does not fit into one frame. */
+  /** Writes HEADERS, followed by CONTINUATION frames if the block does not fit into one frame. */
   headers(streamId: number, block: Uint8Array, endStream: boolean, maxFrameBytes: number): void {
     const endFlag = endStream ? Flag.END_STREAM : Flag.NONE;
     if (block.length <= maxFrameBytes) {
@@ -90,14 +91,14 @@ export class Output {
     }
   }
 
-  /** How many DATA frames were written since it was last asked. */
+  /** Returns the number of DATA frames written since the previous call. */
   takeDataFrames(): number {
     const count = this.#dataFrames;
     this.#dataFrames = 0;
     return count;
   }
 
-  /** The head of a DATA frame. Its `length` bytes are to be brought by `append` before anything else is written. */
+  /** Writes a DATA frame header. The caller must `append` exactly `length` bytes before writing anything else. */
   dataHead(streamId: number, length: number, endStream: boolean): void {
     this.#dataFrames++;
     this.#reserve(FRAME_HEADER_BYTES + length);
@@ -105,19 +106,19 @@ export class Output {
     this.#end = writeFrameHeader(this.#slab, this.#end, length, FrameType.DATA, flags, streamId);
   }
 
-  /** The bytes `start` to `end` (not included). */
+  /** Appends bytes[start, end) to the current DATA frame. */
   append(bytes: Uint8Array, start: number, end: number): void {
     this.#end = copy(this.#slab, this.#end, bytes, start, end);
   }
 
-  /** One DATA frame with one whole message. */
+  /** Writes one DATA frame that holds one complete gRPC message. */
   message(streamId: number, message: Uint8Array, endStream: boolean): void {
     this.dataHead(streamId, MESSAGE_PREFIX_BYTES + message.length, endStream);
     this.#end = writeMessagePrefix(this.#slab, this.#end, message.length);
     this.append(message, 0, message.length);
   }
 
-  /** The same with a message that lies in pieces, `length` bytes together. */
+  /** Like `message`, for a message split into `pieces` of `length` bytes in total. */
   pieces(streamId: number, pieces: readonly Uint8Array[], length: number): void {
     this.dataHead(streamId, MESSAGE_PREFIX_BYTES + length, false);
     this.#end = writeMessagePrefix(this.#slab, this.#end, length);
@@ -144,7 +145,7 @@ export class Output {
     this.#frame(FrameType.SETTINGS, Flag.ACK, 0, EMPTY, 0, 0);
   }
 
-  /** `reason`: in ASCII, for whoever reads it. */
+  /** `reason` is sent as the frame's debug data and should be ASCII. */
   goaway(lastStreamId: number, code: number, reason = ""): void {
     const payload = Buffer.concat([Buffer.alloc(8), Buffer.from(reason)]);
     payload.writeUInt32BE(lastStreamId, 0);
@@ -152,7 +153,7 @@ export class Output {
     this.#frame(FrameType.GOAWAY, Flag.NONE, 0, payload, 0, payload.length);
   }
 
-  /** Bytes that are no frame: the preface. */
+  /** Writes unframed bytes. Used for the connection preface. */
   raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#end = copy(this.#slab, this.#end, bytes, 0, bytes.length);
@@ -170,7 +171,7 @@ export class Output {
     this.#end = copy(this.#slab, offset, bytes, start, end);
   }
 
-  /** Makes room for `bytes` more and sees to it that they leave. */
+  /** Ensures that the slab has space for `bytes` more, and schedules a flush. */
   #reserve(bytes: number): void {
     if (!this.#corked && !this.#scheduled) this.#schedule();
     if (this.#end + bytes <= this.#slab.length) return;
@@ -184,7 +185,10 @@ export class Output {
     this.#end = waiting;
   }
 
-  /** Gets rid of a slab's worth early, if that makes room for `bytes` more. The source is not told: it is in the middle of things. */
+  /**
+   * Flushes early to reuse the slab, and returns whether `bytes` now fit. Does not call `writable`, because the source
+   * is in the middle of a write.
+   */
   #spill(bytes: number): boolean {
     if (this.#stream.copies !== true || this.#closed || this.#start === this.#end) return false;
     this.#write();
@@ -196,8 +200,8 @@ export class Output {
     process.nextTick(flushScheduled, this);
   }
 
-  /** Called when the turn is over. */
-  leave(): void {
+  /** Runs the flush that was scheduled for the end of the turn. */
+  endTurn(): void {
     this.#scheduled = false;
     if (!this.#corked) this.flush();
   }
@@ -208,10 +212,10 @@ const EMPTY = new Uint8Array(0);
 const COPY_LOOP_MAX_BYTES = 32;
 
 function flushScheduled(output: Output): void {
-  output.leave();
+  output.endTurn();
 }
 
-/** What stands before a message of this length. */
+/** Returns the prefix for an uncompressed gRPC message of this length. */
 export function messagePrefix(length: number): Uint8Array {
   const prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
   writeMessagePrefix(prefix, 0, length);
@@ -227,7 +231,7 @@ function writeMessagePrefix(target: Buffer, offset: number, length: number): num
   return offset + MESSAGE_PREFIX_BYTES;
 }
 
-/** Copies bytes[start, end) and returns the offset behind the copy. */
+/** Copies bytes[start, end) and returns the offset after the copy. */
 function copy(target: Buffer, offset: number, bytes: Uint8Array, start: number, end: number): number {
   const length = end - start;
   if (length > COPY_LOOP_MAX_BYTES) {

@@ -1,28 +1,32 @@
+/** Server-side enforcement of gRPC's keepalive policy. */
 import type { Clock } from "../env/clock.ts";
 
-/** Without a call a connection needs no sign of life, as Go's gRPC has it. */
+/** Minimum PING interval on a connection without calls: two hours, as in grpc-go. */
 const IDLE_MIN_MS = 2 * 3_600_000;
-const TOO_SOON_MAX = 2;
+const STRIKES_MAX = 2;
 
-/** How often a client may ask whether the connection lives (gRPC's keepalive, proposal A8): the third time too soon is one too many. */
+/** Limits how often a client may send keepalive PINGs (gRPC proposal A8). The third strike closes the connection. */
 export class PingPolicy {
   readonly #clock: Clock;
   readonly #minMs: number;
   #lastMs = Number.NEGATIVE_INFINITY;
-  #tooSoon = 0;
+  #strikes = 0;
 
   constructor(clock: Clock, minMs: number) {
     this.#clock = clock;
     this.#minMs = minMs;
   }
 
-  /** False: the connection is to end. `hasSent`: something was said since the last ping, to which this one may belong. */
+  /**
+   * Returns false if the connection must be closed. `hasSent` means that we sent DATA since the last PING, which resets
+   * the strikes.
+   */
   allow(hasSent: boolean, hasCalls: boolean): boolean {
     const nowMs = this.#clock.monotonicMs();
     const isTooSoon = nowMs - this.#lastMs < (hasCalls ? this.#minMs : IDLE_MIN_MS);
     this.#lastMs = nowMs;
-    if (hasSent) this.#tooSoon = 0;
-    else if (isTooSoon) this.#tooSoon++;
-    return this.#tooSoon <= TOO_SOON_MAX;
+    if (hasSent) this.#strikes = 0;
+    else if (isTooSoon) this.#strikes++;
+    return this.#strikes <= STRIKES_MAX;
   }
 }

@@ -1,7 +1,7 @@
 /** Plain HTTP requests on an HTTP/2 connection. */
 import type { ByteStream } from "../env/streams.ts";
 import { BodyBuffer } from "./body-buffer.ts";
-import type { Bugs } from "./bugs.ts";
+import type { ErrorReporter } from "./error-reporter.ts";
 import { ErrorCode } from "./frames.ts";
 import type { RequestHead } from "./heads.ts";
 import type { Http1Handler, Http1Request, Http1Response, StreamedBody } from "./http1.ts";
@@ -10,14 +10,14 @@ import type { Http2Connection } from "./http2.ts";
 import type { ServerRpc } from "./server-call.ts";
 
 export interface PlainOptions {
-  readonly bugs: Bugs;
+  readonly reporter: ErrorReporter;
   readonly http1: Http1Handler | null;
   readonly maxBodyBytes: number;
 }
 
 const TOO_LARGE: Http1Response = { status: 413, body: "request body too large" };
 
-/** Requests over HTTP/2 that are not gRPC: the same handler serves them as serves HTTP/1.1. */
+/** Serves non-gRPC requests over HTTP/2 with the same handler as HTTP/1.1 requests. */
 export class PlainCalls {
   readonly #http2: Http2Connection<ServerRpc, RequestHead>;
   readonly #client: ByteStream;
@@ -29,7 +29,7 @@ export class PlainCalls {
     this.#options = options;
   }
 
-  /** The head has arrived. */
+  /** Handles the request headers: rejects an oversized body early, or sends 100 Continue. */
   begin(call: ServerRpc, head: RequestHead): void {
     if (head.contentLength > this.#options.maxBodyBytes) this.#refuseBody(call);
     else if (!call.remoteClosed && expectsContinueIn(head.headers)) {
@@ -38,7 +38,7 @@ export class PlainCalls {
     }
   }
 
-  /** Takes a part of the body. False: nothing was kept. */
+  /** Buffers a part of the body. Returns false if nothing was buffered. */
   data(call: ServerRpc, bytes: Buffer, start: number, end: number): boolean {
     if (call.finished || start === end) return false;
     if (call.bodyBytes > this.#options.maxBodyBytes) {
@@ -50,38 +50,40 @@ export class PlainCalls {
     return true;
   }
 
-  /** The stream stays open for the upload: curl 7 drops a response that is followed by a reset, even with NO_ERROR. */
+  /**
+   * Responds 413 but leaves the stream open: curl 7 drops a response that is followed by a reset, even with NO_ERROR.
+   */
   #refuseBody(call: ServerRpc): void {
     call.lingers = true;
     call.body = null;
-    this.answer(call, TOO_LARGE);
+    this.respond(call, TOO_LARGE);
   }
 
-  /** The request is complete. */
+  /** Runs the handler once the request is complete. */
   run(call: ServerRpc, head: RequestHead): void {
     const handler = this.#options.http1;
     if (handler === null) return;
     try {
       const response = handler(requestOf(call, head, this.#client));
-      if (!(response instanceof Promise)) this.answer(call, response);
-      else response.then((value) => this.answer(call, value)).catch((error) => this.#failed(call, error));
+      if (!(response instanceof Promise)) this.respond(call, response);
+      else response.then((value) => this.respond(call, value)).catch((error) => this.#failed(call, error));
     } catch (error) {
       this.#failed(call, error);
     }
   }
 
   #failed(call: ServerRpc, error: unknown): void {
-    this.#options.bugs.report("an HTTP handler failed", error, { path: call.head?.path ?? "" });
+    this.#options.reporter.report("HTTP handler failed", error, { path: call.head?.path ?? "" });
     if (!call.finished) {
-      this.answer(call, { status: 500, body: "internal error" });
+      this.respond(call, { status: 500, body: "internal error" });
       return;
     }
     this.#http2.streams.reset(call, ErrorCode.INTERNAL_ERROR);
     call.owner.cancel(call);
   }
 
-  /** Answers and ends the call, unless it has ended. */
-  answer(call: ServerRpc, response: Http1Response): void {
+  /** Sends the response and ends the call, unless it has already ended. */
+  respond(call: ServerRpc, response: Http1Response): void {
     if (call.finished) return;
     call.finished = true;
     if (call.detached) return;
@@ -95,7 +97,7 @@ export class PlainCalls {
     if (!bodiless) this.#http2.sender.send(call, body, true);
   }
 
-  /** `length` null: nobody knows yet. */
+  /** Sends the response headers. `length` is null for a streamed body. */
   #head(call: ServerRpc, response: Http1Response, length: number | null, last: boolean): void {
     const encoder = this.#http2.encoder;
     encoder.field(":status", String(response.status), "plain");
@@ -114,7 +116,8 @@ export class PlainCalls {
       write: (bytes) => {
         if (call.detached || call.ending !== "open" || bytes.length === 0) return true;
         this.#http2.sender.send(call, bytes, false);
-        // The writer waits as soon as anything is queued: many stalled bodies must not use up the connection's limit.
+        // Apply backpressure as soon as anything is queued, so that many stalled bodies cannot exhaust the connection's
+        // limit.
         call.blocked = call.queue !== null;
         return !call.blocked;
       },

@@ -1,3 +1,4 @@
+/** Inbound HTTP/2 flow control (RFC 9113, section 5.2). `Sender` handles the outbound direction. */
 import { ConnectionError, ErrorCode } from "./frames.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 import type { Output } from "./output.ts";
@@ -6,8 +7,8 @@ export const STREAM_WINDOW_BYTES: number = 1024 * 1024;
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 
 /**
- * What the peer may still send (RFC 9113, section 5.2): received bytes are given back in large steps, the connection's always, a
- * stream's unless its reader has paused it. The other direction is `Sender`'s.
+ * Sends WINDOW_UPDATE in steps of a quarter window: always for the connection, and for a stream unless its reader has
+ * paused it.
  */
 export class ReceiveWindows {
   readonly #output: Output;
@@ -18,16 +19,16 @@ export class ReceiveWindows {
     this.#output = output;
   }
 
-  /** Opens the connection's window wider than its first 65,535 bytes, which no setting changes. */
+  /** Enlarges the connection window from its initial 65,535 bytes, which SETTINGS cannot change. */
   open(): void {
     this.#output.windowUpdate(0, CONNECTION_WINDOW_BYTES - 65_535);
   }
 
-  /** `size` bytes of DATA have arrived, on whatever stream. */
+  /** Charges `size` bytes of DATA to the connection window. Throws `ConnectionError` if the peer exceeded it. */
   received(size: number): void {
     this.#window -= size;
     if (this.#window < 0) {
-      throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "the connection's window is exceeded");
+      throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "connection flow-control window exceeded");
     }
     this.#uncredited += size;
     if (this.#uncredited < CONNECTION_WINDOW_BYTES / 4) return;
@@ -36,7 +37,7 @@ export class ReceiveWindows {
     this.#uncredited = 0;
   }
 
-  /** Gives `size` more bytes back to the stream's window, or keeps them for later. */
+  /** Credits `size` bytes to the stream's window, and sends WINDOW_UPDATE once enough have accumulated. */
   credit(stream: Http2Stream, size: number): void {
     stream.uncredited += size;
     if (stream.creditPaused || stream.detached || stream.uncredited < STREAM_WINDOW_BYTES / 4) return;

@@ -1,3 +1,4 @@
+/** Encodes the header blocks of a gRPC client's requests. */
 import { assert } from "../base/assert.ts";
 import type { Method } from "../base/codec.ts";
 import type { ClientRpc } from "./client-call.ts";
@@ -5,7 +6,9 @@ import { isMetadata } from "./heads.ts";
 import type { HpackEncoder } from "./hpack.ts";
 import { formatTimeout } from "./timeout.ts";
 
-/** So many distinct time-outs enter the compression table; after that they travel as literals and push nothing out of it. */
+/**
+ * Maximum number of distinct timeouts added to the HPACK table. Further ones are not indexed, so they evict nothing.
+ */
 const INDEXED_TIMEOUTS_MAX = 8;
 
 interface CachedRequest {
@@ -14,7 +17,7 @@ interface CachedRequest {
   readonly generation: number;
 }
 
-/** The header blocks of a client's requests: one for each method is kept and sent again, until the encoder's table changes. */
+/** Caches one header block per method until the HPACK table changes. Calls with metadata are not cached. */
 export class RequestBlocks {
   readonly #encoder: HpackEncoder;
   readonly #scheme: "http" | "https";
@@ -58,7 +61,7 @@ export class RequestBlocks {
       encoder.field("grpc-timeout", text, indexed ? "index" : "plain");
     }
     for (const [name, value] of call.options.metadata ?? []) {
-      assert(isMetadata(name, value), "metadata is made of what gRPC allows", { name });
+      assert(isMetadata(name, value), "metadata names and values are valid in gRPC", { name });
       encoder.field(name, value, "plain");
     }
     return encoder.finish();

@@ -1,7 +1,8 @@
+/** Encodes the headers and trailers of a gRPC server's responses. */
 import type { HpackEncoder } from "./hpack.ts";
 import { encodeMessage, type GrpcError, StatusCode } from "./status.ts";
 
-/** A header block that is written once and sent many times, until the encoder's table changes. */
+/** An encoded header block that can be reused until the HPACK table changes. */
 interface CachedBlock {
   block: Buffer;
   generation: number;
@@ -15,7 +16,9 @@ const HEAD: Fields = [
 ];
 const OK_TRAILERS: Fields = [["grpc-status", "0"]];
 
-/** The header blocks of a server's gRPC responses. Each must be sent before another is encoded. */
+/**
+ * Caches the two common blocks, response headers and OK trailers. Each block must be sent before another is encoded.
+ */
 export class ResponseBlocks {
   readonly #encoder: HpackEncoder;
   readonly #head: CachedBlock = { block: Buffer.alloc(0), generation: -1 };
@@ -29,7 +32,7 @@ export class ResponseBlocks {
     return this.#cached(this.#head, HEAD);
   }
 
-  /** Trailers, or a whole trailers-only response when no head has been sent. */
+  /** Encodes the trailers, or a Trailers-Only response if no headers have been sent. */
   trailers(error: GrpcError | null, headSent: boolean): Buffer {
     if (error === null && headSent) return this.#cached(this.#ok, OK_TRAILERS);
     const encoder = this.#encoder;

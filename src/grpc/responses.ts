@@ -1,3 +1,4 @@
+/** Validates and decodes gRPC responses on the client. */
 import { CodecError } from "../base/codec.ts";
 import type { ClientRpc, UnaryDone } from "./client-call.ts";
 import type { ResponseHead } from "./heads.ts";
@@ -6,11 +7,11 @@ import { MESSAGE_PREFIX_BYTES } from "./output.ts";
 import { codeOfHttpStatus, decodeMessage, GrpcError, StatusCode } from "./status.ts";
 
 export interface ResponseSink {
-  /** The call is over: null with the server's OK behind a well-formed response. */
+  /** Ends the call. `error` is null if a well-formed response ended with status OK. */
   finish(call: ClientRpc, error: GrpcError | null): void;
 }
 
-/** What a gRPC response must look like: head, messages, trailers with a status. Anything else ends its call with an error. */
+/** Enforces the response grammar: headers, messages, then trailers with a status. Anything else fails the call. */
 export class Responses {
   readonly #sink: ResponseSink;
 
@@ -18,17 +19,20 @@ export class Responses {
     this.#sink = sink;
   }
 
-  /** A header block: the response's head, or its trailers. */
+  /** Handles a header block: the response headers or the trailers. */
   head(call: ClientRpc, head: ResponseHead): void {
     if (head.malformed || head.tooLarge) {
-      this.#broken(call, head.tooLarge ? "the response's header fields are too large" : "malformed response header");
+      this.#protocolError(
+        call,
+        head.tooLarge ? "the response's header fields are too large" : "malformed response header",
+      );
     } else if (call.head !== null) {
-      if (head.httpStatus !== null || !call.remoteClosed) this.#broken(call, "a second response header");
+      if (head.httpStatus !== null || !call.remoteClosed) this.#protocolError(call, "a second response header");
       else this.#ended(call, head);
     } else if (head.httpStatus === null) {
-      this.#broken(call, "the response starts with trailers");
+      this.#protocolError(call, "the response starts with trailers");
     } else if (head.httpStatus < 200) {
-      if (call.remoteClosed) this.#broken(call, "the response ends with an interim status");
+      if (call.remoteClosed) this.#protocolError(call, "the response ends with an interim status");
     } else if (!head.grpc) {
       const text = `not a gRPC response: HTTP status ${head.httpStatus}`;
       this.#sink.finish(call, new GrpcError(codeOfHttpStatus(head.httpStatus), text));
@@ -39,15 +43,15 @@ export class Responses {
     }
   }
 
-  /** Body bytes [start, end); the last of them when `remoteClosed`. */
+  /** Handles body bytes [start, end). They are the last ones if `call.remoteClosed` is set. */
   data(call: ClientRpc, bytes: Buffer, start: number, end: number): void {
     if (call.finished) return;
     if (call.head === null) {
-      this.#broken(call, "DATA before the response header");
+      this.#protocolError(call, "DATA before the response header");
       return;
     }
     if (start < end) this.#body(call, bytes, start, end);
-    if (call.remoteClosed && !call.finished) this.#broken(call, "the response ends without a status");
+    if (call.remoteClosed && !call.finished) this.#protocolError(call, "the response ends without a status");
   }
 
   #body(call: ClientRpc, bytes: Buffer, start: number, end: number): void {
@@ -66,7 +70,7 @@ export class Responses {
     }
   }
 
-  /** One whole message. */
+  /** Handles one complete response message. */
   received(call: ClientRpc, bytes: Uint8Array): void {
     if (call.finished) return;
     if (call.handler !== null) {
@@ -75,7 +79,7 @@ export class Responses {
     } else if (call.response === null) {
       call.response = bytes;
     } else {
-      this.#broken(call, "more than one response message");
+      this.#protocolError(call, "more than one response message");
     }
   }
 
@@ -89,28 +93,28 @@ export class Responses {
     }
   }
 
-  /** The status has arrived. */
+  /** Ends the call with the status in its trailers. */
   #ended(call: ClientRpc, head: ResponseHead): void {
     if (head.grpcStatus === null) {
-      this.#broken(call, "the response has no status");
+      this.#protocolError(call, "the response has no status");
     } else if (head.grpcStatus !== StatusCode.OK) {
       this.#sink.finish(call, new GrpcError(head.grpcStatus, decodeMessage(head.grpcMessage)));
     } else if (call.reader?.partial) {
-      this.#broken(call, "the response ends inside a message");
+      this.#protocolError(call, "the response ends inside a message");
     } else if (call.done !== null && call.response === null) {
-      this.#broken(call, "the response message is missing");
+      this.#protocolError(call, "the response message is missing");
     } else {
       this.#sink.finish(call, null);
     }
   }
 
-  #broken(call: ClientRpc, message: string): void {
+  #protocolError(call: ClientRpc, message: string): void {
     this.#sink.finish(call, new GrpcError(StatusCode.INTERNAL, message));
   }
 }
 
-/** Tells the caller of a unary call how it ended; a response is decoded only now, when its status is known. */
-export function answer(call: ClientRpc, done: UnaryDone<unknown>, error: GrpcError | null): void {
+/** Calls a unary call's `done` callback. The response is decoded only now, once the status is known to be OK. */
+export function completeUnary(call: ClientRpc, done: UnaryDone<unknown>, error: GrpcError | null): void {
   if (error !== null || call.response === null) {
     done(error, null);
     return;

@@ -1,3 +1,4 @@
+/** Outbound HTTP/2 flow control and scheduling between streams. */
 import type { Pieces } from "../base/codec.ts";
 import { Queue } from "../base/queue.ts";
 import { ConnectionError, ErrorCode } from "./frames.ts";
@@ -6,37 +7,37 @@ import { MESSAGE_PREFIX_BYTES, messagePrefix, type Output } from "./output.ts";
 import { type PeerSettings, WINDOW_MAX_BYTES } from "./settings.ts";
 
 /**
- * While more than this waits for the kernel, DATA stays in the queues of its streams. It lies above every byte stream's
- * high-water mark, so that `drained` always follows.
+ * While more than this is buffered for the socket, DATA stays in the stream queues. The value exceeds every byte
+ * stream's high-water mark, so a `drained` event always follows.
  */
 const OUTPUT_HIGH_BYTES = 512 * 1024;
-/** What one stream may send before the next has its turn. */
+/** Bytes that one stream may send per round-robin turn. */
 const QUANTUM_BYTES = 64 * 1024;
 
 export interface SenderOwner<S> {
-  /** The block that ends the stream; called at the moment it leaves, because blocks must be encoded in the order they leave. */
+  /** Encodes the stream's trailers. Called just before sending, because HPACK blocks must be encoded in send order. */
   trailers(stream: S): Uint8Array;
-  /** The queue of a stream that was `blocked` is empty again. */
+  /** Called when the queue of a `blocked` stream is empty again. */
   drained(stream: S): void;
-  /** Less may be queued than before. Called in the middle of things. */
-  relieved(): void;
-  /** END_STREAM has been sent. */
+  /** Called when the total of queued bytes may have dropped. Runs in the middle of a send, so must not send itself. */
+  queueShrank(): void;
+  /** Called when END_STREAM has been sent. */
   sent(stream: S): void;
 }
 
 /**
- * Sends messages within the peer's windows (RFC 9113, section 5.2) and takes turns between streams that have to wait.
- * Whatever fits leaves at once, without entering a queue.
+ * Sends messages within the peer's flow-control windows (RFC 9113, section 5.2), round-robin between streams that have
+ * queued data. A message that fits is written immediately, without queueing.
  */
 export class Sender<S extends Http2Stream> {
   readonly #output: Output;
   readonly #settings: PeerSettings;
   readonly #owner: SenderOwner<S>;
   readonly #streamQueueBytes: number;
-  /** Streams with something to send and window to send it in, in the order of their turns. */
+  /** Streams that have queued data and may have window left, in round-robin order. */
   readonly #ready = new Set<S>();
   connectionWindow = 65_535;
-  /** Over all streams. */
+  /** Total queued bytes of all streams. */
   queuedBytes = 0;
 
   constructor(output: Output, settings: PeerSettings, owner: SenderOwner<S>, streamQueueBytes: number) {
@@ -46,14 +47,17 @@ export class Sender<S extends Http2Stream> {
     this.#streamQueueBytes = streamQueueBytes;
   }
 
-  /** Too much waits for the kernel to put more in front of it. */
+  /** True while too much output is buffered for the socket to add more DATA. */
   get congested(): boolean {
     return this.#output.queuedBytes > OUTPUT_HIGH_BYTES;
   }
 
-  /** Sends or queues one item; `last` puts END_STREAM behind it. False: the stream's queue is above its limit, or was and has not `drained` yet. */
+  /**
+   * Sends or queues one item, with END_STREAM if `last`. Returns false from when the stream's queue exceeds its limit
+   * until `drained` is called.
+   */
   send(stream: S, item: Uint8Array, last: boolean): boolean {
-    if (this.#goesAtOnce(stream, item.length)) {
+    if (this.#tryReserveWindow(stream, item.length)) {
       this.#output.message(stream.id, item, last);
       if (last) this.#owner.sent(stream);
       return true;
@@ -63,9 +67,9 @@ export class Sender<S extends Http2Stream> {
     return this.#queued(stream, last);
   }
 
-  /** The same with one message that lies in pieces, which are never put together. */
+  /** Like `send`, for one message made of several buffers, which are never concatenated. */
   sendPieces(stream: S, { pieces, length, done }: Pieces): boolean {
-    if (this.#goesAtOnce(stream, length)) {
+    if (this.#tryReserveWindow(stream, length)) {
       this.#output.pieces(stream.id, pieces, length);
       if (done !== null) for (const piece of pieces) done(piece);
       return true;
@@ -76,8 +80,8 @@ export class Sender<S extends Http2Stream> {
     return this.#queued(stream, false);
   }
 
-  /** A message of this length leaves now: its bytes are taken from the windows. */
-  #goesAtOnce(stream: S, length: number): boolean {
+  /** Returns whether a message of this length can be sent immediately. If so, deducts it from both windows. */
+  #tryReserveWindow(stream: S, length: number): boolean {
     const bytes = length + MESSAGE_PREFIX_BYTES;
     if (
       stream.queue !== null ||
@@ -93,22 +97,22 @@ export class Sender<S extends Http2Stream> {
     return true;
   }
 
-  /** Nothing more will be queued on the stream: send trailers, or a bare END_STREAM, when the queue is empty. */
+  /** Ends the stream with trailers or an END_STREAM flag once its queue is empty. */
   end(stream: S, ending: "data" | "trailers"): void {
     stream.ending = ending;
     if (stream.queue === null) this.#finish(stream);
   }
 
-  /** The peer lets us send `increment` more bytes over all streams. */
+  /** Applies a WINDOW_UPDATE for the connection. Throws `ConnectionError` on overflow. */
   grow(increment: number): void {
     this.connectionWindow += increment;
     if (this.connectionWindow > WINDOW_MAX_BYTES) {
-      throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "the connection's window overflows");
+      throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "connection flow-control window overflow");
     }
     this.pump();
   }
 
-  /** The same on one stream. False: more than a window may be. */
+  /** Applies a WINDOW_UPDATE for one stream. Returns false if the window overflows. */
   growStream(stream: S, increment: number): boolean {
     stream.sendWindow += increment;
     if (stream.sendWindow > WINDOW_MAX_BYTES) return false;
@@ -117,35 +121,38 @@ export class Sender<S extends Http2Stream> {
     return true;
   }
 
-  /** The initial window has changed, and with it those of open streams: they may become negative (RFC 9113, section 6.9.2). */
+  /**
+   * Applies a change of SETTINGS_INITIAL_WINDOW_SIZE to open streams, whose windows may become negative (RFC 9113,
+   * section 6.9.2).
+   */
   adjust(streams: Iterable<S>, growth: number): void {
     for (const stream of streams) {
       stream.sendWindow += growth;
       if (stream.sendWindow > WINDOW_MAX_BYTES) {
-        throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "a stream's window overflows");
+        throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "stream flow-control window overflow");
       }
       if (growth > 0 && stream.queue !== null) this.#ready.add(stream);
     }
   }
 
-  /** The stream is gone and with it what it had to send. */
+  /** Discards the queue of a detached stream. */
   forget(stream: S): void {
     if (this.#ready.size > 0) this.#ready.delete(stream);
     this.queuedBytes -= stream.queuedBytes;
     stream.queuedBytes = 0;
     stream.queue = null;
-    this.#owner.relieved();
+    this.#owner.queueShrank();
   }
 
-  /** Sends what windows and the kernel allow. */
+  /** Sends as much queued data as the windows and the socket allow. */
   pump(): void {
     if (this.#ready.size === 0) return;
     this.#takeTurns();
-    this.#owner.relieved();
+    this.#owner.queueShrank();
   }
 
   #takeTurns(): void {
-    // Streams that are added again during the loop come up again: each turn ends with progress or without the stream.
+    // Set iteration revisits a stream that is re-added. Each turn makes progress or drops the stream, so the loop ends.
     for (const stream of this.#ready) {
       if (this.congested) return;
       this.#ready.delete(stream);
@@ -168,12 +175,12 @@ export class Sender<S extends Http2Stream> {
     if (last) stream.ending = "data";
     this.#ready.add(stream);
     this.pump();
-    // Until it is empty: whoever was told to wait is told when to go on, and goes by nothing else.
+    // The stream stays blocked until its queue is empty, because a blocked writer waits only for `drained`.
     if (stream.queuedBytes > this.#streamQueueBytes) stream.blocked = true;
     return !stream.blocked;
   }
 
-  /** One stream's turn. True: it could send more and goes to the end of the line. */
+  /** Sends up to one quantum. Returns true if the stream should stay in the round-robin queue. */
   #turn(stream: S): boolean {
     let quantum = QUANTUM_BYTES;
     while (stream.queue !== null && quantum > 0) {
@@ -191,7 +198,7 @@ export class Sender<S extends Http2Stream> {
     return false;
   }
 
-  /** Everything queued has left: end the stream, unless its last DATA has done so. */
+  /** Ends a stream whose queue is empty, unless its last DATA frame already carried END_STREAM. */
   #finish(stream: S): void {
     if (stream.localClosed || stream.detached) return;
     if (stream.ending === "trailers") {
@@ -203,11 +210,11 @@ export class Sender<S extends Http2Stream> {
     this.#owner.sent(stream);
   }
 
-  /** Sends one DATA frame of what is queued and returns its size, or -1 when a window is used up. */
+  /** Sends one DATA frame from the queue and returns its size, or -1 if a window is exhausted. */
   #sendFrame(stream: S, queue: Queue<Uint8Array>): number {
-    const room = Math.min(this.connectionWindow, stream.sendWindow, this.#settings.maxFrameBytes);
-    if (room <= 0 && stream.queuedBytes > 0) return -1;
-    const size = Math.max(0, Math.min(room, stream.queuedBytes));
+    const capacity = Math.min(this.connectionWindow, stream.sendWindow, this.#settings.maxFrameBytes);
+    if (capacity <= 0 && stream.queuedBytes > 0) return -1;
+    const size = Math.max(0, Math.min(capacity, stream.queuedBytes));
     const last = size === stream.queuedBytes && stream.ending === "data";
     this.#output.dataHead(stream.id, size, last);
     this.#appendQueued(stream, queue, size);
@@ -220,7 +227,7 @@ export class Sender<S extends Http2Stream> {
     return size;
   }
 
-  /** Takes `size` bytes out of the queue: what has left is let go piece by piece. */
+  /** Moves `size` bytes from the queue to the output, releasing each buffer once it is fully copied. */
   #appendQueued(stream: S, queue: Queue<Uint8Array>, size: number): void {
     let left = size;
     for (let piece = queue.first; piece !== undefined; piece = queue.first) {

@@ -1,3 +1,4 @@
+/** The server side of a single gRPC call: the interfaces that handlers use, and its per-call state. */
 import type { Method, Pieces } from "../base/codec.ts";
 import type { BodyBuffer } from "./body-buffer.ts";
 import type { CallCounts } from "./call-counts.ts";
@@ -6,64 +7,68 @@ import { Http2Stream } from "./http2-stream.ts";
 import type { MessageReader, MessageSink } from "./messages.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
-/** What a handler may know about the call it answers. */
+/** The context of a call, as passed to its handler. */
 export interface ServerCall {
-  /** Lower-case names; a repeated one is joined with ", ". */
+  /** Request metadata by lower-case name. Repeated fields are joined with ", ". */
   readonly metadata: ReadonlyMap<string, string>;
-  /** What the client allowed when it called. */
+  /** The client's `grpc-timeout`, or null if it sent none. */
   readonly timeoutMs: number | null;
-  /** "host:port" of the other end. */
+  /** "host:port" of the client. */
   readonly remote: string;
-  /** Of the client's certificate, if it had to have one. */
+  /** Common name of the client's certificate, if the listener requires one. */
   readonly commonName: string | null;
-  /** Nobody waits for the answer any more: cancelled, past its deadline, or disconnected. */
+  /** True once the call was cancelled, exceeded its deadline or lost its connection. */
   readonly cancelled: boolean;
-  /** Calls `action` when it is, at once if so. The function returned takes that back. */
+  /** Calls `action` on cancellation, or immediately if already cancelled. Returns a function that unregisters it. */
   whenCancelled(action: () => void): () => void;
 }
 
 /**
- * The answer, now or later. What comes later may be a function that makes it: it is called when the connection has room for one
- * more, so that answers which a slow client does not fetch take no memory. It throws `GrpcError` to fail the call.
+ * Returns the response or a promise of it, and throws `GrpcError` to fail the call. The promise may resolve to a
+ * function that builds the response. That function runs only when the send queue has capacity, so responses that a slow
+ * client has not read yet use no memory.
  */
 export type UnaryHandler<Request, Response> = (
   request: Request,
   call: ServerCall,
 ) => Response | Promise<Response | (() => Response)>;
 
-/** What the other end of a stream does. After `cancelled` nothing follows; after `ended` only `cancelled` and `drained` may. */
+/** Events of a streaming call. Nothing follows `cancelled`, and only `cancelled` and `drained` may follow `ended`. */
 export interface ServerStreamHandler<Request> {
   message(request: Request): void;
-  /** The client will send no more. */
+  /** Called when the client has half-closed the stream. */
   ended(): void;
   cancelled(): void;
-  /** The queue is empty again after `send` has returned false. */
+  /** Called when the send queue is empty again after `send` returned false. */
   drained?(): void;
 }
 
 /** A server-streaming or bidirectional call. */
 export interface ServerStream<Request, Response> extends ServerCall {
-  /** Set once, before the method's handler returns. */
+  /** Registers the event handler. Must be called once, before the method's handler returns. */
   receive(handler: ServerStreamHandler<Request>): void;
-  /** False: above the stream's queue limit, wait for `drained`. What is sent after the end is dropped. */
+  /** Returns false if the send queue is over its limit: wait for `drained`. Messages sent after the end are dropped. */
   send(message: Response): boolean;
-  /** An already encoded response. Its pieces may be shared between streams. */
+  /** Like `send`, for an already encoded response. Its buffers may be shared between streams. */
   sendEncoded(message: Pieces): boolean;
-  /** Calls `action` when the connection's queue is within its limit, at once if it is; never after the stream's end. */
-  whenRoom(action: () => void): void;
+  /**
+   * Calls `action` once the connection's send queue is within its limit, possibly immediately. Never calls it after the
+   * stream has ended.
+   */
+  whenWritable(action: () => void): void;
   readonly queuedBytes: number;
-  /** Of the client's messages, with their prefixes. */
+  /** Total bytes of the client's messages, including their prefixes. */
   readonly receivedBytes: number;
-  /** Stops and resumes the client: what it may still send is bounded by the stream's window. */
+  /** Applies backpressure until `resume`. The client can still send up to one stream window. */
   pause(): void;
   resume(): void;
-  /** Sends what is queued, then the status: OK without an error. */
+  /** Sends the queued messages and then the status, which is OK if `error` is omitted. */
   end(error?: GrpcError): void;
-  /** Ends it for whoever handles it, too, who hears that it is cancelled. */
+  /** Ends the call with `error` and also calls its handler's `cancelled`. */
   abort(error: GrpcError): void;
-  /** Takes over asynchronous work that nobody awaits: its rejection fails this call, like a handler's exception. */
+  /** Supervises a promise that is not awaited: a rejection fails this call like an exception in its handler. */
   guard(work: Promise<unknown>): void;
-  /** It has ended, whoever ended it. */
+  /** True once either side has ended the call. */
   readonly finished: boolean;
 }
 
@@ -81,7 +86,7 @@ export type Route =
       readonly handler: (stream: ServerStream<unknown, unknown>) => void;
     };
 
-/** The connection a call belongs to, as the call needs it. */
+/** What a call needs from its connection. */
 export interface CallOwner {
   readonly remote: string;
   readonly commonName: string | null;
@@ -90,7 +95,7 @@ export interface CallOwner {
   finish(call: ServerRpc, error: GrpcError | null): void;
   received(call: ServerRpc, bytes: Uint8Array): void;
   resumeCredit(call: ServerRpc): void;
-  whenRoom(call: ServerRpc, action: () => void): void;
+  whenWritable(call: ServerRpc, action: () => void): void;
   abort(call: ServerRpc, error: GrpcError): void;
   cancel(call: ServerRpc): void;
   fail(call: ServerRpc, error: unknown): void;
@@ -98,34 +103,37 @@ export interface CallOwner {
 
 const NO_METADATA: ReadonlyMap<string, string> = new Map();
 
-/** One call on a server: the HTTP/2 stream, and the face its handler sees. */
+/** One server call: both the HTTP/2 stream and the context passed to its handler. */
 export class ServerRpc extends Http2Stream implements ServerStream<unknown, unknown>, MessageSink {
   readonly owner: CallOwner;
   head: RequestHead | null = null;
   route: Route | null = null;
   cancelled = false;
-  /** The response's head has been written. */
+  /** True once the response headers have been written. */
   headSent = false;
-  /** The handler has answered, or will never be asked to. */
+  /** True once the call has a status or was cancelled. */
   finished = false;
-  /** What the trailers will say. */
+  /** The status to send in the trailers, or null for OK. */
   error: GrpcError | null = null;
   handler: ServerStreamHandler<unknown> | null = null;
-  /** The one request of a unary or server-streaming call. */
+  /** The single request message of a unary or server-streaming call. */
   request: Uint8Array | null = null;
   reader: MessageReader | null = null;
-  /** Body bytes so far, held against content-length. */
+  /** Body bytes received so far, checked against content-length. */
   bodyBytes = 0;
-  /** By the monotonic clock, where somebody wants to know how long calls take. */
+  /** Monotonic start time. Set only if call durations are measured. */
   startedMs = 0;
-  /** When its handler had no answer yet; 0: it had, or nobody wants to know. */
-  waitsSinceMs = 0;
-  /** Of an incomplete request, as counted by the connection. */
+  /**
+   * Monotonic time at which the handler returned a promise. 0 if it responded synchronously or slow calls are not
+   * reported.
+   */
+  deferredAtMs = 0;
+  /** Bytes of this call's incomplete request that count against the connection's limit. */
   heldBytes = 0;
-  /** Of a plain HTTP request. */
+  /** The body of a plain HTTP request. */
   body: BodyBuffer | null = null;
-  /** To be told when nobody waits any more. */
-  waiters: Set<() => void> | null = null;
+  /** Callbacks registered with `whenCancelled`. */
+  cancelListeners: Set<() => void> | null = null;
 
   constructor(owner: CallOwner, id: number, sendWindow: number, receiveWindow: number) {
     super(id, sendWindow, receiveWindow);
@@ -155,10 +163,10 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
   whenCancelled(action: () => void): () => void {
     if (this.cancelled) action();
     else {
-      this.waiters ??= new Set();
-      this.waiters.add(action);
+      this.cancelListeners ??= new Set();
+      this.cancelListeners.add(action);
     }
-    return () => this.waiters?.delete(action);
+    return () => this.cancelListeners?.delete(action);
   }
 
   receive(handler: ServerStreamHandler<unknown>): void {
@@ -170,7 +178,7 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
     try {
       return this.owner.sendResponse(this, this.route.method.response.encode(message));
     } catch (error) {
-      // The sender may be the member's loop, which must not end over one response.
+      // The caller may be the member's main loop, which must not crash because of one response.
       this.owner.fail(this, error);
       return true;
     }
@@ -180,8 +188,8 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
     return this.finished ? true : this.owner.sendPieces(this, message);
   }
 
-  whenRoom(action: () => void): void {
-    this.owner.whenRoom(this, action);
+  whenWritable(action: () => void): void {
+    this.owner.whenWritable(this, action);
   }
 
   pause(): void {

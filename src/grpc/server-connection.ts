@@ -1,4 +1,4 @@
-/** The gRPC server's half of one HTTP/2 connection: from header blocks and DATA to calls and back. */
+/** The gRPC server's side of one HTTP/2 connection: maps header blocks and DATA to calls, and responses to frames. */
 import type { Pieces } from "../base/codec.ts";
 import type { ByteStream } from "../env/streams.ts";
 import { CallRunner, type CallRunnerOptions } from "./call-runner.ts";
@@ -15,14 +15,14 @@ import { ServerRpc } from "./server-call.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
 /**
- * After so many decompressed bytes, other connections get a turn: gzip expands up to a thousandfold, so one read from
- * a socket could otherwise bring the work of a thousand.
+ * Decompressed bytes after which the connection yields to the event loop. gzip expands up to a thousandfold, so a
+ * single socket read could otherwise starve other connections.
  */
 const INFLATED_PER_TURN_BYTES = 256 * 1024;
-/** What a small compressed message counts for: setting up a decompressor costs more than its bytes. */
+/** Minimum size charged per compressed message, to cover the cost of setting up a decompressor. */
 const INFLATED_MIN_BYTES = 4 * 1024;
 
-/** Null when the result would exceed `maxBytes`. Throws for input that is not gzip. */
+/** Decompresses gzip. Returns null if the result would exceed `maxBytes`, and throws on invalid input. */
 export type Gunzip = (bytes: Uint8Array, maxBytes: number) => Uint8Array | null;
 
 export interface ServerConnectionOptions extends CallRunnerOptions {
@@ -30,8 +30,8 @@ export interface ServerConnectionOptions extends CallRunnerOptions {
   readonly maxBodyBytes: number;
   readonly gunzip: Gunzip | null;
   readonly streamQueueBytes: number;
-  readonly pingMinMs: number | undefined;
-  readonly receiptEveryMs: number | undefined;
+  readonly minPingIntervalMs: number | undefined;
+  readonly pingWhileReceivingMs: number | undefined;
 }
 
 export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc, RequestHead> {
@@ -41,9 +41,9 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
   readonly #plain: PlainCalls;
   readonly #later: (step: () => void) => void;
   #draining = false;
-  /** Of incomplete requests, over all calls. */
+  /** Total bytes of incomplete requests over all calls. */
   #heldBytes = 0;
-  /** Since reading was last interrupted. */
+  /** Bytes decompressed since the connection last yielded. */
   #inflatedBytes = 0;
 
   /** `later` runs a step of this connection in the next turn of the event loop. */
@@ -56,15 +56,15 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
       role: "server",
       maxConcurrentStreams: options.maxConcurrentStreams,
       streamQueueBytes: options.streamQueueBytes,
-      pingMinMs: options.pingMinMs,
-      receiptEveryMs: options.receiptEveryMs,
+      minPingIntervalMs: options.minPingIntervalMs,
+      pingWhileReceivingMs: options.pingWhileReceivingMs,
     });
     this.#plain = new PlainCalls(this.http2, stream, options);
     this.#blocks = new ResponseBlocks(this.http2.encoder);
     this.http2.start();
   }
 
-  /** The client has made a call, or tried to. */
+  /** True once the client has opened a stream, even one that was refused. */
   get hadCalls(): boolean {
     return this.http2.streams.ids.lastPeerStream > 0;
   }
@@ -76,14 +76,14 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     this.#closeIfDrained();
   }
 
-  // ------------------------------------------------------------------------------------------------- requests come in
+  // ---- Requests ----
 
   interpret(fields: readonly string[], tooLarge: boolean): RequestHead {
     return readRequestHead(fields, tooLarge);
   }
 
   open(id: number, sendWindow: number, receiveWindow: number): ServerRpc | null {
-    if (!this.hasRoom) return null;
+    if (!this.hasCapacity) return null;
     return new ServerRpc(this, id, sendWindow, receiveWindow);
   }
 
@@ -98,12 +98,12 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     if (head.malformed || head.trailers) {
       this.#malformed(call);
     } else if (head.tooLarge) {
-      this.#plain.answer(call, { status: 431, body: "header fields too large" });
+      this.#plain.respond(call, { status: 431, body: "header fields too large" });
     } else if (head.grpc) {
       if (head.method === "POST") this.start(call, head);
-      else this.#plain.answer(call, { status: 405, body: "gRPC calls are POST requests" });
+      else this.#plain.respond(call, { status: 405, body: "gRPC calls must use POST" });
     } else if (this.#options.http1 === null) {
-      this.#plain.answer(call, { status: 415, body: "this server speaks application/grpc" });
+      this.#plain.respond(call, { status: 415, body: "content-type must be application/grpc" });
     } else {
       this.#plain.begin(call, head);
     }
@@ -116,7 +116,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     const length = end - start - MESSAGE_PREFIX_BYTES;
     if (route === null) {
       if (this.#plain.data(call, bytes, start, end)) this.#hold(call, call.bodyBytes);
-      else if (call.lingers) this.#letGo(call);
+      else if (call.lingers) this.#releaseHeld(call);
     } else if (
       call.reader === null &&
       route.kind === "unary" &&
@@ -126,7 +126,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
       bytes[start] === 0 &&
       bytes.readUInt32BE(start + 1) === length
     ) {
-      // The whole request in one frame: the usual case.
+      // Fast path: the whole request is in one frame.
       call.request = bytes.subarray(start + MESSAGE_PREFIX_BYTES, end);
       if (!call.remoteClosed) this.#hold(call, length);
     } else if (start < end && !call.finished) {
@@ -139,7 +139,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     call.reader ??= new MessageReader(this.#options.maxRequestBytes, this.#inflateFor(call));
     const reader = call.reader;
     this.run(call, () => reader.push(bytes, start, end, call));
-    // A unary request is held until its stream ends, which a client may put off for ever.
+    // A unary request stays buffered until END_STREAM, which a client may delay indefinitely.
     this.#hold(call, reader.heldBytes + (call.remoteClosed ? 0 : (call.request?.length ?? 0)));
   }
 
@@ -156,7 +156,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     } catch (error) {
       throw new GrpcError(StatusCode.INTERNAL, `grpc: failed to decompress the message: ${(error as Error).message}`);
     } finally {
-      // A failure may come at the very end, so it counts as the largest message.
+      // Decompression may fail only at the very end, so a failure is charged as a maximum-size message.
       this.#countInflated(bytes?.length ?? maxRequestBytes);
     }
     if (bytes !== null) return bytes;
@@ -171,24 +171,24 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     this.http2.interrupt();
     this.#later(() => {
       this.#inflatedBytes = 0;
-      this.http2.readOn();
+      this.http2.resumeReading();
     });
   }
 
-  /** Incomplete requests are bounded over all calls too, not only each for itself. */
+  /** Charges an incomplete request to the connection-wide limit, and fails the call if that is exceeded. */
   #hold(call: ServerRpc, heldBytes: number): void {
     if (call.detached) return;
     this.#heldBytes += heldBytes - call.heldBytes;
     call.heldBytes = heldBytes;
     if (this.#heldBytes <= this.#options.connectionQueueBytes) return;
     const text = "too many incomplete requests";
-    if (call.route === null) this.#plain.answer(call, { status: 429, body: text });
+    if (call.route === null) this.#plain.respond(call, { status: 429, body: text });
     else this.finish(call, new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text));
     this.cancel(call);
   }
 
   #requestEnded(call: ServerRpc): void {
-    // A client that has seen the refusal may end its upload early.
+    // Skip the content-length check: a client that has seen the 413 may end its upload early.
     if (call.lingers) return;
     const head = call.head as RequestHead;
     if (head.contentLength >= 0 && head.contentLength !== call.bodyBytes) {
@@ -196,18 +196,18 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
       return;
     }
     if (call.finished) return;
-    if (call.heldBytes > 0) this.#letGo(call);
+    if (call.heldBytes > 0) this.#releaseHeld(call);
     if (call.route === null) this.#plain.run(call, head);
     else if (!call.reader?.partial) this.requestsEnded(call);
     else this.abort(call, new GrpcError(StatusCode.INTERNAL, "the request ends inside a message"));
   }
 
-  #letGo(call: ServerRpc): void {
+  #releaseHeld(call: ServerRpc): void {
     this.#heldBytes -= call.heldBytes;
     call.heldBytes = 0;
   }
 
-  // ------------------------------------------------------------------------------------------------ responses go out
+  // ---- Responses ----
 
   protected transmit(call: ServerRpc, bytes: Uint8Array): boolean {
     this.#sendHead(call);
@@ -241,7 +241,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     this.http2.streams.localEnd(call);
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.http2.sender.queuedBytes <= this.#options.connectionQueueBytes;
   }
 
@@ -249,7 +249,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     if (!call.detached) this.http2.resumeCredit(call);
   }
 
-  // ------------------------------------------------------------------------------------------------------- endings
+  // ---- Ending calls and the connection ----
 
   #malformed(call: ServerRpc): void {
     this.http2.streams.reset(call, ErrorCode.PROTOCOL_ERROR);
@@ -260,25 +260,25 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     this.cancel(call);
   }
 
-  settled(): void {}
+  settingsReceived(): void {}
 
-  /** A client's GOAWAY concerns only streams that we would open. */
+  /** Ignored: a client's GOAWAY affects only server-initiated streams, and there are none. */
   goaway(): void {}
 
   pong(): void {}
 
   closed(error: Error | null): void {
-    if (error !== null) this.#options.trace.debug("connection broke", { remote: this.remote, error: error.message });
+    if (error !== null) this.#options.trace.debug("connection failed", { remote: this.remote, error: error.message });
     for (const call of this.http2.streams.values()) {
       call.detached = true;
       this.cancel(call);
     }
     this.http2.streams.clear();
-    this.late.close();
+    this.deferred.close();
   }
 
   released(call: ServerRpc): void {
-    this.#letGo(call);
+    this.#releaseHeld(call);
     if (this.#draining) queueMicrotask(() => this.#closeIfDrained());
   }
 

@@ -1,13 +1,14 @@
+/** The gRPC server: method registry, connection limits and timeouts, and protocol detection on accepted streams. */
 import { assert } from "../base/assert.ts";
 import type { Method } from "../base/codec.ts";
 import type { Clock } from "../env/clock.ts";
 import type { ByteStream, StreamHandler } from "../env/streams.ts";
 import type { Trace } from "../env/trace.ts";
-import { Bugs } from "./bugs.ts";
 import { CallCounts } from "./call-counts.ts";
 import type { SlowCalls } from "./call-runner.ts";
 import { Deadlines, Expiring } from "./deadlines.ts";
-import { AnswerTime } from "./deferred-responses.ts";
+import { ResponseBudget } from "./deferred-responses.ts";
+import { ErrorReporter } from "./error-reporter.ts";
 import { PREFACE } from "./frames.ts";
 import { Http1Connection, type Http1Handler } from "./http1.ts";
 import { LocalConnection } from "./local-connection.ts";
@@ -20,50 +21,59 @@ export type { ServerCall, ServerStream, ServerStreamHandler, UnaryHandler } from
 export interface GrpcServerOptions {
   readonly trace: Trace;
   readonly clock: Clock;
-  /** Largest request message, after decompression too. Default 4 MiB, as in grpc. */
+  /** Maximum size of a request message, before and after decompression. Default: 4 MiB, as in grpc-go. */
   readonly maxRequestBytes?: number;
-  /** Largest body of a plain HTTP request. Default: `maxRequestBytes`. */
+  /** Maximum body size of a plain HTTP request. Default: `maxRequestBytes`. */
   readonly maxBodyBytes?: number;
   /** Decompresses requests with `grpc-encoding: gzip`. Default: they are refused. Responses are never compressed. */
   readonly gunzip?: Gunzip;
   /**
-   * A failed assertion, like any other exception, fails only the call or connection in which it is thrown. For servers
-   * whose handlers read state or queue work, and so cannot leave it half changed. Default: it ends the process.
+   * If true, a failed assertion fails only its call or connection, like any other exception. Safe only if handlers
+   * merely read state or enqueue work, and so cannot leave state half updated. Default: the process crashes.
    */
   readonly survivesAssertions?: boolean;
-  /** Calls at a time on one connection. Default 4,096. */
+  /** Maximum number of concurrent calls per connection. Default: 4,096. */
   readonly maxConcurrentStreams?: number;
-  /** Above this much unsent, a stream's `send` says to wait. Default 1 MiB. */
+  /** Unsent bytes above which a stream's `send` returns false. Default: 1 MiB. */
   readonly streamQueueBytes?: number;
-  /** Responses waiting for their windows on one connection, above which late answers wait and new calls are refused; a single stream above it is cut. Default 64 MiB. */
+  /**
+   * Unsent response bytes per connection above which deferred responses wait and new calls are refused. A single stream
+   * that exceeds it is reset. Default: 64 MiB.
+   */
   readonly connectionQueueBytes?: number;
-  /** Connections at a time; more are closed at once. Default 10,000. */
+  /** Maximum number of connections. Further ones are closed immediately. Default: 10,000. */
   readonly maxConnections?: number;
-  /** How rarely a client may ask whether the connection lives. Default: as often as it likes, within reason. */
-  readonly pingMinMs?: number;
-  /** A client whose bytes arrive hears a PING so often, when its own wait behind those bytes. Default: it hears none. */
-  readonly receiptEveryMs?: number;
-  /** Told how long each call took. Default: nobody looks at the clock. */
+  /** Minimum interval between a client's keepalive PINGs. Default: only the control-frame rate limit applies. */
+  readonly minPingIntervalMs?: number;
+  /**
+   * While a client's bytes keep arriving, send it a PING at this interval. This shows that the connection is alive when
+   * the client's own PINGs are stuck behind a large upload. Default: off.
+   */
+  readonly pingWhileReceivingMs?: number;
+  /** Receives the duration of each call. Default: calls are not timed. */
   readonly callEnded?: (method: Method<unknown, unknown>, seconds: number) => void;
-  /** Told of unary calls whose answers came late. Default: nobody is. */
+  /** Reports slow unary calls. Default: off. */
   readonly slowCalls?: SlowCalls;
 }
 
-/** How long a connection may take to its first whole request (HTTP/1.1) or to the client's SETTINGS (HTTP/2). */
-const GREETING_MS = 10_000;
-/** How long an HTTP/1.1 connection may take from one answer to the next whole request, however many bytes of it have come. */
-const HTTP1_IDLE_MS = 60_000;
-/** How long an HTTP/2 connection may stay before its first call. One that had calls stays: clients keep idle channels for hours. */
-const FIRST_CALL_MS = 60_000;
+/** Timeout for a new connection's first complete request (HTTP/1.1) or SETTINGS frame (HTTP/2). */
+const HANDSHAKE_TIMEOUT_MS = 10_000;
+/** Timeout from one HTTP/1.1 response to the next complete request. Partial input does not extend it. */
+const HTTP1_IDLE_TIMEOUT_MS = 60_000;
+/**
+ * Timeout for the first call on an HTTP/2 connection. Later there is no idle timeout, because clients keep idle
+ * channels open for hours.
+ */
+const FIRST_CALL_TIMEOUT_MS = 60_000;
 const REFUSAL_WARNING_EVERY_MS = 60_000;
 
-/** A gRPC server over byte streams that somebody else accepts. Each stream's first bytes decide between HTTP/2 and HTTP/1.1. */
+/** Serves byte streams that the caller accepts. The first bytes of each stream select HTTP/2 or HTTP/1.1. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #routes = new Map<string, Route>();
-  readonly #accepted = new Set<Accepted>();
+  readonly #accepted = new Set<AcceptedConnection>();
   readonly #deadlines: Deadlines;
-  readonly #answerTime: AnswerTime;
+  readonly #responseBudget: ResponseBudget;
   #http1: Http1Handler | null = null;
   #closing = false;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
@@ -72,10 +82,13 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.#options = options;
     this.#deadlines = new Deadlines(options.clock);
-    this.#answerTime = new AnswerTime(options.clock);
+    this.#responseBudget = new ResponseBudget(options.clock);
   }
 
-  /** Serves a unary method. The handler's synchronous answer takes the fast path; it throws `GrpcError` to fail the call. */
+  /**
+   * Registers a unary method. A synchronous response takes the fast path. The handler throws `GrpcError` to fail the
+   * call.
+   */
   unary<Request, Response>(method: Method<Request, Response>, handler: UnaryHandler<Request, Response>): void {
     assert(!method.requestStream && !method.responseStream, "a unary method", { path: method.path });
     this.#register({
@@ -85,7 +98,7 @@ export class GrpcServer {
     });
   }
 
-  /** Serves a server-streaming, client-streaming or bidirectional method. */
+  /** Registers a server-streaming, client-streaming or bidirectional method. */
   streaming<Request, Response>(
     method: Method<Request, Response>,
     handler: (stream: ServerStream<Request, Response>) => void,
@@ -103,17 +116,17 @@ export class GrpcServer {
     this.#routes.set(route.method.path, route);
   }
 
-  /** Of every method that is served. */
+  /** The call counters of every registered method. */
   get calls(): readonly Readonly<CallCounts>[] {
     return [...this.#routes.values()].map(({ counts }) => counts);
   }
 
-  /** Serves everything that is not gRPC. Without it, such requests get 404 (HTTP/1.1) or 415 (HTTP/2). */
+  /** Registers the handler for non-gRPC requests. Without one, they get 404 (HTTP/1.1) or 415 (HTTP/2). */
   http1(handler: Http1Handler): void {
     this.#http1 = handler;
   }
 
-  /** Takes over a stream that was just accepted. */
+  /** Takes ownership of a newly accepted stream. */
   accept(stream: ByteStream): void {
     const limit = this.#options.maxConnections ?? 10_000;
     if (this.#closing || this.#accepted.size >= limit) {
@@ -121,9 +134,9 @@ export class GrpcServer {
       stream.destroy();
       return;
     }
-    const accepted = new Accepted(stream, this.#connectionOptions(), (gone) => this.#gone(gone));
+    const accepted = new AcceptedConnection(stream, this.#connectionOptions(), (closed) => this.#onClosed(closed));
     this.#accepted.add(accepted);
-    this.#deadlines.add(accepted, GREETING_MS);
+    this.#deadlines.add(accepted, HANDSHAKE_TIMEOUT_MS);
     stream.handle(accepted);
   }
 
@@ -131,10 +144,10 @@ export class GrpcServer {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#warnedAtMs < REFUSAL_WARNING_EVERY_MS) return;
     this.#warnedAtMs = nowMs;
-    this.#options.trace.warn("too many connections: new ones are refused", { remote, limit });
+    this.#options.trace.warn("too many connections; refusing new ones", { remote, limit });
   }
 
-  /** For calls from inside this process, made for the client at `remote`. Needs no closing, but its calls do. */
+  /** Returns a connection for in-process calls on behalf of the client at `remote`. Only its calls need closing. */
   connectLocally(remote: string): LocalConnection {
     return new LocalConnection(remote, this.#connectionOptions());
   }
@@ -144,10 +157,10 @@ export class GrpcServer {
     const maxRequestBytes = options.maxRequestBytes ?? 4 * 1024 * 1024;
     return {
       trace: options.trace,
-      bugs: new Bugs(options.trace, options.survivesAssertions ?? false),
+      reporter: new ErrorReporter(options.trace, options.survivesAssertions ?? false),
       clock: options.clock,
       deadlines: this.#deadlines,
-      answerTime: this.#answerTime,
+      responseBudget: this.#responseBudget,
       routes: this.#routes,
       http1: this.#http1,
       maxRequestBytes,
@@ -156,20 +169,23 @@ export class GrpcServer {
       maxConcurrentStreams: options.maxConcurrentStreams ?? 4_096,
       streamQueueBytes: options.streamQueueBytes ?? 1024 * 1024,
       connectionQueueBytes: options.connectionQueueBytes ?? 64 * 1024 * 1024,
-      pingMinMs: options.pingMinMs,
-      receiptEveryMs: options.receiptEveryMs,
+      minPingIntervalMs: options.minPingIntervalMs,
+      pingWhileReceivingMs: options.pingWhileReceivingMs,
       callEnded: options.callEnded ?? null,
       slowCalls: options.slowCalls ?? null,
     };
   }
 
-  #gone(accepted: Accepted): void {
+  #onClosed(accepted: AcceptedConnection): void {
     this.#deadlines.remove(accepted);
     this.#accepted.delete(accepted);
     if (this.#accepted.size === 0) this.#whenEmpty?.();
   }
 
-  /** Refuses new calls, lets the running ones end for `graceMs`, then cuts what is left. Resolves when nothing is open. */
+  /**
+   * Refuses new calls, gives running calls `graceMs` to finish, then destroys the remaining connections. Resolves when
+   * all are closed.
+   */
   async close(graceMs: number): Promise<void> {
     this.#closing = true;
     for (const accepted of this.#accepted) accepted.drain();
@@ -193,24 +209,26 @@ function countedMethod<Request, Response>(method: Method<Request, Response>): Pi
   return { method: served, counts: new CallCounts(served) };
 }
 
-/** An accepted stream: undecided until its first bytes differ from HTTP/2's preface or complete it. */
-class Accepted extends Expiring implements StreamHandler {
+/**
+ * An accepted connection. Its protocol is unknown until its first bytes complete HTTP/2's preface or differ from it.
+ */
+class AcceptedConnection extends Expiring implements StreamHandler {
   readonly #stream: ByteStream;
   readonly #options: ServerConnectionOptions;
-  readonly #gone: (accepted: Accepted) => void;
+  readonly #onClosed: (accepted: AcceptedConnection) => void;
   #http2: ServerConnection | null = null;
   #http1: Http1Connection | null = null;
   #first: Buffer = Buffer.alloc(0);
-  /** An HTTP/2 client's SETTINGS came in time: now it has some longer for its first call. */
-  #greeted = false;
-  /** An exception has left the connection in an unknown state: it is being destroyed. */
+  /** True once SETTINGS arrived in time and the deadline was extended for the first call. */
+  #awaitsFirstCall = false;
+  /** True after an exception left the connection in an unknown state, while it is being destroyed. */
   #isBroken = false;
 
-  constructor(stream: ByteStream, options: ServerConnectionOptions, gone: (accepted: Accepted) => void) {
+  constructor(stream: ByteStream, options: ServerConnectionOptions, onClosed: (accepted: AcceptedConnection) => void) {
     super();
     this.#stream = stream;
     this.#options = options;
-    this.#gone = gone;
+    this.#onClosed = onClosed;
   }
 
   data(bytes: Uint8Array): void {
@@ -219,7 +237,7 @@ class Accepted extends Expiring implements StreamHandler {
     try {
       if (this.#http2 !== null) this.#http2.http2.data(buffer);
       else if (this.#http1 !== null) this.#http1.data(buffer);
-      else this.#decide(buffer);
+      else this.#detectProtocol(buffer);
     } catch (error) {
       this.#failed(error);
     }
@@ -234,12 +252,12 @@ class Accepted extends Expiring implements StreamHandler {
   }
 
   #failed(error: unknown): void {
-    this.#options.bugs.report("a connection failed", error, { remote: this.#stream.remote });
+    this.#options.reporter.report("connection handler failed", error, { remote: this.#stream.remote });
     this.#isBroken = true;
     this.#stream.destroy();
   }
 
-  #decide(bytes: Buffer): void {
+  #detectProtocol(bytes: Buffer): void {
     const first = this.#first.length === 0 ? bytes : Buffer.concat([this.#first, bytes]);
     const length = Math.min(first.length, PREFACE.length);
     if (first.compare(PREFACE, 0, length, 0, length) !== 0) {
@@ -258,13 +276,13 @@ class Accepted extends Expiring implements StreamHandler {
   }
 
   #makeHttp1(): Http1Connection {
-    const { bugs, http1, maxBodyBytes, deadlines } = this.#options;
+    const { reporter, http1, maxBodyBytes, deadlines } = this.#options;
     return new Http1Connection(this.#stream, {
-      bugs,
+      reporter,
       handler: http1,
       maxBodyBytes,
       received: () => deadlines.remove(this),
-      answered: () => deadlines.add(this, HTTP1_IDLE_MS),
+      responded: () => deadlines.add(this, HTTP1_IDLE_TIMEOUT_MS),
     });
   }
 
@@ -280,7 +298,7 @@ class Accepted extends Expiring implements StreamHandler {
       this.#http2?.http2.disconnected(error);
       this.#http1?.closed();
     });
-    this.#gone(this);
+    this.#onClosed(this);
   }
 
   drain(): void {
@@ -296,13 +314,13 @@ class Accepted extends Expiring implements StreamHandler {
   expired(): void {
     const http2 = this.#http2;
     if (http2?.hadCalls) return;
-    if (http2?.http2.greeted && !this.#greeted) {
-      this.#greeted = true;
-      this.#options.deadlines.add(this, FIRST_CALL_MS - GREETING_MS);
+    if (http2?.http2.hasPeerSettings && !this.#awaitsFirstCall) {
+      this.#awaitsFirstCall = true;
+      this.#options.deadlines.add(this, FIRST_CALL_TIMEOUT_MS - HANDSHAKE_TIMEOUT_MS);
       return;
     }
-    this.#options.trace.debug("a connection asked for nothing", { remote: this.#stream.remote });
-    if (http2?.http2.greeted) http2.drain();
+    this.#options.trace.debug("closing idle connection", { remote: this.#stream.remote });
+    if (http2?.http2.hasPeerSettings) http2.drain();
     else this.#stream.destroy();
   }
 }

@@ -1,6 +1,7 @@
+/** Parses and encodes HTTP/2 SETTINGS frames (RFC 9113, section 6.5). */
 import { ConnectionError, ErrorCode } from "./frames.ts";
 
-/** What one end announces about itself (RFC 9113, section 6.5.2). Here: what the peer has announced. */
+/** The settings that the peer has announced (RFC 9113, section 6.5.2). */
 export interface PeerSettings {
   headerTableBytes: number;
   enablePush: boolean;
@@ -24,7 +25,7 @@ const FRAME_MIN_BYTES = 16_384;
 const FRAME_MAX_BYTES = 2 ** 24 - 1;
 const ENTRY_BYTES = 6;
 
-/** What holds before the first SETTINGS frame arrives. */
+/** The initial values, in effect until the first SETTINGS frame arrives. */
 export function defaultSettings(): PeerSettings {
   return {
     headerTableBytes: 4_096,
@@ -36,10 +37,10 @@ export function defaultSettings(): PeerSettings {
   };
 }
 
-/** Takes over the entries in bytes[start, end), in order. Throws `ConnectionError` for values the RFC forbids. */
+/** Applies the entries in bytes[start, end) in order. Throws `ConnectionError` for values that the RFC forbids. */
 export function applySettings(settings: PeerSettings, bytes: Buffer, start: number, end: number): void {
   if ((end - start) % ENTRY_BYTES !== 0) {
-    throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "SETTINGS of a length that is no multiple of 6");
+    throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "SETTINGS length must be a multiple of 6");
   }
   for (let offset = start; offset < end; offset += ENTRY_BYTES) {
     applyOne(settings, bytes.readUInt16BE(offset), bytes.readUInt32BE(offset + 2));
@@ -52,7 +53,7 @@ function applyOne(settings: PeerSettings, identifier: number, value: number): vo
       settings.headerTableBytes = value;
       return;
     case Setting.ENABLE_PUSH:
-      if (value > 1) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "ENABLE_PUSH is neither 0 nor 1");
+      if (value > 1) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "ENABLE_PUSH must be 0 or 1");
       settings.enablePush = value === 1;
       return;
     case Setting.MAX_CONCURRENT_STREAMS:
@@ -66,7 +67,7 @@ function applyOne(settings: PeerSettings, identifier: number, value: number): vo
       return;
     case Setting.MAX_FRAME_SIZE:
       if (value < FRAME_MIN_BYTES || value > FRAME_MAX_BYTES) {
-        throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "MAX_FRAME_SIZE out of its range");
+        throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "MAX_FRAME_SIZE out of range");
       }
       settings.maxFrameBytes = value;
       return;
@@ -77,7 +78,7 @@ function applyOne(settings: PeerSettings, identifier: number, value: number): vo
   }
 }
 
-/** The payload of a SETTINGS frame. */
+/** Encodes the payload of a SETTINGS frame. */
 export function encodeSettings(entries: readonly (readonly [identifier: number, value: number])[]): Buffer {
   const payload = Buffer.alloc(entries.length * ENTRY_BYTES);
   let offset = 0;

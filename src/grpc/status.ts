@@ -1,4 +1,4 @@
-/** gRPC's status codes (grpc/doc/statuscodes). */
+/** gRPC status codes (grpc/doc/statuscodes), `GrpcError`, and their mapping from and to HTTP/2. */
 export const StatusCode = {
   OK: 0,
   CANCELLED: 1,
@@ -19,13 +19,13 @@ export const StatusCode = {
   UNAUTHENTICATED: 16,
 } as const;
 
-/** How a call ended, when not well. A server's handler throws it; a client's callback receives it. */
+/** A non-OK gRPC status. Server handlers throw it, and client callbacks receive it. */
 export class GrpcError extends Error {
   override readonly name = "GrpcError";
   readonly code: number;
   /**
-   * False: the request certainly never reached the application (it was not written, the server refused the stream, or its
-   * GOAWAY left the stream out). True says nothing: a write with such an error may have happened (D9).
+   * False if the request definitely did not reach the server's handler: it was never written, its stream was refused,
+   * or GOAWAY excluded it. True means unknown, so a write may have taken effect (docs/decisions.md, D9).
    */
   readonly reached: boolean;
 
@@ -36,7 +36,9 @@ export class GrpcError extends Error {
   }
 }
 
-/** What a proxy's bare HTTP status means for a call (grpc/doc/http-grpc-status-mapping). */
+/**
+ * Maps the HTTP status of a non-gRPC response, such as a proxy's, to a gRPC code (grpc/doc/http-grpc-status-mapping).
+ */
 export function codeOfHttpStatus(status: number): number {
   switch (status) {
     case 400:
@@ -57,7 +59,7 @@ export function codeOfHttpStatus(status: number): number {
   }
 }
 
-/** Percent-encodes a status text as UTF-8 for the `grpc-message` header: space to "~" but for "%" stays as it is. */
+/** Percent-encodes a status message as UTF-8 for `grpc-message`. Printable ASCII other than "%" is left unchanged. */
 export function encodeMessage(message: string): string {
   if (/^[ -$&-~]*$/.test(message)) return message;
   let encoded = "";
@@ -68,7 +70,7 @@ export function encodeMessage(message: string): string {
   return encoded;
 }
 
-/** The inverse; what is not a valid escape stays as it is, because a garbled text is better than none. */
+/** Decodes `grpc-message`. Invalid escapes are kept as they are, because a garbled message is better than none. */
 export function decodeMessage(encoded: string): string {
   if (!encoded.includes("%")) return encoded;
   const bytes: number[] = [];
@@ -84,7 +86,7 @@ export function decodeMessage(encoded: string): string {
   return Buffer.from(bytes).toString("utf8");
 }
 
-/** What a reset stream means for its call (gRPC over HTTP/2, "Errors"), by HTTP/2 error code. */
+/** Maps an RST_STREAM error code to a gRPC status code (gRPC over HTTP/2, "Errors"). */
 export function codeOfReset(code: number): number {
   switch (code) {
     case 7: // REFUSED_STREAM

@@ -1,14 +1,15 @@
+/** Allocates and validates HTTP/2 stream ids. */
 import { ConnectionError, ErrorCode } from "./frames.ts";
 import { WINDOW_MAX_BYTES } from "./settings.ts";
 
-/** Streams we have reset whose late frames we still ignore. */
+/** Number of recently reset streams whose late frames are still ignored. */
 const RECENT_RESETS_MAX = 1_024;
-/** Stream ids have 31 bits, as windows have. */
+/** Stream ids have 31 bits, like window sizes. */
 const STREAM_ID_MAX = WINDOW_MAX_BYTES;
 
 /**
- * Which stream ids have been used, and so what a frame means whose stream is not open: early, late or wrong (RFC 9113, section
- * 5.1). Only clients open streams here: nobody pushes.
+ * Tracks which stream ids were used, to tell whether a frame on a stream that is not open is merely late or a protocol
+ * error (RFC 9113, section 5.1). Only clients open streams, since push is disabled.
  */
 export class StreamIds {
   readonly #role: "client" | "server";
@@ -21,12 +22,12 @@ export class StreamIds {
     this.#role = role;
   }
 
-  /** The last stream of the peer's that we have taken, or refused by a reset. */
+  /** The highest stream id from the peer that we have accepted or refused with a reset. */
   get lastPeerStream(): number {
     return this.#lastPeerStream;
   }
 
-  /** The id of the next stream we open, or 0 when they are used up. */
+  /** Allocates the id for a new stream. Returns 0 when ids are exhausted. */
   next(): number {
     if (this.#next > STREAM_ID_MAX) return 0;
     const id = this.#next;
@@ -34,22 +35,28 @@ export class StreamIds {
     return id;
   }
 
-  /** HEADERS on an unknown stream. True: the peer opens it. False: it is late, or too late, and ignored. */
+  /**
+   * Handles HEADERS on an unknown stream. Returns true if it opens a new stream, false if it is to be ignored (a late
+   * frame, or after GOAWAY). Throws `ConnectionError` for an invalid id.
+   */
   opens(streamId: number): boolean {
     if (this.#role === "client" || streamId <= this.#lastPeerStream) {
       this.checkClosed(streamId, "HEADERS on a closed stream");
       return false;
     }
-    if (streamId % 2 === 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "a client's streams are odd");
+    if (streamId % 2 === 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "client stream ids must be odd");
     if (this.#goawaySent) return false;
     this.#lastPeerStream = streamId;
     return true;
   }
 
-  /** A frame for a stream that is not open: idle breaks the connection; after our own reset the frame was on its way. */
+  /**
+   * Checks a frame on a stream that is not open. Throws `ConnectionError` unless it may have been in flight when we
+   * reset the stream or sent GOAWAY.
+   */
   checkClosed(streamId: number, message: string): void {
     this.checkNotIdle(streamId);
-    // A client's own cancelled calls may be many, and a late answer to one harms nobody.
+    // A client may cancel more calls than `#recentResets` holds, and late responses to them are harmless.
     if (this.#role === "client" || this.#recentResets.has(streamId)) return;
     if (this.#goawaySent && streamId > this.#lastPeerStream) return;
     throw new ConnectionError(ErrorCode.STREAM_CLOSED, message);
@@ -58,13 +65,13 @@ export class StreamIds {
   checkNotIdle(streamId: number): void {
     const ours = streamId % 2 === 1 && this.#role === "client";
     const idle = ours ? streamId >= this.#next : streamId > this.#lastPeerStream;
-    // Streams refused by our GOAWAY are not idle for the peer.
+    // Streams that we ignored after GOAWAY are not idle from the peer's point of view.
     if (idle && !(this.#goawaySent && streamId % 2 === 1)) {
       throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "a frame on an idle stream");
     }
   }
 
-  /** We have reset this stream: what the peer sent before it heard of that is no mistake. */
+  /** Records that we reset this stream, so that frames already in flight are not treated as errors. */
   rememberReset(streamId: number): void {
     this.#recentResets.add(streamId);
     if (this.#recentResets.size > RECENT_RESETS_MAX) {
@@ -75,7 +82,7 @@ export class StreamIds {
     }
   }
 
-  /** From now on the peer's new streams are ignored. False: that was so already. */
+  /** Starts ignoring the peer's new streams, for GOAWAY. Returns false if already stopped. */
   stop(): boolean {
     if (this.#goawaySent) return false;
     this.#goawaySent = true;

@@ -5,33 +5,33 @@ import { HIGH, LOW, SHORT_STRING_LENGTH, signedWord, TWO_32, unsignedWord, words
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
- * Messages and unknown groups inside each other; deeper input is refused. This only protects the stack. It is far above
- * what any valid message needs (a transaction of 128 levels in its log entry: 259), so wrapping a validated request
- * never makes it undecodable.
+ * Maximum nesting of messages and unknown groups. The limit only protects the stack. It is far above what any valid
+ * message needs (259 for a 128-level transaction in its log entry), so wrapping a validated request never makes it
+ * undecodable.
  */
 export const NESTING_MAX = 512;
 
 const utf8Decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-const NAME_SLOTS = 64;
+const CACHE_SLOTS = 64;
 
 /**
- * Words to bigint, remembering the last of each slot: making a bigint costs more than the rest of a response header, and a
- * connection sees the same few cluster and member ids over and over.
+ * A direct-mapped cache from two 32-bit words to a bigint. Creating a bigint costs more than decoding the rest of a
+ * response header, and a connection sees the same few cluster and member ids repeatedly.
  */
-class Names {
-  readonly #low = new Uint32Array(NAME_SLOTS);
-  readonly #high = new Uint32Array(NAME_SLOTS);
-  readonly #values: bigint[] = new Array<bigint>(NAME_SLOTS).fill(0n); // as two words of 0 mean
+class BigIntCache {
+  readonly #low = new Uint32Array(CACHE_SLOTS);
+  readonly #high = new Uint32Array(CACHE_SLOTS);
+  readonly #values: bigint[] = new Array<bigint>(CACHE_SLOTS).fill(0n); // matches the initial words, which are all 0
   readonly #view: BigInt64Array | BigUint64Array;
 
-  /** `view` sees `words` as a signed or an unsigned integer. */
+  /** `view` is the signed or the unsigned 64-bit view of `words`. */
   constructor(view: BigInt64Array | BigUint64Array) {
     this.#view = view;
   }
 
   of(low: number, high: number): bigint {
-    const slot = (low ^ (high >>> 8)) & (NAME_SLOTS - 1);
+    const slot = (low ^ (high >>> 8)) & (CACHE_SLOTS - 1);
     if (this.#low[slot] === low && this.#high[slot] === high) return this.#values[slot] as bigint;
     words[LOW] = low;
     words[HIGH] = high;
@@ -43,17 +43,17 @@ class Names {
   }
 }
 
-const signedNames = new Names(signedWord);
-const unsignedNames = new Names(unsignedWord);
+const signedCache = new BigIntCache(signedWord);
+const unsignedCache = new BigIntCache(unsignedWord);
 
-/** Reads one message's fields in the order they come. Every method throws CodecError where the input is malformed. */
+/** Reads one message's fields in wire order. Every method throws `CodecError` on malformed input. */
 export class Reader {
   readonly #bytes: Uint8Array;
-  /** Where the innermost open message ends. */
+  /** End offset of the innermost open message. */
   #end: number;
   #position = 0;
   #depth = 0;
-  /** The words of the 64-bit varint read last. */
+  /** Low and high 32 bits of the most recently read varint. */
   #low = 0;
   #high = 0;
 
@@ -62,12 +62,12 @@ export class Reader {
     this.#end = bytes.length;
   }
 
-  /** Whether the open message goes on. */
+  /** Returns whether the open message has more fields. */
   more(): boolean {
     return this.#position < this.#end;
   }
 
-  /** Opens a sub-message (or a packed list); `leave` takes what this returns. */
+  /** Opens a sub-message or packed list. Pass the result to `leave` to close it. */
   enter(): number {
     const length = this.#length();
     const outer = this.#end;
@@ -81,7 +81,7 @@ export class Reader {
     this.#end = outer;
   }
 
-  /** The next field's number and wire type as they stand on the wire: number << 3 | type. */
+  /** Reads the next field's tag: `number << 3 | wire type`. */
   tag(): number {
     if (this.#position < this.#end) {
       const byte = this.#bytes[this.#position] as number;
@@ -105,19 +105,19 @@ export class Reader {
     return this.#low;
   }
 
-  /** An enum's value; numbers without a name are kept, as proto3 asks. */
+  /** Reads an enum value. Unknown numbers are preserved, as proto3 requires. */
   enumeration<Value extends number>(): Value {
     this.#varint();
     return (this.#low | 0) as Value;
   }
 
-  /** An ordinal, saturated at the safe integers. */
+  /** Reads a uint64 as a number, saturating at `Number.MAX_SAFE_INTEGER`. */
   uint64(): number {
     this.#varint();
     return this.#high < 0x20_0000 ? this.#high * TWO_32 + this.#low : Number.MAX_SAFE_INTEGER;
   }
 
-  /** An ordinal, saturated at the safe integers. */
+  /** Reads an int64 as a number, saturating at the safe integer range. */
   int64(): number {
     this.#varint();
     if (this.#high < 0x20_0000) return this.#high * TWO_32 + this.#low;
@@ -125,21 +125,21 @@ export class Reader {
     return value > 0 ? Number.MAX_SAFE_INTEGER : Math.max(value, Number.MIN_SAFE_INTEGER);
   }
 
-  uint64Name(): bigint {
+  uint64Id(): bigint {
     this.#varint();
-    return unsignedNames.of(this.#low, this.#high);
+    return unsignedCache.of(this.#low, this.#high);
   }
 
-  int64Name(): bigint {
+  int64Id(): bigint {
     this.#varint();
-    return signedNames.of(this.#low, this.#high);
+    return signedCache.of(this.#low, this.#high);
   }
 
-  /** A view into the input. */
+  /** Reads a bytes field as a view of the input, without copying. */
   bytes(): Uint8Array {
     const length = this.#length();
     if (length === 0) return EMPTY_BYTES;
-    // Not subarray: of a Buffer that would be a Buffer, and slower.
+    // `subarray` on a Buffer would create another Buffer, which is slower.
     const view = new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + this.#position, length);
     this.#position += length;
     return view;
@@ -166,7 +166,7 @@ export class Reader {
     }
   }
 
-  /** Passes over a field this program does not know. */
+  /** Skips an unknown field. */
   skip(tag: number): void {
     switch (tag & 7) {
       case 0:
@@ -200,10 +200,10 @@ export class Reader {
     this.#position += count;
   }
 
-  /** A length prefix whose bytes are all there. */
+  /** Reads a length prefix and checks that it fits in the open message. */
   #length(): number {
     this.#varint();
-    if (this.#high !== 0 || this.#low > this.#end - this.#position) throw new CodecError("length passes the end");
+    if (this.#high !== 0 || this.#low > this.#end - this.#position) throw new CodecError("length exceeds the message");
     return this.#low;
   }
 
@@ -221,7 +221,7 @@ export class Reader {
     this.#longVarint(low);
   }
 
-  /** Bytes five to ten; bits past the 64th are dropped, as Go does. */
+  /** Reads bytes five to ten of a varint. Bits beyond the 64th are dropped, as in Go. */
   #longVarint(lowest28: number): void {
     const fifth = this.#byte();
     this.#low = (lowest28 | ((fifth & 0x0f) << 28)) >>> 0;
@@ -241,7 +241,7 @@ export class Reader {
   }
 }
 
-/** A reader that refuses more than `fieldsMax` fields over all levels: two bytes of input can become a whole object. */
+/** A reader that rejects more than `fieldsMax` fields in total, because two input bytes can allocate a whole object. */
 export class BoundedReader extends Reader {
   #fieldsLeft: number;
 

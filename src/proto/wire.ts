@@ -1,43 +1,42 @@
 /**
- * Protobuf's wire format (protobuf.dev, "Encoding"), the part etcd's messages need. The one reader (reader.ts) and the one
- * writer (writer.ts) own the 64-bit policy: an ordinal is a `number` that saturates at the safe integers when read and is
- * asserted safe when written; a name (`jstype = JS_STRING` in the .proto) is a `bigint` that keeps all 64 bits.
- *
- * Where messages repeat themselves: of a scalar, a sub-message or a oneof that occurs twice the last one wins (sub-messages
- * are replaced, not merged: no encoder in use splits them). Unknown fields are dropped.
+ * Codecs and reflection for the subset of protobuf's wire format (protobuf.dev, "Encoding") that etcd's messages need.
+ * 64-bit fields come in two kinds. Ids (`jstype = JS_STRING` in the .proto) are `bigint`s that keep all 64 bits. All
+ * others are `number`s, which saturate at the safe integer range when read and must be safe integers when written.
+ * If a scalar, sub-message or oneof occurs twice, the last occurrence is used. Sub-messages are replaced rather than
+ * merged, since no encoder in use splits them. Unknown fields are dropped.
  */
 import type { Codec } from "../base/codec.ts";
 import { BoundedReader, Reader } from "./reader.ts";
 import { Writer } from "./writer.ts";
 
-/** One field as the .proto has it: what turns messages into JSON and back without knowing them. */
+/** Reflection data for one field, used to convert any message to and from JSON. */
 export interface FieldInfo {
-  /** As the .proto spells it. */
+  /** The field's name in the .proto file. */
   readonly name: string;
   readonly number: number;
-  /** The message's property, or for a member of a oneof its `kind`. */
+  /** The TypeScript property name or, for a member of a oneof, its `kind`. */
   readonly key: string;
   readonly type: "bool" | "uint32" | "int64" | "uint64" | "string" | "bytes" | "enum" | "message";
   readonly repeated?: true;
-  /** A number of 64 bits that may pass the safe integers, and is a bigint: ids. */
+  /** Set for 64-bit ids, which are represented as `bigint`. */
   readonly big?: true;
-  /** The property that holds the oneof this field is a member of. */
+  /** For a member of a oneof, the property that holds the oneof. */
   readonly oneof?: string;
-  /** Of the field's messages. */
+  /** The codec of a message-typed field. */
   readonly message?: MessageCodec<unknown>;
-  /** Of the field's enum. */
+  /** The names and numbers of an enum-typed field. */
   readonly values?: Readonly<Record<string, number>>;
 }
 
-/** A codec that can also fill in the defaults of what is not given, and tell its fields, ascending by number. */
+/** A codec that can also create a message with default values, and list its fields in field-number order. */
 export interface MessageCodec<Message> extends Codec<Message> {
   create(partial?: Partial<Message>): Message;
   fields(): readonly FieldInfo[];
-  /** Like `decode`, and throws `CodecError` for more than `fieldsMax` fields over all levels. */
+  /** Like `decode`, but throws `CodecError` for more than `fieldsMax` fields, counting nested ones. */
   decodeBounded(bytes: Uint8Array, fieldsMax: number): Message;
 }
 
-/** What a message has in a field. Undefined: of a oneof it has another member, or none. */
+/** Returns a field's value, or undefined if it is a oneof member that is not set. */
 export function valueIn({ key, oneof }: FieldInfo, message: unknown): unknown {
   const object = message as Readonly<Record<string, unknown>>;
   if (oneof === undefined) return object[key];
@@ -45,7 +44,7 @@ export function valueIn({ key, oneof }: FieldInfo, message: unknown): unknown {
   return member?.kind === key ? member.value : undefined;
 }
 
-/** As the .proto names a value of an enum. Null: that is newer than this program. */
+/** Returns the .proto name of an enum value, or null if the value is unknown. */
 export function nameOfValue(values: Readonly<Record<string, number>>, value: unknown): string | null {
   return Object.entries(values).find(([, number]) => number === value)?.[0] ?? null;
 }
@@ -53,7 +52,7 @@ export function nameOfValue(values: Readonly<Record<string, number>>, value: unk
 // Encoding is synchronous and never calls back, so one writer serves every message of the thread.
 const sharedWriter = new Writer();
 
-/** What stands before a field of bytes, or a sub-message that is there already: its tag as on the wire, and its length. */
+/** Encodes the tag and length that precede a bytes field or an already encoded sub-message. */
 export function fieldPrefix(tag: number, length: number): Uint8Array {
   sharedWriter.reset();
   sharedWriter.uint32(tag, length);
@@ -61,8 +60,8 @@ export function fieldPrefix(tag: number, length: number): Uint8Array {
 }
 
 /**
- * Puts a message's generated parts together. What `encode` returns shares its ArrayBuffer with other small messages: it may be
- * kept and read, but neither transferred to another thread nor written to.
+ * Builds a codec from a message's generated functions. The result of `encode` may share its ArrayBuffer with other
+ * small messages: it may be kept and read, but must not be modified or transferred to another thread.
  */
 export function messageCodec<Message>(
   read: (reader: Reader) => Message,
@@ -72,7 +71,7 @@ export function messageCodec<Message>(
 ): MessageCodec<Message> {
   return {
     encode(message) {
-      sharedWriter.reset(); // a message whose assertion failed may have left its half behind
+      sharedWriter.reset(); // a failed assertion may have left a partial message
       write(sharedWriter, message);
       return sharedWriter.take();
     },

@@ -1,36 +1,40 @@
+/** Writes protobuf's wire format, field by field, for the generated encoders. */
 import { assert } from "../base/assert.ts";
 import { HIGH, LOW, SHORT_STRING_LENGTH, TWO_32, unsignedWord, words } from "./words.ts";
 
-/** Small messages are cut from blocks of this size: an allocation of its own costs each of them ten times the writing. */
+/**
+ * Size of the shared blocks that small messages are sliced from. A separate allocation would cost ten times as much as
+ * encoding the message.
+ */
 const BLOCK_BYTES = 16 * 1024;
-/** A larger message is copied into memory of its own, so that keeping it does not keep a block. */
+/** Larger messages are copied out of the block, so that retaining one does not retain the whole block. */
 const SHARED_MAX_BYTES = 2048;
-/** What messages larger than a block are written in is kept for the next of them up to this size. */
+/** The scratch buffer for messages larger than a block is reused if it is no larger than this. */
 const LARGE_KEEP_BYTES = 4 * 1024 * 1024;
 
 const NOTHING = new Uint8Array(0);
 const utf8Encoder = new TextEncoder();
 
 /**
- * Writes a message from its last byte to its first: a sub-message's length is known when its prefix is due. Fields are
- * therefore given in descending order and stand ascending in the result. All methods take the tag as it stands on the wire.
- * A block is filled from its end; what was handed out of it is never written again.
+ * Writes a message back to front, so that a sub-message's length is known when its prefix is written. Callers therefore
+ * pass fields in descending order. All methods take the encoded tag (`number << 3 | wire type`). Bytes that `take` has
+ * returned are never overwritten.
  */
 export class Writer {
   #block: Uint8Array = new Uint8Array(BLOCK_BYTES);
-  /** Takes the place of a block for a message larger than one; nothing is ever cut from it. */
+  /** Scratch buffer for a message larger than a block. Results are always copied out of it. */
   #large: Uint8Array = NOTHING;
-  /** Where the open message ends: at the beginning of the one before it. */
+  /** End offset of the current message, which is where the previous message starts. */
   #end = BLOCK_BYTES;
-  /** Where its written part begins. */
+  /** Start offset of the bytes written so far. */
   #position = BLOCK_BYTES;
 
-  /** Bytes of the open message written so far. */
+  /** Bytes written so far for the current message. */
   get length(): number {
     return this.#end - this.#position;
   }
 
-  /** The message; the writer is ready for the next. */
+  /** Returns the finished message and starts a new one. */
   take(): Uint8Array {
     const length = this.length;
     if (length > SHARED_MAX_BYTES) {
@@ -43,7 +47,7 @@ export class Writer {
     return view;
   }
 
-  /** Drops what was written of the open message. */
+  /** Discards the current message. */
   reset(): void {
     this.#position = this.#end;
     if (this.#block !== this.#large) return;
@@ -51,7 +55,7 @@ export class Writer {
     this.#moveTo(new Uint8Array(BLOCK_BYTES));
   }
 
-  /** Puts tag and length before a sub-message (or packed list) whose last byte was written at `length` = `before`. */
+  /** Prepends tag and length to a sub-message or packed list. `before` is `length` from before it was written. */
   prefix(tag: number, before: number): void {
     const size = this.length - before;
     this.#reserve(10);
@@ -105,7 +109,7 @@ export class Writer {
     this.#varint32(tag);
   }
 
-  /** One value of a packed list. */
+  /** Writes one element of a packed enum list. */
   packedEnumeration(value: number): void {
     assert((value | 0) === value, "an enum takes a 32-bit integer", { value });
     this.#reserve(16);
@@ -122,14 +126,14 @@ export class Writer {
     this.#reserve(16);
     if (value >>> 0 === value) this.#varint32(value);
     else {
-      assert(Number.isSafeInteger(value), "an ordinal is a safe integer", { tag, value });
+      assert(Number.isSafeInteger(value), "a 64-bit number field takes a safe integer", { tag, value });
       this.#varint64(value >>> 0, Math.floor(value / TWO_32) >>> 0);
     }
     this.#varint32(tag);
   }
 
-  /** Signed and unsigned names alike: their lowest 64 bits. */
-  name(tag: number, value: bigint): void {
+  /** Writes a signed or unsigned id as its low 64 bits. */
+  id(tag: number, value: bigint): void {
     this.#reserve(16);
     unsignedWord[0] = value;
     this.#varint64(words[LOW] as number, words[HIGH] as number);
@@ -147,7 +151,7 @@ export class Writer {
     this.#moveTo(this.#large);
   }
 
-  /** Goes on in another block with the open message, if any. */
+  /** Switches to another block, carrying over the current message. */
   #moveTo(block: Uint8Array): void {
     const position = block.length - this.length;
     block.set(this.#block.subarray(this.#position, this.#end), position);
@@ -172,7 +176,8 @@ export class Writer {
       this.#varint32(low);
       return;
     }
-    // 28 bits, then 28, then 8: each piece but the last is written in full, so that groups of seven stay aligned.
+    // Split into 28, 28 and 8 bits, so that the 7-bit groups stay aligned. All parts but the highest are written in
+    // full.
     const middle = ((low >>> 28) | (high << 4)) & 0xfff_ffff;
     const top = high >>> 24;
     if (top === 0) this.#varint32(middle);
@@ -183,7 +188,7 @@ export class Writer {
     this.#fourGroups(low & 0xfff_ffff);
   }
 
-  /** Four groups of seven bits, each announcing another after it. */
+  /** Writes 28 bits as four varint bytes, each with the continuation bit set. */
   #fourGroups(bits: number): void {
     const at = this.#position - 4;
     this.#position = at;

@@ -1,4 +1,4 @@
-/** What the client half promises when things go wrong, above all `reached`: whether a failed call may have happened. */
+/** Tests the gRPC client's failure handling, above all `reached`: whether a failed call may have taken effect. */
 import assert from "node:assert/strict";
 import http2 from "node:http2";
 import type { AddressInfo } from "node:net";
@@ -24,7 +24,9 @@ interface Rig {
   readonly peer: RawPeer;
 }
 
-/** A connection whose server is the test; `settings` is what that server says first, null for nothing. */
+/**
+ * Creates a connection whose server is scripted by the test. `settings` is its SETTINGS payload, or null to send none.
+ */
 function rig(settings: string | null = ""): Rig {
   const [near, far] = MemoryStream.pair();
   const connection = new GrpcConnection(near, { clock: nodeClock });
@@ -57,7 +59,7 @@ const OPENED = (streamId: number) => (frame: { streamId: number; type: number })
 const HEAD = [":status", "200", "content-type", "application/grpc"];
 
 describe("a client's call", () => {
-  it("waits for the server's settings and then leaves", async () => {
+  it("is sent only after the server's SETTINGS", async () => {
     const { connection, peer } = rig(null);
     const ended = call(connection);
     await peer.frame(({ type }) => type === FrameType.SETTINGS);
@@ -72,7 +74,7 @@ describe("a client's call", () => {
     connection.close();
   });
 
-  it("was not reached when the server never said hello", async () => {
+  it("fails with reached=false if the server closes before sending SETTINGS", async () => {
     const { connection, peer } = rig(null);
     const ended = call(connection);
     peer.stream.end();
@@ -80,7 +82,7 @@ describe("a client's call", () => {
     await fails(call(connection), StatusCode.UNAVAILABLE, false);
   });
 
-  it("was not reached when its server let 20 s pass without a word", async () => {
+  it("fails with reached=false if the server sends nothing for 20 s", async () => {
     const clock = new ManualClock();
     const [near, far] = MemoryStream.pair();
     const connection = new GrpcConnection(near, { clock });
@@ -93,7 +95,7 @@ describe("a client's call", () => {
     await peer.end();
   });
 
-  it("may have been reached when the connection broke behind it", async () => {
+  it("fails with reached=true if the connection breaks after it was sent", async () => {
     const { connection, peer } = rig();
     const ended = call(connection);
     await peer.frame(OPENED(1));
@@ -102,7 +104,7 @@ describe("a client's call", () => {
     assert.equal(connection.state, "closed");
   });
 
-  it("was not reached when its stream was refused", async () => {
+  it("fails with reached=false on REFUSED_STREAM", async () => {
     const { connection, peer } = rig();
     const ended = call(connection);
     await peer.frame(OPENED(1));
@@ -111,7 +113,7 @@ describe("a client's call", () => {
     connection.close();
   });
 
-  it("may have been reached when its stream was cancelled or broke", async () => {
+  it("fails with reached=true on RST_STREAM with CANCEL or INTERNAL_ERROR", async () => {
     for (const [code, status] of [
       ["00000008", StatusCode.CANCELLED],
       ["00000002", StatusCode.INTERNAL],
@@ -125,7 +127,7 @@ describe("a client's call", () => {
     }
   });
 
-  it("beyond GOAWAY's last stream was not reached; one before it still ends well", async () => {
+  it("fails with reached=false above GOAWAY's last stream id, while earlier calls complete", async () => {
     const { connection, peer } = rig();
     const first = call(connection, "1");
     const second = call(connection, "2");
@@ -142,7 +144,7 @@ describe("a client's call", () => {
     assert.equal(connection.state, "closed");
   });
 
-  it("keeps to the server's limit of streams and was not reached when its deadline passes meanwhile", async () => {
+  it("waits for a free stream, and fails with reached=false if it times out while waiting", async () => {
     const { connection, peer } = rig("000300000001");
     const first = call(connection, "1");
     const second = call(connection, "2", { timeoutMs: 20 });
@@ -152,18 +154,18 @@ describe("a client's call", () => {
     assert.equal((await first).error?.message, "gone");
     await peer.frame(OPENED(3));
     peer.headers(3, [...HEAD, "grpc-status", "0"], true);
-    // OK without a message is no answer to a unary call.
+    // Status OK without a message is not a valid unary response.
     await fails(third, StatusCode.INTERNAL, true);
     connection.close();
   });
 
-  it("that exceeds its deadline may have been reached, and the server is told", async () => {
+  it("fails with reached=true and resets its stream when it exceeds its deadline", async () => {
     const { connection, peer } = rig();
     await fails(call(connection, "slow", { timeoutMs: 20 }), StatusCode.DEADLINE_EXCEEDED, true);
     const opened = await peer.frame(({ type }) => type === FrameType.HEADERS);
     assert.ok(opened.fields.includes("20m"));
     assert.equal(await peer.reset(1), 8);
-    // A late answer harms nobody.
+    // A late response must be ignored.
     peer.headers(1, [...HEAD, "grpc-status", "0"], true);
     peer.send(FrameType.DATA, Flag.END_STREAM, 1, message("late"));
     await peer.settle();
@@ -181,7 +183,7 @@ describe("a client's call", () => {
     ["no status", (peer) => peer.headers(1, HEAD, true), StatusCode.INTERNAL],
     ["DATA before the head", (peer) => peer.send(FrameType.DATA, 0, 1, message("x")), StatusCode.INTERNAL],
     ["upper-case names", (peer) => peer.headers(1, [...HEAD, "X", "y"], true), StatusCode.INTERNAL],
-    ["a status that is no number", (peer) => peer.headers(1, [...HEAD, "grpc-status", "x"], true), StatusCode.UNKNOWN],
+    ["a non-numeric status", (peer) => peer.headers(1, [...HEAD, "grpc-status", "x"], true), StatusCode.UNKNOWN],
     [
       "two messages",
       (peer) => {
@@ -208,12 +210,12 @@ describe("a client's call", () => {
       StatusCode.UNIMPLEMENTED,
     ],
   ];
-  for (const [what, answer, code] of broken) {
-    it(`fails with a fitting code when it is answered with ${what}`, async () => {
+  for (const [what, respond, code] of broken) {
+    it(`fails with the matching status code on ${what}`, async () => {
       const { connection, peer } = rig();
       const ended = call(connection);
       await peer.frame(OPENED(1));
-      answer(peer);
+      respond(peer);
       await fails(ended, code, true);
       connection.close();
     });
@@ -233,7 +235,7 @@ describe("a client's call", () => {
 });
 
 describe("a client's stream", () => {
-  it("collects what is sent before the connection is up, and stops at the server's window", async () => {
+  it("buffers messages until the connection is ready, and respects the server's window", async () => {
     const { connection, peer } = rig(null);
     const stream = connection.stream(CHAT, {}, { message() {}, closed() {} });
     for (const text of ["a", "b"]) stream.send(Buffer.from(text));
@@ -252,8 +254,8 @@ describe("a client's stream", () => {
   });
 });
 
-describe("a client's stream that was told to wait", () => {
-  it("before the connection is up hears when it may go on", async () => {
+describe("a client's stream under backpressure", () => {
+  it("reports drained even if it blocked before the connection was ready", async () => {
     const [near, far] = MemoryStream.pair();
     const connection = new GrpcConnection(near, { clock: nodeClock, streamQueueBytes: 10 });
     const peer = new RawPeer(far);
@@ -274,7 +276,7 @@ describe("a client's stream that was told to wait", () => {
 });
 
 describe("a ping", () => {
-  it("is answered, or fails with the connection", async () => {
+  it("is acknowledged, or fails when the connection closes", async () => {
     const { connection, peer } = rig();
     const first = new Promise<Error | null>((resolve) => connection.ping(resolve));
     const ping = await peer.frame(({ type }) => type === FrameType.PING);
@@ -286,8 +288,8 @@ describe("a ping", () => {
   });
 });
 
-describe("a server at node:http2", () => {
-  it("is called over TCP and its GOAWAY is followed", async () => {
+describe("a node:http2 server", () => {
+  it("is called over TCP and its GOAWAY closes the connection", async () => {
     const server = http2.createServer();
     const sessions = new Set<http2.ServerHttp2Session>();
     server.on("session", (session) => sessions.add(session));
@@ -335,7 +337,7 @@ describe("a channel", () => {
   });
 });
 
-it("an answer may be as large as etcd's clients take them: more than 64 MiB", async () => {
+it("a response may exceed 64 MiB, as with etcd's clients", async () => {
   const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
   const bytes = 65 * 1024 * 1024;
   server.unary(ECHO, () => Buffer.alloc(bytes));

@@ -1,4 +1,4 @@
-/** Answers that come later than their handler returned: made when there is room for them, and a slice at a time. */
+/** Tests that asynchronous responses are built only when the send queue has capacity, and within a time budget. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { MemoryStream } from "../../src/env/memory-stream.ts";
@@ -10,7 +10,7 @@ import { ManualClock } from "../support/manual-clock.ts";
 import { ECHO } from "./echo.ts";
 import { message, RawPeer, REQUEST } from "./raw-peer.ts";
 
-const ANSWER_BYTES = 10_000;
+const RESPONSE_BYTES = 10_000;
 const LIMIT_BYTES = 35_000;
 
 const servers: GrpcServer[] = [];
@@ -19,26 +19,28 @@ after(() => Promise.all(servers.map((server) => server.close(0))));
 interface Rig {
   readonly clock: ManualClock;
   readonly server: GrpcServer;
-  /** The requests whose answers were made, in that order. */
-  readonly made: string[];
-  /** Lets every call that waits be answered, as a round of reads does. */
+  /** The requests whose responses were built, in order. */
+  readonly built: string[];
+  /** Resolves all pending calls at once, as a ReadIndex round does. */
   release(): void;
 }
 
-/** A server whose answers are made in `costMs` of its clock's time; "refuse" fails then. */
+/**
+ * Creates a server that takes `costMs` of simulated time to build each response. The request "refuse" fails instead.
+ */
 function rig(costMs: number): Rig {
   const clock = new ManualClock();
   const server = new GrpcServer({ trace: SILENT, clock, connectionQueueBytes: LIMIT_BYTES });
   servers.push(server);
-  const made: string[] = [];
+  const built: string[] = [];
   let waiting: (() => void)[] = [];
   server.unary(ECHO, (request) => {
     const text = Buffer.from(request).toString();
     const make = (): Uint8Array => {
-      made.push(text);
+      built.push(text);
       clock.nowMs += costMs;
       if (text === "refuse") throw new GrpcError(StatusCode.NOT_FOUND, "gone");
-      return Buffer.alloc(ANSWER_BYTES);
+      return Buffer.alloc(RESPONSE_BYTES);
     };
     return new Promise((resolve) => waiting.push(() => resolve(make)));
   });
@@ -47,10 +49,10 @@ function rig(costMs: number): Rig {
     waiting = [];
     for (const one of all) one();
   };
-  return { clock, server, made, release };
+  return { clock, server, built, release };
 }
 
-/** A client that takes `windowBytes` over all streams, and as much as comes on each. */
+/** Connects a client with a connection window of at least `windowBytes` and unlimited stream windows. */
 async function connect({ server }: Rig, windowBytes: number): Promise<RawPeer> {
   const [near, far] = MemoryStream.pair();
   server.accept(far);
@@ -80,8 +82,8 @@ function ended(peer: RawPeer): number {
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => String(i));
 
-describe("late answers", () => {
-  it("are made only while their connection has room, then in order as the client takes them", async () => {
+describe("deferred responses", () => {
+  it("are built in order, and only while the send queue has capacity", async () => {
     const one = rig(0);
     const peer = await connect(one, 0);
     const calls = numbers(50);
@@ -89,19 +91,19 @@ describe("late answers", () => {
     await peer.settle();
     one.release();
     await peer.settle();
-    // The window's 65,535 bytes are sent; the queue has exceeded its limit by one answer at most.
-    const most = Math.ceil((65_535 + LIMIT_BYTES) / ANSWER_BYTES) + 1;
-    assert.ok(one.made.length < most, `${one.made.length} were made`);
+    // The initial window of 65,535 bytes was sent, and the queue exceeds its limit by at limit one response.
+    const limit = Math.ceil((65_535 + LIMIT_BYTES) / RESPONSE_BYTES) + 1;
+    assert.ok(one.built.length < limit, `${one.built.length} were built`);
     for (let sent = 65_535; ended(peer) < calls.length; sent += 7_000) {
       grow(peer, 7_000);
       await peer.settle();
       await turn();
-      assert.ok(one.made.length * ANSWER_BYTES <= sent + 7_000 + LIMIT_BYTES + ANSWER_BYTES, `at ${sent}`);
+      assert.ok(one.built.length * RESPONSE_BYTES <= sent + 7_000 + LIMIT_BYTES + RESPONSE_BYTES, `at ${sent}`);
     }
-    assert.deepEqual(one.made, calls);
+    assert.deepEqual(one.built, calls);
   });
 
-  it("of a connection without room do not keep others waiting", async () => {
+  it("on a congested connection do not delay other connections", async () => {
     const one = rig(0);
     const [full, other] = [await connect(one, 0), await connect(one, 10_000_000)];
     for (let i = 0; i < 50; i++) call(full, 2 * i + 1, "full");
@@ -110,25 +112,25 @@ describe("late answers", () => {
     await other.settle();
     one.release();
     while (ended(other) < 50) await turn();
-    assert.ok(one.made.filter((text) => text === "full").length < 15);
+    assert.ok(one.built.filter((text) => text === "full").length < 15);
   });
 
-  it("are not made for calls that were cancelled while they waited, and what those held makes room", async () => {
+  it("are not built for cancelled calls, whose queued bytes are freed", async () => {
     const one = rig(0);
     const peer = await connect(one, 0);
     for (const [i, text] of numbers(20).entries()) call(peer, 2 * i + 1, text);
     await peer.settle();
     one.release();
     await peer.settle();
-    const before = one.made.length;
-    // Those that wait first, then those whose answers take the room.
+    const before = one.built.length;
+    // Cancel the waiting calls first, then those whose responses fill the queue.
     for (let i = 18; i >= 0; i--) peer.send(FrameType.RST_STREAM, 0, 2 * i + 1, "00000008");
     await peer.settle();
-    while (one.made.length === before) await turn();
-    assert.deepEqual(one.made.slice(before), ["19"]);
+    while (one.built.length === before) await turn();
+    assert.deepEqual(one.built.slice(before), ["19"]);
   });
 
-  it("leave the event loop to others when they have taken 10 ms of it", async () => {
+  it("yield to the event loop after 10 ms", async () => {
     const one = rig(4);
     const [left, right] = [await connect(one, 10_000_000), await connect(one, 10_000_000)];
     const calls = numbers(40);
@@ -137,18 +139,18 @@ describe("late answers", () => {
       await peer.settle();
     }
     one.release();
-    for (let before = 0; one.made.length < 80; before = one.made.length) {
+    for (let before = 0; one.built.length < 80; before = one.built.length) {
       await turn();
-      assert.ok(one.made.length - before <= 3, `${one.made.length - before} in one turn`);
+      assert.ok(one.built.length - before <= 3, `${one.built.length - before} in one turn`);
     }
     await left.settle();
     await right.settle();
     assert.deepEqual([ended(left), ended(right)], [40, 40]);
-    // Both connections have their turns, and each keeps its order.
-    assert.ok(one.made.slice(0, 40).includes("15") && one.made.lastIndexOf("3") < 40);
+    // The two connections alternate, and each keeps its own order.
+    assert.ok(one.built.slice(0, 40).includes("15") && one.built.lastIndexOf("3") < 40);
   });
 
-  it("fail their call when making them fails", async () => {
+  it("fail their call when building them throws", async () => {
     const one = rig(0);
     const peer = await connect(one, 0);
     call(peer, 1, "refuse");
@@ -165,10 +167,10 @@ describe("late answers", () => {
     await peer.settle();
     one.release();
     await peer.settle();
-    const before = one.made.length;
+    const before = one.built.length;
     peer.stream.end();
     await peer.end();
     await turn();
-    assert.equal(one.made.length, before);
+    assert.equal(one.built.length, before);
   });
 });

@@ -1,4 +1,4 @@
-/** A connection that a test drives synchronously, byte for byte, and the frames to drive it with. */
+/** A byte stream that tests drive synchronously, and helpers to build HTTP/2 frames for it. */
 import type { ByteStream, StreamHandler } from "../../src/env/streams.ts";
 import { SILENT, type Trace } from "../../src/env/trace.ts";
 import { writeFrameHeader } from "../../src/grpc/frames.ts";
@@ -9,7 +9,7 @@ export class DirectStream implements ByteStream {
   isPaused = false;
   isEnded = false;
   isDestroyed = false;
-  /** While true the other end reads nothing: what is written stays queued. */
+  /** While true, the peer is not reading, so written bytes stay queued. */
   isStalled = false;
   queuedBytes = 0;
   #handler: StreamHandler | null = null;
@@ -42,12 +42,12 @@ export class DirectStream implements ByteStream {
     this.isDestroyed = true;
   }
 
-  /** Delivers bytes at once, even while paused, as a socket does with what it has read already. */
+  /** Delivers bytes synchronously, even while paused, as a socket does with data it has already read. */
   receive(bytes: Uint8Array | string): void {
     if (bytes.length > 0) this.#handler?.data(typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes);
   }
 
-  /** The other end reads again. */
+  /** Simulates the peer resuming reading. */
   drain(): void {
     this.isStalled = false;
     this.queuedBytes = 0;
@@ -72,14 +72,14 @@ export function frameOf(type: number, flags: number, streamId: number, payload: 
   return Buffer.concat([header, payload]);
 }
 
-/** A header block that leaves the compression table alone. `fields` are name, value, name, value. */
+/** Encodes a header block without modifying the HPACK table. `fields` alternates names and values. */
 export function blockOf(fields: readonly string[]): Buffer {
   const encoder = new HpackEncoder(4_096);
   for (let i = 0; i < fields.length; i += 2) encoder.field(fields[i] as string, fields[i + 1] as string, "plain");
   return encoder.finish();
 }
 
-/** A trace that keeps its error lines, as "message: error". */
+/** Returns a logger that collects its error lines as "message: error". */
 export function errorTrace(): { trace: Trace; errors: string[] } {
   const errors: string[] = [];
   return { trace: { ...SILENT, error: (text, fields) => void errors.push(`${text}: ${fields?.["error"]}`) }, errors };

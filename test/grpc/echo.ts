@@ -1,6 +1,7 @@
+/** Method definitions of an echo service for tests and benchmarks. */
 import { type Codec, CodecError, type Method } from "../../src/base/codec.ts";
 
-/** A message of bytes, as itself: what tests and benchmarks send, so that no generated code is needed. */
+/** Identity codec, so that tests need no generated code. Rejects a message that starts with 0xff. */
 export const BYTES: Codec<Uint8Array> = {
   encode: (message) => message,
   decode: (bytes) => {

@@ -1,3 +1,4 @@
+/** Tests the HTTP/2 frame parser and the gRPC message reader on arbitrarily fragmented input. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ConnectionError, ErrorCode, FrameParser, writeFrameHeader } from "../../src/grpc/frames.ts";
@@ -31,7 +32,7 @@ function encode(frames: readonly Frame[]): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Cuts `bytes` at the given places, modulo its length. */
+/** Splits `bytes` at the given offsets, taken modulo its length. */
 function split(bytes: Buffer, cuts: readonly number[]): Buffer[] {
   const places = [...new Set(cuts.map((cut) => cut % (bytes.length + 1)))].sort((a, b) => a - b);
   const pieces: Buffer[] = [];
@@ -62,7 +63,7 @@ describe("the frame parser", () => {
     );
   });
 
-  it("refuses a frame above the limit as soon as its header is there", () => {
+  it("rejects an oversized frame as soon as its header arrives", () => {
     const header = Buffer.alloc(9);
     writeFrameHeader(header, 0, 101, 0, 0, 1);
     for (const cut of [0, 3, 8]) {

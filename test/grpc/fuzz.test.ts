@@ -1,6 +1,6 @@
 /**
- * Nearly valid HTTP/1.1, HTTP/2 and HPACK, mutated and split at random. Whatever arrives, nothing throws, the reply is
- * bounded by the input, and everything that the connection started ends with it.
+ * Fuzzes HTTP/1.1, HTTP/2 and HPACK with valid input that is randomly mutated and fragmented. Nothing may throw, output
+ * must be bounded by input, and no timer or call may outlive its connection.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -50,7 +50,7 @@ async function serve(parts: readonly Buffer[]): Promise<Buffer> {
   assert.deepEqual(errors, []);
   assert.ok(!clock.hasTimers, "no timer is left");
   assert.ok(server.calls.every((calls) => calls.started === calls.ended.reduce((sum, count) => sum + count, 0)));
-  assert.equal(openStreams, 0, "every stream's handler hears of its end");
+  assert.equal(openStreams, 0, "every stream handler is cancelled");
   const reply = stream.written();
   assert.ok(reply.length <= 1_000 + 50 * Buffer.concat(parts).length, "the reply is bounded by the input");
   return reply;
@@ -133,7 +133,7 @@ const responseBlock = fc
   )
   .map(blockOf);
 
-/** The frames of three streams and of the connection, mostly in an order that gets past the first checks. */
+/** Generates frames for three streams and the connection, mostly in an order that passes the initial checks. */
 function framesWith(block: fc.Arbitrary<Buffer>): fc.Arbitrary<Buffer> {
   const id = fc.constantFrom(1, 3, 5);
   const end = fc.constantFrom(0, Flag.END_STREAM);
@@ -157,7 +157,7 @@ function framesWith(block: fc.Arbitrary<Buffer>): fc.Arbitrary<Buffer> {
     );
 }
 
-test("HTTP/2: a server answers any frames with whole frames", async () => {
+test("HTTP/2: a server writes only complete frames, whatever it receives", async () => {
   await fc.assert(
     fc.asyncProperty(framesWith(requestBlock), mutations, cuts, async (frames, changes, at) => {
       const reply = await serve([PREFACE, ...split(mutated(frames, changes), at)]);

@@ -1,4 +1,4 @@
-/** Input that once cost a server super-linear time, unbounded memory or its process; and gzip, which could. */
+/** Tests input that could cost a server super-linear time or unbounded memory, or crash it, including gzip bombs. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
@@ -61,7 +61,7 @@ function compressed(body: Uint8Array): Buffer {
   return Buffer.concat([prefix, body]);
 }
 
-/** The last header block of a stream, as "name=value name=value". */
+/** Waits for a stream to end and returns its last header block as "name=value name=value". */
 async function ending(peer: RawPeer, id: number): Promise<string> {
   await peer.frame(({ streamId, flags }) => streamId === id && (flags & Flag.END_STREAM) !== 0);
   const fields = peer.seen.findLast(({ streamId, type }) => streamId === id && type === FrameType.HEADERS)?.fields;
@@ -74,10 +74,10 @@ function call(peer: RawPeer, id: number, fields: readonly string[], body: Buffer
   return ending(peer, id);
 }
 
-test("runs of blanks in a header field take linear time", (context) => {
+test("long whitespace runs in a header field are parsed in linear time", (context) => {
   const { connect } = rig(context);
   const blanks = " \t".repeat(8_000);
-  // With a backtracking pattern, each of the first two took many minutes.
+  // A backtracking regular expression would take minutes on each of the first two cases.
   for (const [field, expected] of [
     [`x:${blanks}\naccept: */*`, /^HTTP\/1.1 400 /],
     [`x:${blanks}\0`, /^HTTP\/1.1 400 /],
@@ -90,7 +90,7 @@ test("runs of blanks in a header field take linear time", (context) => {
   }
 });
 
-test("a head may have 16 KiB, and not one byte more", (context) => {
+test("the request head is limited to exactly 16 KiB", (context) => {
   const { connect } = rig(context);
   const statusAt = (bytes: number): string => {
     const stream = connect();
@@ -101,7 +101,7 @@ test("a head may have 16 KiB, and not one byte more", (context) => {
 });
 
 test("a body in many small parts takes linear time", (context) => {
-  // Joined anew with each part, these 32 MiB were 4 TB of copying.
+  // Concatenating on every part would copy 4 TB for these 32 MiB.
   const length = 32 * 1024 * 1024;
   const stream = rig(context, { maxBodyBytes: length }).connect();
   stream.receive(`POST / HTTP/1.1\r\nhost: a\r\ncontent-length: ${length}\r\n\r\n`);
@@ -137,7 +137,7 @@ test("connections beyond the limit are closed, with one warning a minute", (cont
   assert.deepEqual([connect().isDestroyed, connect().isDestroyed, connect().isDestroyed], [false, true, true]);
   clock.nowMs += 60_000;
   connect();
-  assert.deepEqual(warnings, Array(2).fill("too many connections: new ones are refused"));
+  assert.deepEqual(warnings, Array(2).fill("too many connections; refusing new ones"));
 });
 
 test("a connection that closes after its response waits for a slow reader", (context) => {
@@ -149,7 +149,7 @@ test("a connection that closes after its response waits for a slow reader", (con
   assert.ok(stream.isEnded);
 });
 
-test("whole requests whose streams never end count against the limit of incomplete ones", async (context) => {
+test("complete messages without END_STREAM count against the limit on incomplete requests", async (context) => {
   for (const body of [message("z".repeat(400)), compressed(gzipSync("z".repeat(400)))]) {
     const peer = rig(context, { connectionQueueBytes: 1_000 }).peer();
     for (const id of [1, 3, 5]) {
@@ -164,7 +164,7 @@ test("whole requests whose streams never end count against the limit of incomple
   assert.match(await call(peer, 1, PLAIN, Buffer.alloc(1_001)), /^:status=429 /);
 });
 
-test("a stream whose request is cut off or missing ends, for its handler too", async (context) => {
+test("a truncated or missing request fails the stream and cancels its handler", async (context) => {
   const { server, peer: connect } = rig(context);
   let cancelled = 0;
   server.streaming(EXPAND, (stream) => stream.receive({ message() {}, ended() {}, cancelled: () => cancelled++ }));
@@ -187,7 +187,7 @@ test("gzip is decompressed up to the request limit", async (context) => {
   assert.deepEqual(requests, [1_000, 5]);
 });
 
-test("highly compressed requests take a turn each, and none is lost", async (context) => {
+test("highly compressed requests yield to the event loop, and none is lost", async (context) => {
   const { connect, requests } = rig(context);
   const stream = connect();
   const lengths = [1, 2, 3, 4, 5].map((n) => 1_000_000 + n);
@@ -221,10 +221,10 @@ test("a failed assertion in a handler or an encoder fails that call only", async
   streams[0]?.send(Buffer.of(1));
   assert.match(await ending(peer, 1), /grpc-status=13/);
   assert.match(await call(peer, 5, REQUEST, message("fine")), /grpc-status=0/);
-  assert.deepEqual(errors, Array(2).fill("a handler failed: AssertionError: a bug {}"));
+  assert.deepEqual(errors, Array(2).fill("gRPC handler failed: AssertionError: a bug {}"));
 });
 
-test("an exception while a response is written breaks off that response only", async (context) => {
+test("an exception while a response is written aborts only that response", async (context) => {
   const { server, errors, connect, peer } = rig(context);
   const begin = (): never => {
     throw BUG;
@@ -246,16 +246,16 @@ test("an exception while a response is written breaks off that response only", a
   assert.equal(errors.length, 3);
 });
 
-test("a server whose handlers change state, as the peers' does, does not survive a failed assertion", (context) => {
+test("a failed assertion propagates without survivesAssertions, as on the peer server", (context) => {
   const stream = rig(context, { survivesAssertions: false }).connect();
   stream.receive(Buffer.concat([PREFACE, frameOf(FrameType.SETTINGS, 0, 0)]));
   stream.receive(frameOf(FrameType.HEADERS, Flag.END_HEADERS, 1, blockOf(REQUEST)));
   assert.throws(() => stream.receive(frameOf(FrameType.DATA, Flag.END_STREAM, 1, message("bug"))), BUG);
 });
 
-test("many small responses that waited for a window leave in linear time", (context) => {
+test("many small responses that waited for a window are sent in linear time", (context) => {
   const { server, connect } = rig(context);
-  // With an array's `shift` for each, these were 4 TB of copying.
+  // Calling `Array.shift` for each message would copy 4 TB.
   const count = 500_000;
   const nothing = new Uint8Array(0);
   server.streaming(CHAT, (stream) => {
@@ -268,7 +268,7 @@ test("many small responses that waited for a window leave in linear time", (cont
   assert.ok(stream.written().length > 5 * count);
 });
 
-test("the queue of responses behaves as an array does", () => {
+test("Queue behaves like an array with push and shift", () => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: -150, max: 150 }), { maxLength: 12 }), (steps) => {
       const queue = new Queue<number>();

@@ -1,3 +1,4 @@
+/** Tests HPACK and its Huffman code against the examples of RFC 7541 and with property tests. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { HpackDecoder, HpackEncoder, HpackError, type Indexing } from "../../src/grpc/hpack.ts";
@@ -12,7 +13,7 @@ function bytes(hex: string): Buffer {
   return Buffer.from(hex.replaceAll(" ", ""), "hex");
 }
 
-/** RFC 7541, appendix C: blocks in order on one connection, each with its fields and the table's size behind it. */
+/** An example from RFC 7541, appendix C: consecutive blocks, each with its fields and the resulting table size. */
 interface Vector {
   readonly name: string;
   readonly tableBytes: number;
@@ -184,7 +185,7 @@ const step = fc.oneof(
 );
 
 describe("HPACK", () => {
-  it("gives back what was encoded, through any table size, and again when a block is repeated", () => {
+  it("round-trips at any table size, including repeated blocks", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const encoder = new HpackEncoder(4_096);
@@ -202,7 +203,7 @@ describe("HPACK", () => {
     );
   });
 
-  it("decodes with its cache as a decoder without history does", () => {
+  it("decodes the same with its cache as a fresh decoder does", () => {
     fc.assert(
       fc.property(fc.array(fc.array(field, { maxLength: 4 }), { maxLength: 12 }), (blocks) => {
         const encoder = new HpackEncoder(256);
@@ -221,7 +222,7 @@ describe("HPACK", () => {
     );
   });
 
-  it("never fails in another way than HpackError, whatever it is fed", () => {
+  it("throws only HpackError on arbitrary input", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 5 }), (blocks) => {
         const hpack = decoder(256, 300);
@@ -237,7 +238,7 @@ describe("HPACK", () => {
     );
   });
 
-  it("answers an identical block with the very same head", () => {
+  it("returns the cached object for an identical block", () => {
     const encoder = new HpackEncoder(4_096);
     const hpack = decoder();
     encoder.field("grpc-status", "0", "index");
@@ -269,10 +270,10 @@ describe("HPACK refuses", () => {
     ["index 0", "80"],
     ["an index beyond the tables", "be"],
     ["a table size above the limit", "3fe21f"],
-    ["a table size update behind a field", "8220"],
-    ["an integer without end", "ff8080808080808001"],
-    ["a cut-off integer", "ff80"],
-    ["a cut-off string", "000561"],
+    ["a table size update after a field", "8220"],
+    ["an overlong integer", "ff8080808080808001"],
+    ["a truncated integer", "ff80"],
+    ["a truncated string", "000561"],
     ["a missing value", "000161"],
     ["Huffman padding of eight bits", "00018161ffff".replace("8161", "82fa")],
     ["Huffman padding of zeros", "0001618100"],
@@ -287,7 +288,7 @@ describe("HPACK refuses", () => {
 });
 
 describe("the Huffman code", () => {
-  it("gives back what was encoded, in the announced length", () => {
+  it("round-trips, with the length that huffmanLength predicts", () => {
     fc.assert(
       fc.property(text, (value) => {
         const length = huffmanLength(value);

@@ -1,3 +1,4 @@
+/** Tests HTTP/1.1 on the gRPC port: parsing, pipelining and the rejection of malformed requests. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { MemoryStream } from "../../src/env/memory-stream.ts";
@@ -22,7 +23,7 @@ function serve(): GrpcServer {
   return server;
 }
 
-/** Sends `request` in pieces, half-closes when told, and returns everything that comes back until the server closes. */
+/** Sends `request` in fragments sized by `cut`, and returns everything received until the server closes. */
 function exchange(request: string, cut?: (length: number) => number): Promise<string> {
   const [near, far] = MemoryStream.pair(cut);
   serve().accept(far);
@@ -44,7 +45,7 @@ function statuses(text: string): string[] {
   return [...text.matchAll(/HTTP\/1\.1 (\d{3})/g)].map((match) => match[1] as string);
 }
 
-/** The bodies of the 200s, cut out by their content-length. */
+/** Extracts the response bodies by their content-length. */
 function bodies(text: string): string[] {
   const found: string[] = [];
   for (const match of text.matchAll(/content-length: (\d+)\r\n(?:connection: close\r\n)?\r\n/g)) {
@@ -55,7 +56,7 @@ function bodies(text: string): string[] {
 }
 
 describe("HTTP/1.1 on the same port", () => {
-  it("answers GET with query, in however small pieces it comes", async () => {
+  it("serves GET with a query, however the request is fragmented", async () => {
     for (const cut of [undefined, () => 1, () => 7]) {
       const text = await exchange(`GET /health?serializable=true HTTP/1.1\r\n${CLOSE}`, cut);
       assert.match(text, /^HTTP\/1\.1 200 OK\r\ncontent-type: text\/plain\r\n/);
@@ -63,7 +64,7 @@ describe("HTTP/1.1 on the same port", () => {
     }
   });
 
-  it("answers pipelined requests in order, slow ones included", async () => {
+  it("serves pipelined requests in order, slow ones included", async () => {
     const pipeline =
       "GET /later HTTP/1.1\r\nhost: a\r\n\r\n" +
       "POST /post HTTP/1.1\r\nhost: a\r\ncontent-length: 5\r\n\r\nhello" +
@@ -75,13 +76,13 @@ describe("HTTP/1.1 on the same port", () => {
     }
   });
 
-  it("answers HEAD without a body and 500 for a bug", async () => {
+  it("responds to HEAD without a body, and with 500 if the handler throws", async () => {
     const text = await exchange(`HEAD /x HTTP/1.1\r\nhost: a\r\n\r\nGET /bug HTTP/1.1\r\n${CLOSE}`);
     assert.deepEqual(statuses(text), ["200", "500"]);
     assert.match(text, /content-length: 9\r\n\r\nHTTP\/1\.1 500/);
   });
 
-  it("closes behind an HTTP/1.0 request", async () => {
+  it("closes after an HTTP/1.0 request", async () => {
     assert.deepEqual(statuses(await exchange("GET / HTTP/1.0\r\n\r\n")), ["200"]);
   });
 
@@ -90,7 +91,7 @@ describe("HTTP/1.1 on the same port", () => {
     ["another version", `GET / HTTP/3.0\r\n${CLOSE}`, ["505"]],
     ["a missing host", "GET / HTTP/1.1\r\n\r\n", ["400"]],
     ["two hosts", "GET / HTTP/1.1\r\nhost: a\r\nhost: b\r\n\r\n", ["400"]],
-    ["a blank before the colon", "GET / HTTP/1.1\r\nhost : a\r\n\r\n", ["400"]],
+    ["a space before the colon", "GET / HTTP/1.1\r\nhost : a\r\n\r\n", ["400"]],
     ["a folded field", "GET / HTTP/1.1\r\nhost: a\r\n b\r\n\r\n", ["400"]],
     ["a bare line feed in a field", "GET / HTTP/1.1\r\nhost: a\nx: y\r\n\r\n", ["400"]],
     ["a relative target", `GET x HTTP/1.1\r\n${CLOSE}`, ["400"]],
@@ -102,14 +103,14 @@ describe("HTTP/1.1 on the same port", () => {
     ],
     ["a signed length", "POST / HTTP/1.1\r\nhost: a\r\ncontent-length: +1\r\n\r\na", ["400"]],
     ["another coding", "POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: gzip\r\n\r\n", ["501"]],
-    ["a chunk that is no number", "POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\nxyz\r\n", ["400"]],
-    ["a chunk without its end", "POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\n1\r\nabcdef", ["400"]],
+    ["a non-numeric chunk size", "POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\nxyz\r\n", ["400"]],
+    ["an unterminated chunk", "POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\n1\r\nabcdef", ["400"]],
     ["a body above the limit", "POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 1001\r\n\r\n", ["413"]],
     ["chunks above the limit", "POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\n3e9\r\n", ["413"]],
     ["a head above the limit", `GET / HTTP/1.1\r\nhost: a\r\nx: ${"y".repeat(20_000)}`, ["431"]],
     ["too many fields", `GET / HTTP/1.1\r\n${"x: y\r\n".repeat(101)}${CLOSE}`, ["431"]],
-    ["something that is no HTTP", "\u0016\u0003\u0001\u0002\u0000\u0001\u0000\u0001", []],
-    ["a line of something else", "EHLO example.org\r\n", []],
+    ["a TLS handshake", "\u0016\u0003\u0001\u0002\u0000\u0001\u0000\u0001", []],
+    ["another text protocol", "EHLO example.org\r\n", []],
     ["almost HTTP/2's preface", "PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n", ["505"]],
   ];
   for (const [what, request, expected] of refused) {

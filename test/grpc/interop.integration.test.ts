@@ -1,4 +1,4 @@
-/** @grpc/grpc-js on one end, ours on the other; and ours on both. The same claims hold for every pairing, over TCP and over TLS. */
+/** Interoperability with @grpc/grpc-js. The same tests run for each pairing of client and server, over TCP and TLS. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import grpc from "@grpc/grpc-js";
@@ -16,8 +16,8 @@ import { CHAT, ECHO, EXPAND } from "./echo.ts";
 const MB = 1024 * 1024;
 const ERROR_TEXT = "key „ключ“ not found: 100 %\n🔑";
 
-/** How both ends are connected: for ours, and the same for theirs. */
-interface Wire {
+/** A transport, configured both for our implementation and for grpc-js. */
+interface Transport {
   readonly name: string;
   readonly network: StreamNetwork;
   readonly scheme: "http" | "https";
@@ -25,7 +25,7 @@ interface Wire {
   channelCredentials(): grpc.ChannelCredentials;
 }
 
-const TCP: Wire = {
+const TCP: Transport = {
   name: "TCP",
   network: nodeStreams,
   scheme: "http",
@@ -33,8 +33,8 @@ const TCP: Wire = {
   channelCredentials: () => grpc.credentials.createInsecure(),
 };
 
-/** Both ends prove who they are. */
-const TLS: Wire = {
+/** Mutual TLS. */
+const TLS: Transport = {
   name: "TLS",
   network: {
     listen: (address, accept) => tlsStreams({ ...SERVER, ca: CA, requireClientCert: true }).listen(address, accept),
@@ -49,15 +49,21 @@ const TLS: Wire = {
     grpc.credentials.createSsl(Buffer.from(CA), Buffer.from(CLIENT.key), Buffer.from(CLIENT.cert)),
 };
 
-/** What both servers do: echo; "fail" fails; "silent" never answers; Expand counts down; Chat echoes until it is told "fail". */
+/**
+ * A running echo server. The unary request "fail" fails and "silent" gets no response. Expand counts down, and Chat
+ * echoes until it receives "fail".
+ */
 interface Running {
   readonly port: number;
-  /** Chats that are over for the server. (node:http2 says END_STREAM before it cancels, so either may come first.) */
+  /**
+   * Number of Chat streams that the server saw end or be cancelled. node:http2 sends END_STREAM before it cancels, so
+   * either may come first.
+   */
   over(): number;
   stop(): Promise<void>;
 }
 
-async function startOurs(wire: Wire): Promise<Running> {
+async function startOurs(transport: Transport): Promise<Running> {
   let over = 0;
   const server = new GrpcServer({ trace: SILENT, clock: nodeClock, maxRequestBytes: 16 * MB });
   server.unary(ECHO, (request, call) => {
@@ -90,7 +96,9 @@ async function startOurs(wire: Wire): Promise<Running> {
       cancelled: () => over++,
     });
   });
-  const listener: StreamListener = await wire.network.listen({ host: "127.0.0.1", port: 0 }, (s) => server.accept(s));
+  const listener: StreamListener = await transport.network.listen({ host: "127.0.0.1", port: 0 }, (s) =>
+    server.accept(s),
+  );
   return {
     port: listener.address.port,
     over: () => over,
@@ -110,7 +118,7 @@ const identity = {
 
 type Bytes = Uint8Array;
 
-async function startTheirs(wire: Wire): Promise<Running> {
+async function startGrpcJs(transport: Transport): Promise<Running> {
   let over = 0;
   const server = new grpc.Server({ "grpc.max_receive_message_length": 16 * MB });
   const failure = (code: number): Partial<grpc.ServiceError> => ({ code, details: ERROR_TEXT });
@@ -147,7 +155,7 @@ async function startTheirs(wire: Wire): Promise<Running> {
     },
   );
   const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync("127.0.0.1:0", wire.serverCredentials(), (error, bound) => {
+    server.bindAsync("127.0.0.1:0", transport.serverCredentials(), (error, bound) => {
       if (error === null) resolve(bound);
       else reject(error);
     });
@@ -170,7 +178,7 @@ interface Chat {
   cancel(): void;
 }
 
-/** The little that the claims need of a client. */
+/** The client operations that the tests need, implemented for both libraries. */
 interface Client {
   unary(request: Bytes, options: { timeoutMs?: number; token?: string }): Promise<Bytes>;
   expand(request: Bytes): Promise<Bytes[]>;
@@ -184,9 +192,9 @@ function failureOf(error: GrpcError | grpc.ServiceError): Failure {
     : { code: error.code, text: error.details };
 }
 
-function connectOurs(wire: Wire, port: number): Client {
-  const stream = wire.network.connect({ host: "127.0.0.1", port });
-  const connection = new GrpcConnection(stream, { clock: nodeClock, scheme: wire.scheme });
+function connectOurs(transport: Transport, port: number): Client {
+  const stream = transport.network.connect({ host: "127.0.0.1", port });
+  const connection = new GrpcConnection(stream, { clock: nodeClock, scheme: transport.scheme });
   return {
     unary: (request, { timeoutMs, token }) =>
       new Promise((resolve, reject) => {
@@ -219,8 +227,8 @@ function connectOurs(wire: Wire, port: number): Client {
   };
 }
 
-function connectTheirs(wire: Wire, port: number): Client {
-  const client = new grpc.Client(`127.0.0.1:${port}`, wire.channelCredentials(), {
+function connectGrpcJs(transport: Transport, port: number): Client {
+  const client = new grpc.Client(`127.0.0.1:${port}`, transport.channelCredentials(), {
     "grpc.max_receive_message_length": 16 * MB,
     "grpc.use_local_subchannel_pool": 1,
     "grpc.ssl_target_name_override": "localhost",
@@ -266,20 +274,20 @@ async function until(condition: () => boolean): Promise<void> {
 }
 
 const PAIRINGS = [
-  { name: "grpc-js client, our server", start: startOurs, connect: connectTheirs },
-  { name: "our client, grpc-js server", start: startTheirs, connect: connectOurs },
+  { name: "grpc-js client, our server", start: startOurs, connect: connectGrpcJs },
+  { name: "our client, grpc-js server", start: startGrpcJs, connect: connectOurs },
   { name: "our client, our server", start: startOurs, connect: connectOurs },
 ] as const;
 
-for (const [wire, { name, start, connect }] of [TCP, TLS].flatMap((wire) =>
-  PAIRINGS.map((pairing) => [wire, pairing] as const),
+for (const [transport, { name, start, connect }] of [TCP, TLS].flatMap((transport) =>
+  PAIRINGS.map((pairing) => [transport, pairing] as const),
 )) {
-  describe(`${name}, over ${wire.name}`, () => {
+  describe(`${name}, over ${transport.name}`, () => {
     let server: Running;
     let client: Client;
     before(async () => {
-      server = await start(wire);
-      client = connect(wire, server.port);
+      server = await start(transport);
+      client = connect(transport, server.port);
     });
     after(async () => {
       client.stop();
@@ -292,7 +300,7 @@ for (const [wire, { name, start, connect }] of [TCP, TLS].flatMap((wire) =>
       }
     });
 
-    it("carries messages of some megabytes", async () => {
+    it("carries messages of several megabytes", async () => {
       const big = Buffer.alloc(7 * MB + 3);
       for (let i = 0; i < big.length; i++) big[i] = (i * 7919) >>> 3;
       big[0] = 1;
@@ -300,7 +308,7 @@ for (const [wire, { name, start, connect }] of [TCP, TLS].flatMap((wire) =>
       assert.equal(Buffer.compare(answer, big), 0);
     });
 
-    it("carries many calls at a time, each with its own answer", async () => {
+    it("carries many concurrent calls, each with its own response", async () => {
       const texts = Array.from({ length: 2_000 }, (_, i) => (i % 3 === 0 ? `call ${i}`.repeat(200) : `call ${i}`));
       const answers = await Promise.all(texts.map((text) => client.unary(Buffer.from(text), { timeoutMs: 60_000 })));
       assert.deepEqual(
@@ -356,7 +364,7 @@ for (const [wire, { name, start, connect }] of [TCP, TLS].flatMap((wire) =>
       assert.deepEqual(failure, { code: StatusCode.ABORTED, text: ERROR_TEXT });
     });
 
-    it("tells the server of a cancelled stream", async () => {
+    it("propagates a stream's cancellation to the server", async () => {
       const before = server.over();
       const failure = await new Promise<Failure | null>((resolve) => {
         const chat = client.chat(() => chat.cancel(), resolve);

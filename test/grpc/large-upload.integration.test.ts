@@ -1,4 +1,4 @@
-/** A client that finishes an oversized upload before it reads the response gets the 413, and no reset. */
+/** Tests that a client which finishes an oversized upload before reading the response gets the 413 and no reset. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
@@ -19,14 +19,14 @@ function serve(): GrpcServer {
   return server;
 }
 
-test("HTTP/1.1: an upload that goes on for seconds after the refusal is read to its end", async (context: TestContext) => {
+test("HTTP/1.1: an upload that continues for seconds after the 413 is read to its end", async (context: TestContext) => {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const server = serve();
   const listener = await nodeStreams.listen({ host: "127.0.0.1", port: 0 }, (stream) => server.accept(stream));
   context.after(() => listener.close());
   const socket = net.connect({ ...listener.address, allowHalfOpen: true });
   context.after(() => socket.destroy());
-  // More than the kernel buffers, so the write cannot succeed without a reader.
+  // Larger than the kernel's socket buffers, so the write completes only if the server reads it.
   const body = Buffer.alloc(32 * 1024 ** 2);
   socket.write(`POST / HTTP/1.1\r\nhost: a\r\ncontent-length: ${body.length}\r\n\r\n`);
   assert.match(String(await once(socket, "data")), /^HTTP\/1.1 413 /);
@@ -35,7 +35,7 @@ test("HTTP/1.1: an upload that goes on for seconds after the refusal is read to 
   assert.deepEqual(await once(socket, "close"), [false]);
 });
 
-test("HTTP/2: the stream is not reset, and is gone when the client ends it, even early", async (context) => {
+test("HTTP/2: the stream is not reset, and is released when the client ends it, even early", async (context) => {
   const [near, far] = MemoryStream.pair();
   serve().accept(far);
   context.after(() => near.destroy());

@@ -1,3 +1,4 @@
+/** A scriptable HTTP/2 peer for frame-level tests. */
 import assert from "node:assert/strict";
 import type { MemoryStream } from "../../src/env/memory-stream.ts";
 import { ErrorCode, Flag, FrameParser, FrameType, PREFACE, uint31At, writeFrameHeader } from "../../src/grpc/frames.ts";
@@ -8,11 +9,11 @@ export interface SeenFrame {
   readonly flags: number;
   readonly streamId: number;
   readonly payload: Buffer;
-  /** Of HEADERS. */
+  /** The decoded fields of a HEADERS frame. Empty for other types. */
   readonly fields: readonly string[];
 }
 
-/** One end of a connection that sends whatever frames a test wants and records what it gets. */
+/** One end of a connection that sends arbitrary frames and records the frames it receives. */
 export class RawPeer {
   readonly stream: MemoryStream;
   readonly encoder: HpackEncoder = new HpackEncoder(4_096);
@@ -52,10 +53,10 @@ export class RawPeer {
     });
   }
 
-  /** A server's peer expects the client's preface first. */
+  /** Set when acting as the server, to skip the client's connection preface. */
   skipPreface = false;
 
-  /** Preface and empty SETTINGS, as a client. */
+  /** Sends the client connection preface and an empty SETTINGS frame. */
   hello(): void {
     this.stream.write(PREFACE);
     this.send(FrameType.SETTINGS, 0, 0);
@@ -80,10 +81,10 @@ export class RawPeer {
     this.send(FrameType.HEADERS, flags, streamId, this.block(...fields));
   }
 
-  /** Waits for a frame that fits; fails when the connection ends first. */
-  async frame(fits: (frame: SeenFrame) => boolean): Promise<SeenFrame> {
+  /** Waits for a frame that satisfies the predicate. Fails if the connection closes first. */
+  async frame(matches: (frame: SeenFrame) => boolean): Promise<SeenFrame> {
     for (;;) {
-      const found = this.seen.find(fits);
+      const found = this.seen.find(matches);
       if (found !== undefined) return found;
       if (this.closed) assert.fail(`closed; seen: ${JSON.stringify(this.seen)}`);
       await this.#next();
@@ -100,7 +101,7 @@ export class RawPeer {
     return frame.payload.readUInt32BE(0);
   }
 
-  /** Everything sent so far has been handled: our ping is answered. */
+  /** Waits for a PING round trip, after which everything sent so far has been processed. */
   async settle(): Promise<void> {
     const payload = Buffer.alloc(8);
     payload.writeUInt32BE(this.seen.length + 1, 0);
@@ -112,7 +113,7 @@ export class RawPeer {
     while (!this.closed) await this.#next();
   }
 
-  /** Sum of WINDOW_UPDATE on a stream. */
+  /** Returns the sum of the WINDOW_UPDATE increments received for a stream. */
   credited(streamId: number): number {
     let sum = 0;
     for (const one of this.seen) {
@@ -139,7 +140,7 @@ export const REQUEST: readonly string[] = [
   ...["te", "trailers", "content-type", "application/grpc"],
 ];
 
-/** A gRPC message as it stands in DATA. */
+/** Encodes `text` as a length-prefixed gRPC message. */
 export function message(text: string): Buffer {
   const body = Buffer.from(text, "utf8");
   const prefix = Buffer.alloc(5);

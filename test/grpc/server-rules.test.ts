@@ -1,4 +1,4 @@
-/** The rules of RFC 9113 and of gRPC that a server keeps, frame by frame. h2spec goes further; these show what we rely on. */
+/** Frame-level tests of the server against the rules of RFC 9113 and gRPC that we rely on. h2spec covers more. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import type { Method, Pieces } from "../../src/base/codec.ts";
@@ -21,7 +21,7 @@ interface Rig {
   readonly events: string[];
 }
 
-/** Some of them are more than a window. */
+/** Size of one response piece. Eight pieces exceed the initial window. */
 const PIECE_BYTES = 9_000;
 const NOTHING = new Uint8Array(0);
 
@@ -92,7 +92,7 @@ async function status(
 }
 
 describe("a unary call", () => {
-  it("is answered with head, message and trailers in one write", async () => {
+  it("gets headers, message and trailers in one write", async () => {
     const { peer, serverStream } = rig();
     await peer.settle();
     const writes = serverStream.writes;
@@ -146,7 +146,7 @@ describe("a unary call", () => {
     ["no message", Buffer.alloc(0), [], "13", "the request message is missing"],
     ["two messages", Buffer.concat([message("a"), message("b")]), [], "13", "more than one request message"],
     ["half a message", Buffer.from([0, 0, 0, 0, 9, 1]), [], "13", "the request ends inside a message"],
-    ["a malformed time-out", message("a"), ["grpc-timeout", "123456789S"], "13", "malformed grpc-timeout"],
+    ["a malformed timeout", message("a"), ["grpc-timeout", "123456789S"], "13", "malformed grpc-timeout"],
     ["an exceeded deadline", message("never"), ["grpc-timeout", "20m"], "4", "deadline exceeded"],
   ];
   for (const [what, body, more, code, text] of failures) {
@@ -158,7 +158,7 @@ describe("a unary call", () => {
     });
   }
 
-  it("has one request where only the server streams", async () => {
+  it("to a server-streaming method may have only one request message", async () => {
     const { peer } = rig();
     peer.headers(1, to(EXPAND.path), false);
     peer.send(FrameType.DATA, 0, 1, message("a"));
@@ -174,7 +174,7 @@ describe("a unary call", () => {
     assert.equal(nameOf(await peer.reset(1)), "NO_ERROR");
   });
 
-  it("ends at its deadline though its request never comes to an end", async () => {
+  it("ends at its deadline even if its request is never completed", async () => {
     const { peer } = rig();
     peer.headers(1, [...REQUEST, "grpc-timeout", "20m"], false);
     peer.headers(3, [...REQUEST, "grpc-timeout", "30m"], false);
@@ -183,7 +183,7 @@ describe("a unary call", () => {
       assert.equal((await status(peer, streamId)).code, String(StatusCode.DEADLINE_EXCEEDED));
       assert.equal(nameOf(await peer.reset(streamId)), "NO_ERROR");
     }
-    // The rest may still be on its way: it harms nobody.
+    // The rest of the request may still be in flight, and must be ignored.
     peer.send(FrameType.DATA, Flag.END_STREAM, 3, message("half").subarray(7));
     await peer.settle();
   });
@@ -202,14 +202,14 @@ describe("a unary call", () => {
     assert.equal(data.payload.subarray(5).toString(), JSON.stringify([["token", "a, b"]]));
   });
 
-  it("answered later leaves in a write of its own turn", async () => {
+  it("with an asynchronous handler gets its response", async () => {
     const { peer } = rig();
     peer.headers(1, REQUEST, false);
     peer.send(FrameType.DATA, Flag.END_STREAM, 1, message("later"));
     assert.equal((await status(peer, 1)).code, "0");
   });
 
-  it("that is not gRPC gets an HTTP answer", async () => {
+  it("that is not gRPC gets a plain HTTP response", async () => {
     const { peer, server } = rig();
     server.http1((request) => ({ status: 200, body: `${request.method} ${request.path} ${request.query.get("a")}` }));
     peer.headers(1, [":method", "GET", ":scheme", "http", ":path", "/health?a=b"], true);
@@ -218,7 +218,7 @@ describe("a unary call", () => {
   });
 });
 
-describe("an answer in pieces", () => {
+describe("a response made of pieces", () => {
   const megabytes = Buffer.alloc(64 * 1024 * 1024);
   const left: string[] = [];
   const PARTS: Method<Uint8Array, Uint8Array> = {
@@ -240,7 +240,7 @@ describe("an answer in pieces", () => {
     },
   };
 
-  it("is one message, and refused with etcd's text when it is larger than one may be", async () => {
+  it("is sent as one message, or fails with etcd's error text if it is too large", async () => {
     const { peer, server } = rig();
     server.unary(PARTS, (request) => request);
     for (const [index, text] of ["whole", "pieces", "", "huge"].entries()) {
@@ -262,19 +262,19 @@ describe("an answer in pieces", () => {
     }
   });
 
-  it("says of each piece, in order, that it has left: one that goes at once, and those that wait for a window", async () => {
+  it("reports each piece as done, in order, whether it was sent immediately or queued", async () => {
     const { peer, server } = rig();
     server.unary(PARTS, (request) => request);
-    const ask = (streamId: number, text: string): void => {
+    const sendRequest = (streamId: number, text: string): void => {
       peer.headers(streamId, to(PARTS.path), false);
       peer.send(FrameType.DATA, Flag.END_STREAM, streamId, message(text));
     };
     left.length = 0;
-    ask(1, "a");
+    sendRequest(1, "a");
     await status(peer, 1);
     assert.deepEqual(left, ["a", "\0"]);
     // The connection's window of 65,535 bytes ends within the seventh piece of 9,000.
-    ask(3, "bcdefghij");
+    sendRequest(3, "bcdefghij");
     await peer.settle();
     assert.equal(left.filter((letter) => letter >= "b").join(""), "bcdefg");
     peer.send(FrameType.WINDOW_UPDATE, 0, 0, uint32(2 ** 20));
@@ -305,7 +305,7 @@ describe("a stream", () => {
     );
   });
 
-  it("stops at the peer's window, says so, and goes on when the window grows", async () => {
+  it("blocks at the peer's window, signals backpressure, and resumes when the window grows", async () => {
     const { peer, streams, events } = rig({ streamQueueBytes: 1_000 });
     const settings = Buffer.from([0, 4, 0, 0, 0, 100]);
     peer.send(FrameType.SETTINGS, 0, 0, settings);
@@ -320,7 +320,8 @@ describe("a stream", () => {
     const sent = (): number =>
       peer.seen.reduce((sum, one) => sum + (one.type === FrameType.DATA ? one.payload.length : 0), 0);
     assert.equal(sent(), 100);
-    // Lowering the initial window makes this one negative; then it takes more to go on (RFC 9113, section 6.9.2).
+    // Lowering the initial window makes this stream's window negative, which WINDOW_UPDATE must first offset (RFC 9113,
+    // section 6.9.2).
     peer.send(FrameType.SETTINGS, 0, 0, Buffer.from([0, 4, 0, 0, 0, 50]));
     peer.send(FrameType.WINDOW_UPDATE, 0, 1, Buffer.from([0, 0, 0, 53]));
     await peer.settle();
@@ -331,7 +332,7 @@ describe("a stream", () => {
     assert.deepEqual(events, []);
   });
 
-  it("sends what was queued, whole, in order and within the windows, whatever pieces and windows there are", async () => {
+  it("sends all queued data in order and within the windows, for any piece and window sizes", async () => {
     const pieces = fc.array(
       fc.nat({ max: 40 }).map((length) => (length > 35 ? 1_000 * length : length)),
       { maxLength: 5 },
@@ -379,7 +380,7 @@ describe("a stream", () => {
     );
   });
 
-  it("whose handler does not wait is cut before it fills the memory", async () => {
+  it("whose handler ignores backpressure is reset at the queue limit", async () => {
     const { peer, streams, events } = rig({ streamQueueBytes: 100, connectionQueueBytes: 1_000 });
     peer.send(FrameType.SETTINGS, 0, 0, Buffer.from([0, 4, 0, 0, 0, 0]));
     peer.headers(1, to("/test.Echo/Chat"), false);
@@ -390,7 +391,7 @@ describe("a stream", () => {
     assert.equal(streams[0]?.queuedBytes, 0);
   });
 
-  it("tells its handler when the queue has drained", async () => {
+  it("notifies its handler when the queue has drained", async () => {
     const { peer, streams, events } = rig({ streamQueueBytes: 10 });
     peer.send(FrameType.SETTINGS, 0, 0, Buffer.from([0, 4, 0, 0, 0, 1]));
     peer.headers(1, to("/test.Echo/Chat"), false);
@@ -402,7 +403,7 @@ describe("a stream", () => {
     assert.equal(streams[0]?.queuedBytes, 0);
   });
 
-  it("tells so, too, when more was sent while the queue was short again", async () => {
+  it("still reports drained if more was sent after the queue fell below its limit", async () => {
     const { peer, streams, events } = rig({ streamQueueBytes: 50 });
     peer.send(FrameType.SETTINGS, 0, 0, Buffer.from([0, 4, 0, 0, 0, 0]));
     peer.headers(1, to("/test.Echo/Chat"), false);
@@ -433,7 +434,7 @@ describe("a stream", () => {
     }
   });
 
-  it("gives the peer's window back in large steps, and not while it is paused", async () => {
+  it("sends WINDOW_UPDATE in large steps, and not while it is paused", async () => {
     const { peer, streams } = rig();
     peer.headers(1, to("/test.Echo/Chat"), false);
     await peer.settle();
@@ -454,7 +455,7 @@ describe("a stream", () => {
 });
 
 describe("a client that begins many requests and ends none", () => {
-  it("is told that its requests take too much room, and only then", async () => {
+  it("gets RESOURCE_EXHAUSTED only while the connection's buffer limit is exceeded", async () => {
     const { peer } = rig({ connectionQueueBytes: 200_000 });
     const start = Buffer.concat([Buffer.from([0, 0, 0, 255, 255]), Buffer.alloc(100)]);
     for (const id of [1, 3, 5, 7]) {
@@ -473,8 +474,8 @@ describe("a client that begins many requests and ends none", () => {
   });
 });
 
-describe("a client that does not read its answers", () => {
-  it("is not read either, and gets every answer once it reads again", async () => {
+describe("a client that does not read its responses", () => {
+  it("is no longer read from, and gets every response once it reads again", async () => {
     const { peer } = rig();
     peer.send(FrameType.SETTINGS, 0, 0, Buffer.from([0, 4, 0x7f, 0xff, 0xff, 0xff]));
     peer.send(FrameType.WINDOW_UPDATE, 0, 0, "7fff0000");
@@ -524,8 +525,8 @@ describe("a connection ends with GOAWAY when the client", () => {
       },
       "PROTOCOL_ERROR",
     ],
-    ["continues nothing", (peer) => peer.send(FrameType.CONTINUATION, 4, 1, "82"), "PROTOCOL_ERROR"],
-    ["breaks the compression", (peer) => peer.send(FrameType.HEADERS, 5, 1, "ff80808080808080"), "COMPRESSION_ERROR"],
+    ["sends CONTINUATION without HEADERS", (peer) => peer.send(FrameType.CONTINUATION, 4, 1, "82"), "PROTOCOL_ERROR"],
+    ["sends invalid HPACK", (peer) => peer.send(FrameType.HEADERS, 5, 1, "ff80808080808080"), "COMPRESSION_ERROR"],
     ["sends SETTINGS of odd length", (peer) => peer.send(FrameType.SETTINGS, 0, 0, "000300"), "FRAME_SIZE_ERROR"],
     [
       "acknowledges SETTINGS with a payload",
@@ -587,7 +588,7 @@ describe("a connection ends with GOAWAY when the client", () => {
       "ENHANCE_YOUR_CALM",
     ],
   ];
-  it("takes a PING with every frame of data, however many, as Go's clients send them", async () => {
+  it("(but not when it) sends a PING with every DATA frame, as grpc-go does", async () => {
     const { peer, events } = rig();
     peer.headers(1, to(CHAT.path), false);
     for (let i = 0; i < 3_000; i++) {
@@ -637,12 +638,12 @@ describe("a connection ends with GOAWAY when the client", () => {
   });
 });
 
-describe("a connection that asks for nothing", () => {
+describe("an idle connection", () => {
   const PREFACE_TEXT = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
   const HEAD = "GET /x HTTP/1.1\r\nhost: a\r\n";
 
-  /** A connection on a clock of its own; `say` also waits until the server has heard it. */
-  function slow(): { clock: ManualClock; say(text: string): Promise<void>; closed(): Promise<boolean> } {
+  /** Opens a connection with a manual clock. `send` waits until the server has processed the bytes. */
+  function slow(): { clock: ManualClock; send(text: string): Promise<void>; closed(): Promise<boolean> } {
     const clock = new ManualClock();
     const server = new GrpcServer({ trace: SILENT, clock });
     servers.push(server);
@@ -661,7 +662,7 @@ describe("a connection that asks for nothing", () => {
     };
     return {
       clock,
-      say: (text) => {
+      send: (text) => {
         near.write(Buffer.from(text));
         return settle();
       },
@@ -679,11 +680,11 @@ describe("a connection that asks for nothing", () => {
     ["the preface without SETTINGS", PREFACE_TEXT],
   ];
   for (const [what, text] of beginnings) {
-    it(`is closed 10 s after it was opened when all it said was ${what}`, async () => {
-      const { clock, say, closed } = slow();
-      await say(text.slice(0, -1));
+    it(`is closed 10 s after it was opened if it sent only ${what}`, async () => {
+      const { clock, send, closed } = slow();
+      await send(text.slice(0, -1));
       clock.advance(9_000);
-      await say(text.slice(-1));
+      await send(text.slice(-1));
       clock.advance(999);
       if (!text.startsWith("PUT")) assert.equal(await closed(), false);
       clock.advance(20);
@@ -691,27 +692,27 @@ describe("a connection that asks for nothing", () => {
     });
   }
 
-  it("is closed 60 s after its last HTTP/1.1 answer, though bytes of a next request trickle in", async () => {
-    const { clock, say, closed } = slow();
-    await say(`${HEAD}\r\n`);
+  it("is closed 60 s after its last HTTP/1.1 response, even if bytes of a next request trickle in", async () => {
+    const { clock, send, closed } = slow();
+    await send(`${HEAD}\r\n`);
     clock.advance(59_000);
-    await say(`${HEAD}\r\n`);
+    await send(`${HEAD}\r\n`);
     clock.advance(59_000);
-    await say("GET /");
+    await send("GET /");
     clock.advance(999);
     assert.equal(await closed(), false);
     clock.advance(20);
     assert.equal(await closed(), true);
   });
 
-  it("stays, however long its request is being answered", async () => {
-    const { clock, say, closed } = slow();
-    await say("GET /never HTTP/1.1\r\nhost: a\r\n\r\n");
+  it("stays open while its request is being handled", async () => {
+    const { clock, send, closed } = slow();
+    await send("GET /never HTTP/1.1\r\nhost: a\r\n\r\n");
     clock.advance(3_600_000);
     assert.equal(await closed(), false);
   });
 
-  it("gets GOAWAY when it speaks HTTP/2 and has had no call for 60 s; one that had a call stays", async () => {
+  it("gets GOAWAY over HTTP/2 after 60 s without a first call, but stays open once it has had one", async () => {
     const clock = new ManualClock();
     const [idle, used] = [rig({ clock }).peer, rig({ clock }).peer];
     for (const peer of [idle, used]) peer.send(FrameType.SETTINGS, Flag.ACK, 0);
@@ -730,7 +731,7 @@ describe("a connection that asks for nothing", () => {
   });
 });
 
-describe("a stream is reset, and the connection lives on, when the client", () => {
+describe("a stream is reset, and the connection survives, when the client", () => {
   const pairs = (fields: readonly string[]): string[][] =>
     Array.from({ length: fields.length / 2 }, (_, i) => [fields[2 * i] as string, fields[2 * i + 1] as string]);
   const without = (name: string): string[] =>
@@ -741,7 +742,7 @@ describe("a stream is reset, and the connection lives on, when the client", () =
     ["sends upper-case names", [...REQUEST, "X-Upper", "1"]],
     ["sends an unknown pseudo-header", [":unknown", "1", ...REQUEST]],
     ["sends a response's pseudo-header", [":status", "200", ...REQUEST]],
-    ["sends a pseudo-header behind a field", [...without(":path"), ":path", "/"]],
+    ["sends a pseudo-header after a regular field", [...without(":path"), ":path", "/"]],
     ["sends a pseudo-header twice", [":path", "/", ...REQUEST]],
     ["leaves out :method", without(":method")],
     ["leaves out :path", without(":path")],
@@ -796,7 +797,7 @@ describe("a stream is reset, and the connection lives on, when the client", () =
 });
 
 describe("a server that closes", () => {
-  it("says so, lets running calls end, and then closes", async () => {
+  it("sends GOAWAY, lets running calls finish, and then closes", async () => {
     const { peer, server, streams } = rig();
     peer.headers(1, to("/test.Echo/Chat"), false);
     await peer.settle();
@@ -815,7 +816,7 @@ describe("a server that closes", () => {
     await peer.end();
   });
 
-  it("cuts what is left when the grace is over", async () => {
+  it("cancels the remaining calls after the grace period", async () => {
     const { peer, server, events } = rig();
     peer.headers(1, to("/test.Echo/Chat"), false);
     await peer.settle();

@@ -1,4 +1,4 @@
-/** Bodies that come bit by bit, over HTTP/1.1 and HTTP/2, as Node's own clients read them. */
+/** Tests streamed response bodies over HTTP/1.1 and HTTP/2 with Node's own clients. */
 import assert from "node:assert/strict";
 import http from "node:http";
 import http2 from "node:http2";
@@ -11,10 +11,10 @@ import { GrpcServer } from "../../src/grpc/server.ts";
 
 interface Served {
   readonly port: number;
-  /** Of the last request. */
+  /** Resolves to the sink of the first streamed response. */
   readonly sink: Promise<BodySink>;
   readonly cancelled: Promise<void>;
-  /** Somebody waits for an answer that never comes. */
+  /** Resolves when a request for /never has reached the handler. */
   readonly waiting: Promise<void>;
 }
 
@@ -60,7 +60,7 @@ const text = async (body: AsyncIterable<Buffer>): Promise<string> => {
   return Buffer.concat(parts).toString();
 };
 
-test("over HTTP/1.1 the connection goes on behind the last part", async (context) => {
+test("over HTTP/1.1 the connection is reused after the last chunk", async (context) => {
   const { port, sink } = await serve(context);
   const agent = new http.Agent({ keepAlive: true, maxSockets: 1 });
   context.after(() => agent.destroy());
@@ -78,7 +78,7 @@ test("over HTTP/1.1 the connection goes on behind the last part", async (context
   assert.deepEqual([next.socket.localPort, await text(next)], [localPort, "whole"]);
 });
 
-test("over HTTP/2 it comes in parts, too", async (context) => {
+test("over HTTP/2 the body is streamed too", async (context) => {
   const { port, sink } = await serve(context);
   const session = http2.connect(`http://127.0.0.1:${port}`);
   context.after(() => session.destroy());
@@ -89,7 +89,7 @@ test("over HTTP/2 it comes in parts, too", async (context) => {
   assert.equal(await text(streamed), "first second");
 });
 
-test("whoever makes the body hears when its reader has gone", async (context) => {
+test("the producer of a body is cancelled when the client disconnects", async (context) => {
   const first = await serve(context);
   const request = http.get({ port: first.port, path: "/stream" }, (response) => {
     response.on("error", () => {});
@@ -105,7 +105,7 @@ test("whoever makes the body hears when its reader has gone", async (context) =>
   await second.cancelled;
 });
 
-test("and so does who has not begun to answer", async (context) => {
+test("a handler that has not responded yet is cancelled when the client disconnects", async (context) => {
   const first = await serve(context);
   const request = http.get({ port: first.port, path: "/never" });
   request.on("error", () => {});

@@ -1,4 +1,4 @@
-/** One TLS port for gRPC and for HTTP/1.1, whatever the handshake agreed on. */
+/** Tests gRPC and HTTP/1.1 on one TLS port, regardless of the protocol negotiated by ALPN. */
 import assert from "node:assert/strict";
 import https from "node:https";
 import { after, before, describe, it, type TestContext } from "node:test";
@@ -19,25 +19,25 @@ import { BYTES, ECHO } from "./echo.ts";
 
 let server: GrpcServer;
 let listener: StreamListener;
-let careful: StreamListener;
+let mutualTls: StreamListener;
 
 before(async () => {
   server = new GrpcServer({ trace: SILENT, clock: nodeClock });
   server.unary(ECHO, (request) => request);
   server.http1(({ path }) => ({ status: path === "/health" ? 200 : 404, body: `${path}\n` }));
   const address = { host: "127.0.0.1", port: 0 };
-  const demanding = { ...SERVER, ca: CA, requireClientCert: true };
+  const mutual = { ...SERVER, ca: CA, requireClientCert: true };
   listener = await tlsStreams(SERVER).listen(address, (stream) => server.accept(stream));
-  careful = await tlsStreams(demanding).listen(address, (stream) => server.accept(stream));
+  mutualTls = await tlsStreams(mutual).listen(address, (stream) => server.accept(stream));
 });
 
 after(async () => {
   await listener.close();
-  await careful.close();
+  await mutualTls.close();
   await server.close(0);
 });
 
-/** One call over a connection of its own. */
+/** Makes one call over a new connection. */
 async function call(port: number, options: Parameters<typeof tlsStreams>[0]): Promise<string> {
   const channel = new GrpcChannel({
     network: tlsStreams(options),
@@ -60,9 +60,9 @@ const refused = (error: unknown): boolean => {
 };
 
 describe("a gRPC channel over TLS", () => {
-  it("calls a server of its authority", async () => {
+  it("calls a server whose certificate is signed by its CA", async () => {
     assert.equal(await call(listener.address.port, { ca: CA }), "hello");
-    assert.equal(await call(careful.address.port, { ca: CA, ...CLIENT }), "hello");
+    assert.equal(await call(mutualTls.address.port, { ca: CA, ...CLIENT }), "hello");
   });
 
   it("does not call a server that it cannot trust", async () => {
@@ -81,19 +81,19 @@ describe("a gRPC channel over TLS", () => {
       scheme: "https",
     });
     context.after(() => channel.close());
-    await assert.rejects(channel.callUnary(ECHO, Buffer.from("hello")), /connection broke: unable to verify/);
+    await assert.rejects(channel.callUnary(ECHO, Buffer.from("hello")), /connection failed: unable to verify/);
     await assert.rejects(channel.callUnary(ECHO, Buffer.from("hello")), /\(unable to verify.*\); backing off/);
   });
 
-  it("has not reached a server that does not trust it", async () => {
-    await assert.rejects(call(careful.address.port, { ca: CA }), refused);
-    await assert.rejects(call(careful.address.port, { ca: CA, ...STRANGER }), refused);
+  it("fails with reached=false if the server rejects its certificate", async () => {
+    await assert.rejects(call(mutualTls.address.port, { ca: CA }), refused);
+    await assert.rejects(call(mutualTls.address.port, { ca: CA, ...STRANGER }), refused);
   });
 });
 
-describe("a TLS port that is particular", () => {
-  /** What a client of our authority gets to hear from a port of its own. */
-  const askPort = async (
+describe("a TLS port's certificate options", () => {
+  /** Starts a listener with `options` and returns a function that calls it with a certificate from the test CA. */
+  const listenWith = async (
     context: TestContext,
     options: Parameters<typeof tlsStreams>[0],
   ): Promise<() => Promise<string>> => {
@@ -102,27 +102,27 @@ describe("a TLS port that is particular", () => {
     return () => call(own.address.port, { ca: CA, ...CLIENT });
   };
 
-  it("takes only certificates of the names it was told", async (context) => {
-    const demanding = { ...SERVER, ca: CA, requireClientCert: true };
+  it("accept only client certificates with an allowed name", async (context) => {
+    const mutual = { ...SERVER, ca: CA, requireClientCert: true };
     assert.equal(
-      await (await askPort(context, { ...demanding, allowedNames: ["x", "faultline test client"] }))(),
+      await (await listenWith(context, { ...mutual, allowedNames: ["x", "faultline test client"] }))(),
       "hello",
     );
-    await assert.rejects(await askPort(context, { ...demanding, allowedNames: ["x"] }), GrpcError);
-    await assert.rejects(await askPort(context, { ...demanding, allowedHosts: ["localhost"] }), GrpcError);
+    await assert.rejects(await listenWith(context, { ...mutual, allowedNames: ["x"] }), GrpcError);
+    await assert.rejects(await listenWith(context, { ...mutual, allowedHosts: ["localhost"] }), GrpcError);
   });
 
-  it("goes on with new certificates, without a new start", async (context) => {
+  it("pick up a new certificate without a restart", async (context) => {
     let secrets = STRANGER;
-    const ask = await askPort(context, { ...STRANGER, secrets: () => secrets });
-    await assert.rejects(ask, GrpcError);
+    const callPort = await listenWith(context, { ...STRANGER, secrets: () => secrets });
+    await assert.rejects(callPort, GrpcError);
     secrets = SERVER;
-    assert.equal(await ask(), "hello");
+    assert.equal(await callPort(), "hello");
   });
 });
 
 describe("a TLS port", () => {
-  it("answers HTTP/1.1", async () => {
+  it("serves HTTP/1.1", async () => {
     const text = await new Promise<string>((resolve, reject) => {
       const { port } = listener.address;
       const request = https.get({ host: "127.0.0.1", port, path: "/health", ca: CA, agent: false }, (response) => {
@@ -138,7 +138,7 @@ describe("a TLS port", () => {
     assert.equal(text, "200 /health\n");
   });
 
-  it("goes by the first bytes, not by what the handshake agreed on", async () => {
+  it("detects the protocol from the first bytes, not from ALPN", async () => {
     const first = (ALPNProtocols: string[], text: Uint8Array | string): Promise<Buffer> =>
       new Promise((resolve, reject) => {
         const { port } = listener.address;
@@ -157,8 +157,8 @@ describe("a TLS port", () => {
     assert.equal(settings[3], 4, "a SETTINGS frame");
   });
 
-  it("refuses a grpc-js client that comes without the certificate asked for", async () => {
-    const client = new grpc.Client(`127.0.0.1:${careful.address.port}`, grpc.credentials.createSsl(Buffer.from(CA)), {
+  it("refuses a grpc-js client without the required client certificate", async () => {
+    const client = new grpc.Client(`127.0.0.1:${mutualTls.address.port}`, grpc.credentials.createSsl(Buffer.from(CA)), {
       "grpc.ssl_target_name_override": "localhost",
     });
     const { encode, decode } = BYTES;

@@ -1,3 +1,4 @@
+/** Tests the `grpc-message` and `grpc-timeout` codecs and the deadline wheel. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Deadlines, Expiring } from "../../src/grpc/deadlines.ts";
@@ -7,7 +8,7 @@ import fc from "../support/fast-check.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 describe("grpc-message", () => {
-  it("gives back any text, and is visible ASCII on the wire", () => {
+  it("round-trips any text, and is printable ASCII on the wire", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), (text) => {
         const encoded = encodeMessage(text);
@@ -17,7 +18,7 @@ describe("grpc-message", () => {
     );
   });
 
-  it("keeps what is no valid escape", () => {
+  it("keeps invalid escapes unchanged", () => {
     assert.equal(decodeMessage("100% or %zz %C3%B6"), "100% or %zz ö");
   });
 });
@@ -58,8 +59,8 @@ describe("grpc-timeout", () => {
 class Item extends Expiring {
   readonly #clock: ManualClock;
   firedAtMs = -1;
-  /** What its owner does when it hears of it. */
-  heard: () => void = () => undefined;
+  /** Called when the item expires. */
+  onExpired: () => void = () => undefined;
   constructor(clock: ManualClock) {
     super();
     this.#clock = clock;
@@ -67,7 +68,7 @@ class Item extends Expiring {
   expired(): void {
     assert.equal(this.firedAtMs, -1, "expires once");
     this.firedAtMs = this.#clock.nowMs;
-    this.heard();
+    this.onExpired();
   }
 }
 
@@ -112,11 +113,11 @@ describe("the deadline wheel", () => {
     );
   });
 
-  it("is not late because the end of another call begins a longer one", () => {
+  it("is not delayed when an expiry callback adds a later deadline", () => {
     const clock = new ManualClock();
     const wheel = new Deadlines(clock);
     const [first, second, third] = [new Item(clock), new Item(clock), new Item(clock)];
-    first.heard = () => wheel.add(third, 2_000);
+    first.onExpired = () => wheel.add(third, 2_000);
     wheel.add(first, 100);
     wheel.add(second, 300);
     clock.advance(10_000);

@@ -1,3 +1,4 @@
+/** Tests the generated protobuf codecs, using protobufjs as the reference implementation. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import protobuf from "protobufjs";
@@ -15,7 +16,7 @@ import { KV, Watch } from "../../src/proto/gen/rpc.ts";
 import { EMPTY_BYTES, NESTING_MAX, Reader } from "../../src/proto/reader.ts";
 import { Writer } from "../../src/proto/writer.ts";
 import fc from "../support/fast-check.ts";
-import { arbitraryMessage, isName, root, subjects, toTwin } from "./messages.ts";
+import { arbitraryMessage, isId, root, subjects, toReference } from "./messages.ts";
 
 const everyMessage = await subjects();
 const RUNS = { numRuns: 30 };
@@ -25,24 +26,24 @@ test("every message type has a codec, and there are many", () => {
   assert.ok(everyMessage.length > 110, `${everyMessage.length} messages`);
 });
 
-test("our bytes mean the same to protobufjs, and its bytes the same to us, for every message type", () => {
+test("every message type round-trips through protobufjs in both directions", () => {
   for (const { type, codec } of everyMessage) {
     fc.assert(
       fc.property(arbitraryMessage(type), (message) => {
-        const twin = type.fromObject(toTwin(type, message));
+        const reference = type.fromObject(toReference(type, message));
         const bytes = codec.encode(message);
         const seen = type.toObject(type.decode(bytes), { longs: String, bytes: Array, defaults: true, oneofs: true });
-        const meant = type.toObject(twin, { longs: String, bytes: Array, defaults: true, oneofs: true });
+        const meant = type.toObject(reference, { longs: String, bytes: Array, defaults: true, oneofs: true });
         assert.deepEqual(seen, meant, type.fullName);
         assert.deepEqual(codec.decode(bytes), message, type.fullName);
-        assert.deepEqual(codec.decode(type.encode(twin).finish()), message, type.fullName);
+        assert.deepEqual(codec.decode(type.encode(reference).finish()), message, type.fullName);
       }),
       RUNS,
     );
   }
 });
 
-test("fields stand in ascending order and zero values are left out", () => {
+test("fields are encoded in ascending order and zero values are omitted", () => {
   for (const { type, codec } of everyMessage) {
     assert.equal(codec.encode(codec.create()).length, 0, `${type.fullName}: defaults take no byte`);
     fc.assert(
@@ -60,16 +61,18 @@ test("fields stand in ascending order and zero values are left out", () => {
   }
 });
 
-test("a codec tells its fields as the .proto has them", () => {
+test("a codec's field list matches the .proto", () => {
   for (const { type, codec } of everyMessage) {
-    const told = codec.fields().map((field) => `${field.name} ${field.repeated ?? false} ${field.oneof !== undefined}`);
+    const described = codec
+      .fields()
+      .map((field) => `${field.name} ${field.repeated ?? false} ${field.oneof !== undefined}`);
     const fields = [...type.fieldsArray].sort((a, b) => a.id - b.id);
     const declared = fields.map((field) => `${field.name} ${field.repeated} ${field.partOf !== null}`);
-    assert.deepEqual(told, declared, type.fullName);
+    assert.deepEqual(described, declared, type.fullName);
   }
 });
 
-test("an ordinal beyond the safe integers saturates and keeps its sign", () => {
+test("a 64-bit number beyond the safe integers saturates and keeps its sign", () => {
   const header = root.lookupType("etcdserverpb.ResponseHeader");
   const cases: [bigint, number][] = [
     [2n ** 53n - 1n, Number.MAX_SAFE_INTEGER],
@@ -90,14 +93,14 @@ test("an ordinal beyond the safe integers saturates and keeps its sign", () => {
   assert.equal(ResponseHeader.decode(term).raftTerm, Number.MAX_SAFE_INTEGER);
 });
 
-test("a name keeps all its bits, signed for leases and unsigned for members", () => {
+test("an id keeps all 64 bits, signed for leases and unsigned for members", () => {
   const put = PutRequest.decode(PutRequest.encode(PutRequest.create({ lease: -(2n ** 63n) })));
   assert.equal(put.lease, -(2n ** 63n));
   const header = ResponseHeader.decode(ResponseHeader.encode(ResponseHeader.create({ clusterId: 2n ** 64n - 1n })));
   assert.equal(header.clusterId, 2n ** 64n - 1n);
 });
 
-test("an ordinal of ours that is not a safe integer is a bug, not bytes, and the next message is unharmed", () => {
+test("encoding a number that is not a safe integer throws, and does not corrupt the next message", () => {
   for (const revision of [2 ** 53, 1.5, Number.NaN])
     assert.throws(() => ResponseHeader.encode(ResponseHeader.create({ revision })), /safe integer/);
   assert.throws(() => ResponseHeader.encode(ResponseHeader.create({ raftTerm: -1 })), /negative/);
@@ -117,27 +120,27 @@ test("a repeated enum is read packed and unpacked, even mixed", () => {
   assert.deepEqual(WatchCreateRequest.decode(bytes).filters, [1, 0, 1, 0]);
 });
 
-test("of a scalar or sub-message that occurs twice the last one counts", () => {
+test("the last occurrence of a duplicated scalar or sub-message is used", () => {
   assert.equal(ResponseHeader.decode(new Uint8Array([24, 1, 24, 2])).revision, 2);
   const twice = RangeResponse.decode(new Uint8Array([10, 2, 24, 1, 10, 2, 32, 5]));
   assert.deepEqual(twice.header, ResponseHeader.create({ raftTerm: 5 }));
 });
 
-test("unknown fields of every wire type are passed over, groups included", () => {
+test("unknown fields of every wire type are skipped, groups included", () => {
   const unknown = [
     [0xf8, 0x07, 0xff, 0xff, 0x03],
     [0xf9, 0x07, 1, 2, 3, 4, 5, 6, 7, 8],
     [0xfa, 0x07, 2, 9, 9],
     [0xfb, 0x07, 0x08, 1, 0x13, 0x14, 0xfc, 0x07],
     [0xfd, 0x07, 1, 2, 3, 4],
-    [0x1a, 1, 7], // field 3 (revision) with the wire type of bytes: not ours
+    [0x1a, 1, 7], // field 3 (revision) with the wrong wire type is treated as unknown
   ].flat();
   assert.equal(ResponseHeader.decode(new Uint8Array([...unknown, 24, 9, ...unknown])).revision, 9);
 });
 
 test("malformed input is a CodecError", () => {
   const malformed: Record<string, number[]> = {
-    "cut varint": [24, 0x80],
+    "truncated varint": [24, 0x80],
     "varint of eleven bytes": [24, ...new Array(10).fill(0x80), 1],
     "length past the end": [10, 5, 1],
     "huge length": [10, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1],
@@ -147,8 +150,8 @@ test("malformed input is a CodecError", () => {
     "tag beyond 32 bits": [0x80, 0x80, 0x80, 0x80, 0x10, 1],
     "end of a group that never began": [0x7c],
     "group never ended": [0x7b, 0x08, 1],
-    "cut fixed32": [0x7d, 1, 2],
-    "cut fixed64": [0x79, 1, 2],
+    "truncated fixed32": [0x7d, 1, 2],
+    "truncated fixed64": [0x79, 1, 2],
   };
   for (const [what, bytes] of Object.entries(malformed))
     assert.throws(() => RangeResponse.decode(new Uint8Array(bytes)), CodecError, what);
@@ -160,7 +163,7 @@ test("malformed input is a CodecError", () => {
   );
 });
 
-test("nesting stops at a limit instead of the stack's end", () => {
+test("nesting stops at a limit instead of overflowing the stack", () => {
   const nested = (levels: number): TxnRequest => {
     let txn = TxnRequest.create();
     for (let i = 0; i < levels; i++)
@@ -217,7 +220,7 @@ test("a message larger than the shared block is written whole, and results never
   assert.deepEqual(small, new Uint8Array([10, 1, 7]));
 });
 
-test("messages of all sizes one after the other come out whole, and none changes another", () => {
+test("consecutive messages of any size do not corrupt each other", () => {
   const sizes = fc.array(fc.oneof(fc.nat(100), fc.nat(5000), fc.nat(60_000)), { minLength: 1, maxLength: 60 });
   fc.assert(
     fc.property(sizes, (lengths) => {
@@ -229,7 +232,7 @@ test("messages of all sizes one after the other come out whole, and none changes
   );
 });
 
-test("64-bit words survive every length of varint, signed and unsigned, however often they come", () => {
+test("signed and unsigned ids round-trip at every varint length, also from the bigint cache", () => {
   const writer = new Writer();
   const known = [0n, 1n, 2n ** 32n, 2n ** 63n, 2n ** 64n - 1n];
   const value = fc
@@ -238,13 +241,13 @@ test("64-bit words survive every length of varint, signed and unsigned, however 
   fc.assert(
     fc.property(fc.array(fc.oneof(value, fc.constantFrom(...known)), { minLength: 1, maxLength: 100 }), (values) => {
       for (const sent of [...values, ...values]) {
-        writer.name(8, sent);
-        writer.name(8, sent);
+        writer.id(8, sent);
+        writer.id(8, sent);
         const reader = new Reader(writer.take());
         assert.equal(reader.tag(), 8);
-        assert.equal(reader.uint64Name(), sent);
+        assert.equal(reader.uint64Id(), sent);
         assert.equal(reader.tag(), 8);
-        assert.equal(reader.int64Name(), BigInt.asIntN(64, sent));
+        assert.equal(reader.int64Id(), BigInt.asIntN(64, sent));
         assert.equal(reader.more(), false);
       }
     }),
@@ -259,9 +262,9 @@ test("methods carry path, direction and codecs", () => {
   assert.deepEqual([Watch.Watch.requestStream, Watch.Watch.responseStream], [true, true]);
 });
 
-test("names are exactly the ids: every other 64-bit field is counted", () => {
+test("the id fields are declared as bigint", () => {
   const names = new Set<string>();
-  for (const { type } of everyMessage) for (const field of type.fieldsArray) if (isName(field)) names.add(field.name);
+  for (const { type } of everyMessage) for (const field of type.fieldsArray) if (isId(field)) names.add(field.name);
   const known = ["ID", "cluster_id", "lease", "leader", "memberID", "member_ID", "member_id", "targetID", "watch_id"];
   for (const name of known) assert.ok(names.has(name), name);
 });

@@ -1,6 +1,6 @@
 /**
- * Decoders on well-framed nonsense, which gets much further into them than random bytes do. Whatever decodes must survive
- * being encoded into a log entry and decoded again, and costs no more than its size.
+ * Fuzzes the decoders with well-framed random fields, which reach deeper than random bytes do. Anything that decodes
+ * must round-trip, as it does through a log entry, and use memory proportional to its size.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -37,7 +37,7 @@ const wire = fc.letrec<{ message: Buffer; field: Buffer }>((tie) => ({
   ),
 })).message;
 
-/** Objects, lists and values in a decoded message. */
+/** Counts the objects, lists and values in a decoded message. */
 function weightOf(value: unknown): number {
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return 1;
   return Object.values(value).reduce((sum: number, each) => sum + weightOf(each), 1);

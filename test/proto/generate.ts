@@ -16,7 +16,7 @@ export function readProtoFiles(): readonly ProtoFile[] {
   }));
 }
 
-/** File name to formatted text. */
+/** Returns the formatted text of each generated file, by file name. */
 export function generateFormatted(files: readonly ProtoFile[]): ReadonlyMap<string, string> {
   const biome = ["node_modules/@biomejs/biome/bin/biome", "format", "--config-path=.biome.json"];
   const formatted = new Map<string, string>();

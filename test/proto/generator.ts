@@ -1,7 +1,8 @@
 /**
- * Turns .proto files into TypeScript over src/proto's reader and writer: for each message an interface and, under the same name, a codec;
- * for each enum a const object and a union; rpc.ts declares the services. Ours, because no stock generator knows our 64-bit
- * policy or writes code that reads and writes without an intermediate form. It refuses what the project does not use.
+ * Generates TypeScript from .proto files: an interface and a codec for each message, a const object and a union type
+ * for each enum, and the services in rpc.ts. Stock generators neither support our 64-bit handling (see
+ * src/proto/wire.ts) nor avoid an intermediate representation. Protobuf features that the project does not use are
+ * rejected.
  */
 import protobuf from "protobufjs";
 import { assert } from "../../src/base/assert.ts";
@@ -21,7 +22,7 @@ import {
   valueType,
 } from "./schema.ts";
 
-/** The generated files, name to unformatted text. */
+/** Returns the unformatted text of each generated file, by file name. */
 export function generate(files: readonly ProtoFile[]): ReadonlyMap<string, string> {
   const root = parseSchema(files);
   const output = new Map<string, string>();
@@ -44,7 +45,7 @@ function generateFile(namespace: protobuf.Namespace): string {
 }
 
 const header = (source: string): string =>
-  `// Generated from src/proto/${source} by \`npm run generate\`: change that, not this.`;
+  `// Generated from src/proto/${source} by \`npm run generate\`. Do not edit.`;
 
 function wireImport(body: string): string {
   const bytes = body.includes("EMPTY_BYTES") ? "EMPTY_BYTES, " : "";
@@ -96,7 +97,7 @@ ${[...properties].reverse().map(generateWrite).join("\n")}
 `;
 }
 
-/** The field as `FieldInfo` of wire.ts tells it. */
+/** Generates the `FieldInfo` literals (see src/proto/wire.ts) for a property's fields. */
 function describeFields({ name, fields, oneof }: Property): string[] {
   return fields.map((field) => {
     const resolved = field.resolvedType;

@@ -1,10 +1,11 @@
+/** Generates random protobuf messages and converts them for protobufjs. */
 import protobuf from "protobufjs";
 import type { MessageCodec } from "../../src/proto/wire.ts";
 import fc from "../support/fast-check.ts";
 import { readProtoFiles } from "./generate.ts";
 import { camelCase, messagesOf, packagesOf, parseSchema, propertiesOf } from "./schema.ts";
 
-/** Protobufjs' reflection of the same .proto files: the independent twin. */
+/** The same .proto files loaded by protobufjs, which serves as the reference implementation. */
 export const root: protobuf.Root = parseSchema(readProtoFiles());
 
 export interface Subject {
@@ -24,9 +25,9 @@ export async function subjects(): Promise<Subject[]> {
 
 type Plain = Record<string, unknown>;
 
-export const isName = (field: protobuf.Field): boolean => field.options?.["jstype"] === "JS_STRING";
+export const isId = (field: protobuf.Field): boolean => field.options?.["jstype"] === "JS_STRING";
 
-/** Random messages in our shape; `depth` bounds how far sub-messages go. */
+/** Generates random messages in our representation, nested at most `depth` levels. */
 export function arbitraryMessage(type: protobuf.Type, depth = 3): fc.Arbitrary<Plain> {
   const shape: Record<string, fc.Arbitrary<unknown>> = {};
   for (const { name, fields, oneof } of propertiesOf(type)) {
@@ -59,18 +60,18 @@ function arbitraryValue(field: protobuf.Field, depth: number): fc.Arbitrary<unkn
     case "bytes":
       return fc.oneof(fc.uint8Array({ maxLength: 20 }), fc.uint8Array({ minLength: 120, maxLength: 300 }));
     case "int64":
-      if (isName(field)) return fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
+      if (isId(field)) return fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
       return fc.oneof(fc.constant(0), fc.integer(), fc.maxSafeInteger());
     case "uint64":
-      if (isName(field)) return fc.oneof(fc.constant(0n), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }));
+      if (isId(field)) return fc.oneof(fc.constant(0n), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }));
       return fc.oneof(fc.constant(0), fc.maxSafeNat());
     default:
       throw new Error(`no values for ${field.type}`);
   }
 }
 
-/** Our shape -> what protobufjs' fromObject takes: original names, 64-bit numbers as decimal strings, oneofs spread. */
-export function toTwin(type: protobuf.Type, message: Plain): Plain {
+/** Converts a message for protobufjs' `fromObject`: original names, 64-bit numbers as strings, oneofs flattened. */
+export function toReference(type: protobuf.Type, message: Plain): Plain {
   const object: Plain = {};
   for (const { name, fields, oneof } of propertiesOf(type)) {
     const value = message[name];
@@ -79,13 +80,13 @@ export function toTwin(type: protobuf.Type, message: Plain): Plain {
     const field = member as protobuf.Field;
     const inner = oneof ? (value as Plain)["value"] : value;
     object[field.name] = field.repeated
-      ? (inner as unknown[]).map((item) => toTwinValue(field, item))
-      : toTwinValue(field, inner);
+      ? (inner as unknown[]).map((item) => toReferenceValue(field, item))
+      : toReferenceValue(field, inner);
   }
   return object;
 }
 
-function toTwinValue(field: protobuf.Field, value: unknown): unknown {
-  if (field.resolvedType instanceof protobuf.Type) return toTwin(field.resolvedType, value as Plain);
+function toReferenceValue(field: protobuf.Field, value: unknown): unknown {
+  if (field.resolvedType instanceof protobuf.Type) return toReference(field.resolvedType, value as Plain);
   return field.type.endsWith("64") ? String(value) : value;
 }

@@ -1,3 +1,4 @@
+/** Checks that the generated code is up to date and that the .proto files match etcd's API. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
@@ -23,9 +24,9 @@ const PACKAGES = [
   ...["v3lockpb", "v3electionpb", "grpc.health.v1"],
 ];
 const LEFT_OUT = new Set([
-  // proto2, and only etcd's own WAL holds it: ours has its own record.
+  // A proto2 message used only in etcd's WAL. Our WAL has its own metadata record.
   "etcdserverpb.Metadata",
-  // One member asks another about a lease: ours ask about many at once.
+  // etcd's peer request for a single lease. Our members use a batched request instead.
   "leasepb.LeaseInternalRequest",
   "leasepb.LeaseInternalResponse",
 ]);
@@ -59,7 +60,7 @@ test("every field is etcd's: number, type, label, oneof", { skip }, () => {
     assert.equal(field.repeated ? "repeated" : oneof || "singular", fact["label"], where);
   }
   for (const [name, count] of known)
-    assert.equal(root.lookupType(name).fieldsArray.length, count, `${name} has fields of its own`);
+    assert.equal(root.lookupType(name).fieldsArray.length, count, `${name} has extra fields`);
 });
 
 test("every enum value is etcd's", { skip }, () => {

@@ -1,14 +1,14 @@
-/** What the generator and the tests need to know of the .proto files. */
+/** Parses the .proto files and describes their types for the generator and the tests. */
 import protobuf from "protobufjs";
 import { assert } from "../../src/base/assert.ts";
 
 export interface ProtoFile {
-  /** Without ".proto": the generated file's name too. */
+  /** File name without ".proto", which is also the name of the generated file. */
   readonly name: string;
   readonly text: string;
 }
 
-/** What is known of one scalar type: its TypeScript type, its default, how a present value differs, its reader and writer. */
+/** How to generate code for a scalar type: its TypeScript type, default value, presence test, reader and writer. */
 export interface Scalar {
   readonly type: string;
   readonly zero: string;
@@ -20,19 +20,19 @@ export interface Scalar {
 
 const nonZero = (value: string): string => `${value} !== 0`;
 export const nonEmpty = (value: string): string => `${value}.length !== 0`;
-const nonZeroName = (value: string): string => `${value} !== 0n`;
+const nonZeroId = (value: string): string => `${value} !== 0n`;
 const SCALARS: Readonly<Record<string, Scalar>> = {
   bool: { type: "boolean", zero: "false", present: (value) => value, method: "bool", wire: 0 },
   uint32: { type: "number", zero: "0", present: nonZero, method: "uint32", wire: 0 },
   uint64: { type: "number", zero: "0", present: nonZero, method: "uint64", wire: 0 },
   int64: { type: "number", zero: "0", present: nonZero, method: "int64", wire: 0 },
-  uint64Name: { type: "bigint", zero: "0n", present: nonZeroName, method: "uint64Name", writer: "name", wire: 0 },
-  int64Name: { type: "bigint", zero: "0n", present: nonZeroName, method: "int64Name", writer: "name", wire: 0 },
+  uint64Id: { type: "bigint", zero: "0n", present: nonZeroId, method: "uint64Id", writer: "id", wire: 0 },
+  int64Id: { type: "bigint", zero: "0n", present: nonZeroId, method: "int64Id", writer: "id", wire: 0 },
   string: { type: "string", zero: '""', present: nonEmpty, method: "string", wire: 2 },
   bytes: { type: "Uint8Array", zero: "EMPTY_BYTES", present: nonEmpty, method: "bytes", wire: 2 },
 };
 
-/** The whole schema, names resolved. */
+/** Parses all files into one schema and resolves type references. */
 export function parseSchema(files: readonly ProtoFile[]): protobuf.Root {
   const root = new protobuf.Root();
   for (const file of files) {
@@ -70,7 +70,7 @@ export function camelCase(name: string): string {
     .join("");
 }
 
-/** Nested enums lose their parent's name, but for one called just "Type". */
+/** The TypeScript name of a type. Nested enums drop their parent's name, unless they are called just "Type". */
 export function typeName(item: protobuf.ReflectionObject): string {
   return item.name === "Type" && item.parent !== null ? item.parent.name + item.name : item.name;
 }
@@ -82,7 +82,7 @@ export function scalarOf(field: protobuf.Field): Scalar | null {
     assert(Object.values(resolved.values).includes(0), "a proto3 enum has a zero", { name: resolved.fullName });
     return { type: typeName(resolved), zero: "0", present: nonZero, method: "enumeration", wire: 0 };
   }
-  const scalar = SCALARS[field.options?.["jstype"] === "JS_STRING" ? `${field.type}Name` : field.type];
+  const scalar = SCALARS[field.options?.["jstype"] === "JS_STRING" ? `${field.type}Id` : field.type];
   assert(scalar !== undefined, "a field type the generator does not know", { field: field.fullName, type: field.type });
   return scalar;
 }
@@ -94,7 +94,7 @@ export interface Property {
   readonly oneof: boolean;
 }
 
-/** Ascending by field number. */
+/** Returns a message's properties in field-number order. */
 export function propertiesOf(message: protobuf.Type): readonly Property[] {
   const fields = [...message.fieldsArray].sort((a, b) => a.id - b.id);
   const properties: Property[] = [];

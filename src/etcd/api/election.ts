@@ -46,7 +46,7 @@ export function serveElection(server: GrpcServer, options: LineOptions): void {
       new Promise((resolve) => {
         if (stream.cancelled) return resolve();
         goOn = resolve;
-        stream.whenRoom(() => {
+        stream.whenWritable(() => {
           const response = make();
           if (response === null || stream.send(response)) resolve();
         });

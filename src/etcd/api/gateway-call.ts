@@ -106,7 +106,7 @@ class GatewayCall {
 
   #step(): boolean {
     try {
-      const hasSent = this.#call.takesRequests;
+      const hasSent = this.#call.acceptsRequests;
       if (hasSent) this.#sendMore();
       if (!this.#hasStatus) this.#respond();
       const hasWritten = this.#sink !== null && !this.#isFull && this.#write(this.#sink);

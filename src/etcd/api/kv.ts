@@ -75,7 +75,7 @@ function streamRange(
   };
   // The stream's own queue limit is not enough: a connection may have thousands of streams.
   const sendMore = (): void => {
-    if (chunks !== null) stream.guard(chunks.turn().then(() => stream.whenRoom(sendNext)));
+    if (chunks !== null) stream.guard(chunks.turn().then(() => stream.whenWritable(sendNext)));
   };
   const begin = async (request: RangeRequest): Promise<void> => {
     const found = (await callers.authorize(stream, null)) ?? (await requests.rangeStream(request, callers.of(stream)));

@@ -9,17 +9,17 @@ const SECOND_MS = 1_000;
 
 /** Logs requests that took longer than `overMs`, in etcd's words. */
 export class SlowRequests implements SlowCalls {
-  readonly overMs: number;
+  readonly thresholdMs: number;
   readonly #trace: Pick<Trace, "warn">;
   readonly #clock: Clock;
 
   constructor(trace: Trace, clock: Clock, overMs: number) {
     this.#trace = rateLimited(trace, clock, LINES_MAX, SECOND_MS);
     this.#clock = clock;
-    this.overMs = overMs;
+    this.thresholdMs = overMs;
   }
 
-  told({ path, remote, tookMs, requestBytes }: SlowCall): void {
+  report({ path, remote, tookMs, requestBytes }: SlowCall): void {
     this.#trace.warn("request stats", {
       "start time": new Date(this.#clock.wallMs() - tookMs).toISOString(),
       "time spent": `${tookMs.toFixed(3)}ms`,

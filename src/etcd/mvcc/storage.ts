@@ -92,7 +92,7 @@ export function readWithoutValue({ key, value }: StoredBytes): StoredKeyValue {
     if (tag === TAGS.key) name = reader.bytes();
     else if (tag === TAGS.createRevision) createRevision = reader.int64();
     else if (tag === TAGS.version) version = reader.int64();
-    else if (tag === TAGS.lease) lease = reader.int64Name();
+    else if (tag === TAGS.lease) lease = reader.int64Id();
     else reader.skip(tag);
   }
   assert((version === 0) === isTombstoneKey(key), "a tombstone is marked in its key");

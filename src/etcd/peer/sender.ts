@@ -276,7 +276,7 @@ class Link {
   #schedulePing(): void {
     const { clock, heartbeatMs, electionMs } = this.#options;
     this.#timer = clock.after(heartbeatMs, () => {
-      this.#silentIntervals = this.#connection.takeHeard() ? 1 : this.#silentIntervals + 1;
+      this.#silentIntervals = this.#connection.takeReceived() ? 1 : this.#silentIntervals + 1;
       if (this.#silentIntervals * heartbeatMs > electionMs) this.#break("ping unanswered");
       else this.#schedulePing();
     });

@@ -143,7 +143,7 @@ export class SnapshotSender {
       const bytes = this.#sentBytes - this.#stream.queuedBytes;
       const isMoving = bytes > this.#seenBytes;
       this.#seenBytes = Math.max(this.#seenBytes, bytes);
-      this.#silentIntervals = this.#connection.takeHeard() || isMoving ? 0 : this.#silentIntervals + 1;
+      this.#silentIntervals = this.#connection.takeReceived() || isMoving ? 0 : this.#silentIntervals + 1;
       this.#stalledIntervals = isMoving ? 0 : this.#stalledIntervals + 1;
       if (this.#silentIntervals * heartbeatMs > SILENT_MAX_ELECTIONS * electionMs)
         this.#end("the peer gives no sign of life");

@@ -87,7 +87,12 @@ export class PeerTransport implements ClusterTransport<Message> {
   makeServer(): GrpcServer {
     const { trace, clock, heartbeatMs } = this.#options;
     const receiptEveryMs = CONGESTED_HEARTBEATS * heartbeatMs;
-    const server = new GrpcServer({ trace, clock, maxRequestBytes: FRAME_MAX_BYTES, receiptEveryMs });
+    const server = new GrpcServer({
+      trace,
+      clock,
+      maxRequestBytes: FRAME_MAX_BYTES,
+      pingWhileReceivingMs: receiptEveryMs,
+    });
     server.streaming(bounded(Peer.Messages, Frame), (stream) => this.#accept(stream));
     server.unary(bounded(Peer.Overtake, Frame), (frame) => this.#receivePriority(frame));
     server.streaming(bounded(Peer.Snapshot, SnapshotPart), (stream) => this.#receiver.accept(stream));

@@ -66,7 +66,7 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
     isLearner: () => member.isLearner,
     hasLeader: () => member.leader !== NO_MEMBER,
     electionMs: config.electionMs,
-    ...(config.pingMinMs !== null && { pingMinMs: config.pingMinMs }),
+    ...(config.pingMinMs !== null && { minPingIntervalMs: config.pingMinMs }),
     ...(durations.callEnded && { callEnded: durations.callEnded }),
     slowCalls: new SlowRequests(trace, nodeClock, config.slowRequestMs),
   });

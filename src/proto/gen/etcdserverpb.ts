@@ -1,4 +1,4 @@
-// Generated from src/proto/etcdserverpb.proto by `npm run generate`: change that, not this.
+// Generated from src/proto/etcdserverpb.proto by `npm run generate`. Do not edit.
 import { EMPTY_BYTES, type Reader } from "../reader.ts";
 import { type MessageCodec, messageCodec } from "../wire.ts";
 import type { Writer } from "../writer.ts";
@@ -116,10 +116,10 @@ export function readResponseHeader(r: Reader): ResponseHeader {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        clusterId = r.uint64Name();
+        clusterId = r.uint64Id();
         break;
       case 16:
-        memberId = r.uint64Name();
+        memberId = r.uint64Id();
         break;
       case 24:
         revision = r.int64();
@@ -142,10 +142,10 @@ export function writeResponseHeader(w: Writer, m: ResponseHeader): void {
     w.int64(24, m.revision);
   }
   if (m.memberId !== 0n) {
-    w.name(16, m.memberId);
+    w.id(16, m.memberId);
   }
   if (m.clusterId !== 0n) {
-    w.name(8, m.clusterId);
+    w.id(8, m.clusterId);
   }
 }
 
@@ -454,7 +454,7 @@ export function readPutRequest(r: Reader): PutRequest {
         value = r.bytes();
         break;
       case 24:
-        lease = r.int64Name();
+        lease = r.int64Id();
         break;
       case 32:
         prevKv = r.bool();
@@ -483,7 +483,7 @@ export function writePutRequest(w: Writer, m: PutRequest): void {
     w.bool(32, m.prevKv);
   }
   if (m.lease !== 0n) {
-    w.name(24, m.lease);
+    w.id(24, m.lease);
   }
   if (m.value.length !== 0) {
     w.bytes(18, m.value);
@@ -943,7 +943,7 @@ export function readCompare(r: Reader): Compare {
         targetUnion = { kind: "value", value: r.bytes() };
         break;
       case 64:
-        targetUnion = { kind: "lease", value: r.int64Name() };
+        targetUnion = { kind: "lease", value: r.int64Id() };
         break;
       case 514:
         rangeEnd = r.bytes();
@@ -974,7 +974,7 @@ export function writeCompare(w: Writer, m: Compare): void {
         w.bytes(58, m.targetUnion.value);
         break;
       case "lease":
-        w.name(64, m.targetUnion.value);
+        w.id(64, m.targetUnion.value);
         break;
     }
   }
@@ -1668,7 +1668,7 @@ export function readWatchCreateRequest(r: Reader): WatchCreateRequest {
         prevKv = r.bool();
         break;
       case 56:
-        watchId = r.int64Name();
+        watchId = r.int64Id();
         break;
       case 64:
         fragment = r.bool();
@@ -1685,7 +1685,7 @@ export function writeWatchCreateRequest(w: Writer, m: WatchCreateRequest): void 
     w.bool(64, m.fragment);
   }
   if (m.watchId !== 0n) {
-    w.name(56, m.watchId);
+    w.id(56, m.watchId);
   }
   if (m.prevKv) {
     w.bool(48, m.prevKv);
@@ -1732,7 +1732,7 @@ export function readWatchCancelRequest(r: Reader): WatchCancelRequest {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        watchId = r.int64Name();
+        watchId = r.int64Id();
         break;
       default:
         r.skip(tag);
@@ -1743,7 +1743,7 @@ export function readWatchCancelRequest(r: Reader): WatchCancelRequest {
 
 export function writeWatchCancelRequest(w: Writer, m: WatchCancelRequest): void {
   if (m.watchId !== 0n) {
-    w.name(8, m.watchId);
+    w.id(8, m.watchId);
   }
 }
 
@@ -1826,7 +1826,7 @@ export function readWatchResponse(r: Reader): WatchResponse {
         break;
       }
       case 16:
-        watchId = r.int64Name();
+        watchId = r.int64Id();
         break;
       case 24:
         created = r.bool();
@@ -1878,7 +1878,7 @@ export function writeWatchResponse(w: Writer, m: WatchResponse): void {
     w.bool(24, m.created);
   }
   if (m.watchId !== 0n) {
-    w.name(16, m.watchId);
+    w.id(16, m.watchId);
   }
   if (m.header !== null) {
     const before = w.length;
@@ -1916,7 +1916,7 @@ export function readLeaseGrantRequest(r: Reader): LeaseGrantRequest {
         ttl = r.int64();
         break;
       case 16:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       default:
         r.skip(tag);
@@ -1927,7 +1927,7 @@ export function readLeaseGrantRequest(r: Reader): LeaseGrantRequest {
 
 export function writeLeaseGrantRequest(w: Writer, m: LeaseGrantRequest): void {
   if (m.id !== 0n) {
-    w.name(16, m.id);
+    w.id(16, m.id);
   }
   if (m.ttl !== 0) {
     w.int64(8, m.ttl);
@@ -1972,7 +1972,7 @@ export function readLeaseGrantResponse(r: Reader): LeaseGrantResponse {
         break;
       }
       case 16:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       case 24:
         ttl = r.int64();
@@ -1995,7 +1995,7 @@ export function writeLeaseGrantResponse(w: Writer, m: LeaseGrantResponse): void 
     w.int64(24, m.ttl);
   }
   if (m.id !== 0n) {
-    w.name(16, m.id);
+    w.id(16, m.id);
   }
   if (m.header !== null) {
     const before = w.length;
@@ -2025,7 +2025,7 @@ export function readLeaseRevokeRequest(r: Reader): LeaseRevokeRequest {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       default:
         r.skip(tag);
@@ -2036,7 +2036,7 @@ export function readLeaseRevokeRequest(r: Reader): LeaseRevokeRequest {
 
 export function writeLeaseRevokeRequest(w: Writer, m: LeaseRevokeRequest): void {
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -2107,7 +2107,7 @@ export function readLeaseCheckpoint(r: Reader): LeaseCheckpoint {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       case 16:
         remainingTtl = r.int64();
@@ -2124,7 +2124,7 @@ export function writeLeaseCheckpoint(w: Writer, m: LeaseCheckpoint): void {
     w.int64(16, m.remainingTtl);
   }
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -2233,7 +2233,7 @@ export function readLeaseKeepAliveRequest(r: Reader): LeaseKeepAliveRequest {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       default:
         r.skip(tag);
@@ -2244,7 +2244,7 @@ export function readLeaseKeepAliveRequest(r: Reader): LeaseKeepAliveRequest {
 
 export function writeLeaseKeepAliveRequest(w: Writer, m: LeaseKeepAliveRequest): void {
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -2283,7 +2283,7 @@ export function readLeaseKeepAliveResponse(r: Reader): LeaseKeepAliveResponse {
         break;
       }
       case 16:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       case 24:
         ttl = r.int64();
@@ -2300,7 +2300,7 @@ export function writeLeaseKeepAliveResponse(w: Writer, m: LeaseKeepAliveResponse
     w.int64(24, m.ttl);
   }
   if (m.id !== 0n) {
-    w.name(16, m.id);
+    w.id(16, m.id);
   }
   if (m.header !== null) {
     const before = w.length;
@@ -2335,7 +2335,7 @@ export function readLeaseTimeToLiveRequest(r: Reader): LeaseTimeToLiveRequest {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       case 16:
         keys = r.bool();
@@ -2352,7 +2352,7 @@ export function writeLeaseTimeToLiveRequest(w: Writer, m: LeaseTimeToLiveRequest
     w.bool(16, m.keys);
   }
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -2403,7 +2403,7 @@ export function readLeaseTimeToLiveResponse(r: Reader): LeaseTimeToLiveResponse 
         break;
       }
       case 16:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       case 24:
         ttl = r.int64();
@@ -2432,7 +2432,7 @@ export function writeLeaseTimeToLiveResponse(w: Writer, m: LeaseTimeToLiveRespon
     w.int64(24, m.ttl);
   }
   if (m.id !== 0n) {
-    w.name(16, m.id);
+    w.id(16, m.id);
   }
   if (m.header !== null) {
     const before = w.length;
@@ -2482,7 +2482,7 @@ export function readLeaseStatus(r: Reader): LeaseStatus {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       default:
         r.skip(tag);
@@ -2493,7 +2493,7 @@ export function readLeaseStatus(r: Reader): LeaseStatus {
 
 export function writeLeaseStatus(w: Writer, m: LeaseStatus): void {
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -2590,7 +2590,7 @@ export function readMember(r: Reader): Member {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.uint64Name();
+        id = r.uint64Id();
         break;
       case 18:
         name = r.string();
@@ -2625,7 +2625,7 @@ export function writeMember(w: Writer, m: Member): void {
     w.string(18, m.name);
   }
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -2768,7 +2768,7 @@ export function readMemberRemoveRequest(r: Reader): MemberRemoveRequest {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.uint64Name();
+        id = r.uint64Id();
         break;
       default:
         r.skip(tag);
@@ -2779,7 +2779,7 @@ export function readMemberRemoveRequest(r: Reader): MemberRemoveRequest {
 
 export function writeMemberRemoveRequest(w: Writer, m: MemberRemoveRequest): void {
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -2866,7 +2866,7 @@ export function readMemberUpdateRequest(r: Reader): MemberUpdateRequest {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.uint64Name();
+        id = r.uint64Id();
         break;
       case 18:
         peerUrls.push(r.string());
@@ -2883,7 +2883,7 @@ export function writeMemberUpdateRequest(w: Writer, m: MemberUpdateRequest): voi
     w.string(18, m.peerUrls[i] as string);
   }
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -3058,7 +3058,7 @@ export function readMemberPromoteRequest(r: Reader): MemberPromoteRequest {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.uint64Name();
+        id = r.uint64Id();
         break;
       default:
         r.skip(tag);
@@ -3069,7 +3069,7 @@ export function readMemberPromoteRequest(r: Reader): MemberPromoteRequest {
 
 export function writeMemberPromoteRequest(w: Writer, m: MemberPromoteRequest): void {
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -3212,7 +3212,7 @@ export function readMoveLeaderRequest(r: Reader): MoveLeaderRequest {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        targetId = r.uint64Name();
+        targetId = r.uint64Id();
         break;
       default:
         r.skip(tag);
@@ -3223,7 +3223,7 @@ export function readMoveLeaderRequest(r: Reader): MoveLeaderRequest {
 
 export function writeMoveLeaderRequest(w: Writer, m: MoveLeaderRequest): void {
   if (m.targetId !== 0n) {
-    w.name(8, m.targetId);
+    w.id(8, m.targetId);
   }
 }
 
@@ -3300,7 +3300,7 @@ export function readAlarmRequest(r: Reader): AlarmRequest {
         action = r.enumeration();
         break;
       case 16:
-        memberId = r.uint64Name();
+        memberId = r.uint64Id();
         break;
       case 24:
         alarm = r.enumeration();
@@ -3317,7 +3317,7 @@ export function writeAlarmRequest(w: Writer, m: AlarmRequest): void {
     w.enumeration(24, m.alarm);
   }
   if (m.memberId !== 0n) {
-    w.name(16, m.memberId);
+    w.id(16, m.memberId);
   }
   if (m.action !== 0) {
     w.enumeration(8, m.action);
@@ -3350,7 +3350,7 @@ export function readAlarmMember(r: Reader): AlarmMember {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        memberId = r.uint64Name();
+        memberId = r.uint64Id();
         break;
       case 16:
         alarm = r.enumeration();
@@ -3367,7 +3367,7 @@ export function writeAlarmMember(w: Writer, m: AlarmMember): void {
     w.enumeration(16, m.alarm);
   }
   if (m.memberId !== 0n) {
-    w.name(8, m.memberId);
+    w.id(8, m.memberId);
   }
 }
 
@@ -3670,7 +3670,7 @@ export function readStatusResponse(r: Reader): StatusResponse {
         dbSize = r.int64();
         break;
       case 32:
-        leader = r.uint64Name();
+        leader = r.uint64Id();
         break;
       case 40:
         raftIndex = r.uint64();
@@ -3754,7 +3754,7 @@ export function writeStatusResponse(w: Writer, m: StatusResponse): void {
     w.uint64(40, m.raftIndex);
   }
   if (m.leader !== 0n) {
-    w.name(32, m.leader);
+    w.id(32, m.leader);
   }
   if (m.dbSize !== 0) {
     w.int64(24, m.dbSize);
@@ -5337,7 +5337,7 @@ export function readRequestHeader(r: Reader): RequestHeader {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.uint64Name();
+        id = r.uint64Id();
         break;
       case 18:
         username = r.string();
@@ -5360,7 +5360,7 @@ export function writeRequestHeader(w: Writer, m: RequestHeader): void {
     w.string(18, m.username);
   }
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -5567,7 +5567,7 @@ export function readInternalRaftRequest(r: Reader): InternalRaftRequest {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.uint64Name();
+        id = r.uint64Id();
         break;
       case 26: {
         const outer = r.enter();
@@ -5952,7 +5952,7 @@ export function writeInternalRaftRequest(w: Writer, m: InternalRaftRequest): voi
     w.prefix(26, before);
   }
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 

@@ -1,4 +1,4 @@
-// Generated from src/proto/leasepb.proto by `npm run generate`: change that, not this.
+// Generated from src/proto/leasepb.proto by `npm run generate`. Do not edit.
 import { type Reader } from "../reader.ts";
 import { type MessageCodec, messageCodec } from "../wire.ts";
 import type { Writer } from "../writer.ts";
@@ -33,7 +33,7 @@ export function readLease(r: Reader): Lease {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       case 16:
         ttl = r.int64();
@@ -56,7 +56,7 @@ export function writeLease(w: Writer, m: Lease): void {
     w.int64(16, m.ttl);
   }
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -122,7 +122,7 @@ export function readQuestion(r: Reader): Question {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.int64Name();
+        id = r.int64Id();
         break;
       case 16:
         renew = r.bool();
@@ -145,7 +145,7 @@ export function writeQuestion(w: Writer, m: Question): void {
     w.bool(16, m.renew);
   }
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 

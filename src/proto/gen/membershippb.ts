@@ -1,4 +1,4 @@
-// Generated from src/proto/membershippb.proto by `npm run generate`: change that, not this.
+// Generated from src/proto/membershippb.proto by `npm run generate`. Do not edit.
 import { type Reader } from "../reader.ts";
 import { type MessageCodec, messageCodec } from "../wire.ts";
 import type { Writer } from "../writer.ts";
@@ -124,7 +124,7 @@ export function readMember(r: Reader): Member {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        id = r.uint64Name();
+        id = r.uint64Id();
         break;
       case 18: {
         const outer = r.enter();
@@ -157,7 +157,7 @@ export function writeMember(w: Writer, m: Member): void {
     w.prefix(18, before);
   }
   if (m.id !== 0n) {
-    w.name(8, m.id);
+    w.id(8, m.id);
   }
 }
 
@@ -225,7 +225,7 @@ export function readClusterMemberAttrSetRequest(r: Reader): ClusterMemberAttrSet
     const tag = r.tag();
     switch (tag) {
       case 8:
-        memberId = r.uint64Name();
+        memberId = r.uint64Id();
         break;
       case 18: {
         const outer = r.enter();
@@ -247,7 +247,7 @@ export function writeClusterMemberAttrSetRequest(w: Writer, m: ClusterMemberAttr
     w.prefix(18, before);
   }
   if (m.memberId !== 0n) {
-    w.name(8, m.memberId);
+    w.id(8, m.memberId);
   }
 }
 

@@ -1,4 +1,4 @@
-// Generated from src/proto/mvccpb.proto by `npm run generate`: change that, not this.
+// Generated from src/proto/mvccpb.proto by `npm run generate`. Do not edit.
 import { EMPTY_BYTES, type Reader } from "../reader.ts";
 import { type MessageCodec, messageCodec } from "../wire.ts";
 import type { Writer } from "../writer.ts";
@@ -60,7 +60,7 @@ export function readKeyValue(r: Reader): KeyValue {
         value = r.bytes();
         break;
       case 48:
-        lease = r.int64Name();
+        lease = r.int64Id();
         break;
       default:
         r.skip(tag);
@@ -71,7 +71,7 @@ export function readKeyValue(r: Reader): KeyValue {
 
 export function writeKeyValue(w: Writer, m: KeyValue): void {
   if (m.lease !== 0n) {
-    w.name(48, m.lease);
+    w.id(48, m.lease);
   }
   if (m.value.length !== 0) {
     w.bytes(42, m.value);

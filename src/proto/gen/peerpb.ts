@@ -1,4 +1,4 @@
-// Generated from src/proto/peerpb.proto by `npm run generate`: change that, not this.
+// Generated from src/proto/peerpb.proto by `npm run generate`. Do not edit.
 import { EMPTY_BYTES, type Reader } from "../reader.ts";
 import { type MessageCodec, messageCodec } from "../wire.ts";
 import type { Writer } from "../writer.ts";
@@ -136,13 +136,13 @@ export function readHello(r: Reader): Hello {
         protocolVersion = r.uint32();
         break;
       case 16:
-        clusterId = r.uint64Name();
+        clusterId = r.uint64Id();
         break;
       case 24:
-        from = r.uint64Name();
+        from = r.uint64Id();
         break;
       case 32:
-        to = r.uint64Name();
+        to = r.uint64Id();
         break;
       case 42:
         peerUrls.push(r.string());
@@ -171,13 +171,13 @@ export function writeHello(w: Writer, m: Hello): void {
     w.string(42, m.peerUrls[i] as string);
   }
   if (m.to !== 0n) {
-    w.name(32, m.to);
+    w.id(32, m.to);
   }
   if (m.from !== 0n) {
-    w.name(24, m.from);
+    w.id(24, m.from);
   }
   if (m.clusterId !== 0n) {
-    w.name(16, m.clusterId);
+    w.id(16, m.clusterId);
   }
   if (m.protocolVersion !== 0) {
     w.uint32(8, m.protocolVersion);
@@ -546,7 +546,7 @@ export function readClusterDescription(r: Reader): ClusterDescription {
     const tag = r.tag();
     switch (tag) {
       case 8:
-        clusterId = r.uint64Name();
+        clusterId = r.uint64Id();
         break;
       case 18: {
         const outer = r.enter();
@@ -574,7 +574,7 @@ export function writeClusterDescription(w: Writer, m: ClusterDescription): void 
     w.prefix(18, before);
   }
   if (m.clusterId !== 0n) {
-    w.name(8, m.clusterId);
+    w.id(8, m.clusterId);
   }
 }
 
@@ -1483,7 +1483,7 @@ export function readProposeChange(r: Reader): ProposeChange {
         kind = r.enumeration();
         break;
       case 24:
-        member = r.uint64Name();
+        member = r.uint64Id();
         break;
       case 34:
         context = r.bytes();
@@ -1500,7 +1500,7 @@ export function writeProposeChange(w: Writer, m: ProposeChange): void {
     w.bytes(34, m.context);
   }
   if (m.member !== 0n) {
-    w.name(24, m.member);
+    w.id(24, m.member);
   }
   if (m.kind !== 0) {
     w.enumeration(16, m.kind);

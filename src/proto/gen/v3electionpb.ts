@@ -1,4 +1,4 @@
-// Generated from src/proto/v3electionpb.proto by `npm run generate`: change that, not this.
+// Generated from src/proto/v3electionpb.proto by `npm run generate`. Do not edit.
 import { EMPTY_BYTES, type Reader } from "../reader.ts";
 import { type MessageCodec, messageCodec } from "../wire.ts";
 import type { Writer } from "../writer.ts";
@@ -36,7 +36,7 @@ export function readCampaignRequest(r: Reader): CampaignRequest {
         name = r.bytes();
         break;
       case 16:
-        lease = r.int64Name();
+        lease = r.int64Id();
         break;
       case 26:
         value = r.bytes();
@@ -53,7 +53,7 @@ export function writeCampaignRequest(w: Writer, m: CampaignRequest): void {
     w.bytes(26, m.value);
   }
   if (m.lease !== 0n) {
-    w.name(16, m.lease);
+    w.id(16, m.lease);
   }
   if (m.name.length !== 0) {
     w.bytes(10, m.name);
@@ -158,7 +158,7 @@ export function readLeaderKey(r: Reader): LeaderKey {
         rev = r.int64();
         break;
       case 32:
-        lease = r.int64Name();
+        lease = r.int64Id();
         break;
       default:
         r.skip(tag);
@@ -169,7 +169,7 @@ export function readLeaderKey(r: Reader): LeaderKey {
 
 export function writeLeaderKey(w: Writer, m: LeaderKey): void {
   if (m.lease !== 0n) {
-    w.name(32, m.lease);
+    w.id(32, m.lease);
   }
   if (m.rev !== 0) {
     w.int64(24, m.rev);

@@ -1,4 +1,4 @@
-// Generated from src/proto/v3lockpb.proto by `npm run generate`: change that, not this.
+// Generated from src/proto/v3lockpb.proto by `npm run generate`. Do not edit.
 import { EMPTY_BYTES, type Reader } from "../reader.ts";
 import { type MessageCodec, messageCodec } from "../wire.ts";
 import type { Writer } from "../writer.ts";
@@ -32,7 +32,7 @@ export function readLockRequest(r: Reader): LockRequest {
         name = r.bytes();
         break;
       case 16:
-        lease = r.int64Name();
+        lease = r.int64Id();
         break;
       default:
         r.skip(tag);
@@ -43,7 +43,7 @@ export function readLockRequest(r: Reader): LockRequest {
 
 export function writeLockRequest(w: Writer, m: LockRequest): void {
   if (m.lease !== 0n) {
-    w.name(16, m.lease);
+    w.id(16, m.lease);
   }
   if (m.name.length !== 0) {
     w.bytes(10, m.name);

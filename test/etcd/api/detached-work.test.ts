@@ -38,7 +38,7 @@ async function failsAlone<Request, Response>(
     connection.stream(method, {}, { message() {}, closed }).send(method.request.decode(new Uint8Array(0))),
   );
   assert.deepEqual([error?.code, error?.message], [StatusCode.INTERNAL, "internal error"]);
-  assert.match(errors.join("\n"), /^a handler failed: .*a bug[^\n]*$/);
+  assert.match(errors.join("\n"), /^gRPC handler failed: .*a bug[^\n]*$/);
 }
 
 test("LeaseKeepAlive", (context) =>

@@ -9,12 +9,12 @@ test("after a standstill a few slow requests are logged, and how many there were
   const clock = new ManualClock();
   const slow = new SlowRequests({ ...SILENT, warn: (_, fields) => logged.push(fields) }, clock, 300);
   const call = { path: "/etcdserverpb.KV/Put", remote: "127.0.0.1:1", tookMs: 2500, requestBytes: 9 };
-  for (let n = 0; n < 1_000; n++) slow.told(call);
+  for (let n = 0; n < 1_000; n++) slow.report(call);
   assert.equal(logged.length, 10);
   assert.equal(logged[9]?.["left out before"], undefined);
   clock.advance(1_000);
-  slow.told(call);
-  slow.told(call);
+  slow.report(call);
+  slow.report(call);
   assert.deepEqual([logged[10]?.["left out before"], logged[11]?.["left out before"]], [990, undefined]);
   assert.equal(logged[10]?.["time spent"], "2500.000ms");
 });

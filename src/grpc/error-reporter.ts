@@ -1,8 +1,8 @@
-/** What a server does with an unexpected exception: it is logged, and costs one call or one connection. */
+/** Logs a server's unexpected exceptions, so that each one fails only a single call or connection. */
 import { AssertionError } from "../base/assert.ts";
 import type { Trace } from "../env/trace.ts";
 
-export class Bugs {
+export class ErrorReporter {
   readonly #trace: Trace;
   readonly #survivesAssertions: boolean;
 
@@ -11,7 +11,7 @@ export class Bugs {
     this.#survivesAssertions = survivesAssertions;
   }
 
-  /** Logs `error` with its stack. Throws it again if it is a failed assertion that this server must not survive. */
+  /** Logs `error` with its stack. Rethrows a failed assertion unless the server is configured to survive those. */
   report(message: string, error: unknown, fields: Readonly<Record<string, string>>): void {
     if (error instanceof AssertionError && !this.#survivesAssertions) throw error;
     const stack = error instanceof Error ? (error.stack ?? "") : "";
