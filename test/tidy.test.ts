@@ -55,6 +55,7 @@ const ROOMS = [
   "src/harness/checks",
   "src/harness/metrics",
   "src/harness/report",
+  "src/harness/registry.ts",
   "src/harness/run",
   "src/harness/series",
   "src/sim",
@@ -215,7 +216,13 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   "src/harness/model": [],
   "src/harness/stats": ["src/base", "src/harness/metrics"],
   "src/harness/host": ["src/base", "src/env/node", "src/harness/model"],
-  "src/harness/plan": ["src/base", "src/harness/model", "src/harness/metrics", "src/mutants/names.ts"],
+  "src/harness/plan": [
+    "src/harness/host",
+    "src/base",
+    "src/harness/model",
+    "src/harness/metrics",
+    "src/mutants/names.ts",
+  ],
   "src/harness/cluster": [
     "src/harness/host",
     "src/base",
@@ -266,7 +273,9 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/harness/metrics",
   ],
   // The stages of a run: everything that a plan can ask for meets here.
+  "src/harness/registry.ts": ["src/harness/cluster", "src/harness/faults", "src/harness/load", "src/harness/checks"],
   "src/harness/run": [
+    "src/harness/registry.ts",
     "src/harness/host",
     "src/toxiproxy",
     "src/base",
@@ -285,6 +294,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   ],
   // Whatever runs a plan more than once.
   "src/harness/series": [
+    "src/harness/registry.ts",
     "src/harness/host",
     "src/harness/stats",
     "src/base",

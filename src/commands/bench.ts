@@ -3,8 +3,9 @@ import { join, relative } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { headlineOf } from "../harness/model/outcome.ts";
 import { MEMBERS_MAX } from "../harness/model/plan.ts";
-import { parsePlan, planText } from "../harness/plan/plan.ts";
+import { parsePlan } from "../harness/plan/plan.ts";
 import { parseTarget } from "../harness/plan/target.ts";
+import { BUILT_IN } from "../harness/registry.ts";
 import { plain, table } from "../harness/report/markdown.ts";
 import { checkReportsDir, makeRunFolder } from "../harness/run/folder.ts";
 import { type RunResult, runPlan } from "../harness/run/run.ts";
@@ -20,8 +21,6 @@ import { Interrupt } from "./shared/interrupt.ts";
 import { drawSeed, parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
-import { faultlineVersion } from "./shared/package.ts";
-import { PLAN_KINDS } from "./shared/plan-file.ts";
 import { commandText } from "./shared/program-text.ts";
 import { Progress } from "./shared/progress.ts";
 import { formatTable, paint } from "./shared/table.ts";
@@ -121,12 +120,11 @@ function runOne(
   progress: Pick<Progress, "say" | "show" | "end">,
   interruption: Interrupt,
 ): Promise<RunResult> {
-  const plan = parsePlan(JSON.stringify(words), "read-modes", drawSeed, PLAN_KINDS);
+  const plan = parsePlan(JSON.stringify(words), "read-modes", drawSeed, BUILT_IN);
   return runPlan({
     plan,
-    planText: planText(plan, PLAN_KINDS),
+    registry: BUILT_IN,
     command: (folder) => commandText(["run", folder]),
-    version: faultlineVersion(),
     reportsDir,
     keep: false,
     environment: process.env,

@@ -4,7 +4,8 @@ import { STANDARD_INPUT } from "../env/node/text-files.ts";
 import { HistoryError } from "../harness/history/reader.ts";
 import { RUN_FILES } from "../harness/history/run-files.ts";
 import type { Verdict } from "../harness/model/verdict.ts";
-import { isRunFolder, judgeHistory, judgeRun } from "../harness/run/evaluate.ts";
+import { BUILT_IN } from "../harness/registry.ts";
+import { checkHistory, checkRunFolder, isRunFolder } from "../harness/run/evaluate.ts";
 import { verdictLines } from "./run/summary.ts";
 import { CommandError } from "./shared/exit.ts";
 import { print } from "./shared/print.ts";
@@ -26,10 +27,10 @@ export function addCheck(program: Command, exit: (code: number) => void): void {
 
 async function judged(path: string): Promise<Verdict> {
   try {
-    if (isRunFolder(path)) return await judgeRun(path);
+    if (isRunFolder(path)) return await checkRunFolder(path, BUILT_IN);
     if (path !== STANDARD_INPUT && statSync(path).isDirectory())
       throw new HistoryError(`${path} has no ${RUN_FILES.history}: name the folder of one run whose load began`);
-    return await judgeHistory(path);
+    return await checkHistory(path, BUILT_IN);
   } catch (error) {
     if (error instanceof HistoryError) throw new CommandError(error.message);
     const { code, message } = error as NodeJS.ErrnoException;

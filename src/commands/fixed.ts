@@ -5,6 +5,7 @@ import { RUN_FILES, readVerdict } from "../harness/history/run-files.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import type { Target } from "../harness/model/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { failuresOf } from "../harness/series/trials/failure.ts";
 import { askWhetherFixed, type FixedAnswer } from "../harness/series/trials/fixed.ts";
 import type { Trial } from "../harness/series/trials/trial.ts";
@@ -12,7 +13,6 @@ import type { Rate } from "../harness/stats/binomial.ts";
 import { CommandError } from "./shared/exit.ts";
 import { Interrupt, stoppedBy } from "./shared/interrupt.ts";
 import { checkLaunched } from "./shared/option-values.ts";
-import { loadPlan } from "./shared/plan-file.ts";
 import { print } from "./shared/print.ts";
 import { Progress } from "./shared/progress.ts";
 import { TrialRuns } from "./shared/trial-runs.ts";
@@ -46,7 +46,7 @@ export function addFixed(program: Command, exit: (code: number) => void): void {
 
 async function fixed(argument: string, options: FixedCommandOptions): Promise<number> {
   const [old, next] = [parseTarget(options.old) as Target, parseTarget(options.new) as Target];
-  const plan = await loadPlan(argument, { target: old, seed: null });
+  const { plan } = await loadPlanFile(argument, { target: old, seed: null });
   const verdict = existsSync(join(argument, RUN_FILES.verdict)) ? readVerdict(argument) : null;
   const progress = new Progress();
   const interrupt = new Interrupt((signal) => progress.say(`${signal}: this run is the last`));

@@ -11,6 +11,7 @@ import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import type { LaunchedTarget } from "../harness/model/plan.ts";
 import { parsePlan } from "../harness/plan/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { BUILT_IN } from "../harness/registry.ts";
 import { RunError } from "../harness/run/error.ts";
 import { isEnvironmental } from "../harness/run/runtime.ts";
 import { type Catch, hunt, type Kind } from "../harness/series/hunt/hunt.ts";
@@ -22,7 +23,6 @@ import { Interrupt } from "./shared/interrupt.ts";
 import { checkLaunched, drawSeed, parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
-import { PLAN_KINDS } from "./shared/plan-file.ts";
 import { Progress } from "./shared/progress.ts";
 import { TrialRuns } from "./shared/trial-runs.ts";
 import { shrinkWith, shrunkText } from "./shrink.ts";
@@ -123,7 +123,7 @@ async function avoidedOn(target: LaunchedTarget, progress: Progress, interrupt: 
 function runDrawn(number: number, target: LaunchedTarget, avoided: Avoided, runs: TrialRuns): Promise<Catch> {
   const name = `${PLAN_NAME}${number}`;
   const text = stringify(drawPlan(new Prng(number), name, avoided));
-  return runs.run({ ...parsePlan(text, name, () => number, PLAN_KINDS), target });
+  return runs.run({ ...parsePlan(text, name, () => number, BUILT_IN), target });
 }
 
 async function shrinkFound(

@@ -4,9 +4,9 @@ import type { Command } from "commander";
 import { stringify } from "yaml";
 import { RUN_FILES, readPlan } from "../harness/history/run-files.ts";
 import { planText } from "../harness/plan/plan.ts";
+import { BUILT_IN } from "../harness/registry.ts";
 import { readEvidence } from "../harness/report/evidence.ts";
 import { CommandError } from "./shared/exit.ts";
-import { PLAN_KINDS } from "./shared/plan-file.ts";
 import { print } from "./shared/print.ts";
 
 /** `faultline pack <run>`: a plan file that says what it did, small enough for an issue or a mail. */
@@ -34,6 +34,6 @@ export function addPack(program: Command): void {
 async function packed(folder: string): Promise<string> {
   const evidence = await readEvidence(folder);
   const comment = `${evidence.headline}\n\`faultline run FILE\` runs this plan again; what it did is below.`;
-  const plan = planText(readPlan(folder), PLAN_KINDS, { comment, seeded: true });
+  const plan = planText(readPlan(folder), BUILT_IN, { comment, seeded: true });
   return `${plan}\n${stringify({ "x-evidence": evidence }, { lineWidth: 0 })}`;
 }

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
+import { planLines, shippedPlans } from "../harness/plan/shipped.ts";
 import { print } from "./shared/print.ts";
-import { planLines, shippedPlans } from "./shared/shipped-plans.ts";
 
 /** `faultline plans`: what `faultline run` takes by name. */
 export function addPlans(program: Command): void {

@@ -1,8 +1,8 @@
 import { Command, CommanderError } from "commander";
+import { faultlineVersion } from "../harness/host/package.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { kindOfExitCode } from "../harness/model/outcome.ts";
 import { exitCodeOf } from "./shared/exit.ts";
-import { faultlineVersion } from "./shared/package.ts";
 import { printable } from "./shared/printable.ts";
 
 const COMMANDER_PREFIX = /^error: /;

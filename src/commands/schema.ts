@@ -1,11 +1,11 @@
 import type { Command } from "commander";
 import { planJsonSchema } from "../harness/plan/plan.ts";
+import { BUILT_IN } from "../harness/registry.ts";
 import { suiteJsonSchema } from "../harness/series/suite/schema.ts";
-import { PLAN_KINDS } from "./shared/plan-file.ts";
 import { print } from "./shared/print.ts";
 
 const SCHEMAS: ReadonlyMap<string, () => object> = new Map([
-  ["plan", () => planJsonSchema(PLAN_KINDS)],
+  ["plan", () => planJsonSchema(BUILT_IN)],
   ["suite", suiteJsonSchema],
 ]);
 

@@ -5,14 +5,15 @@ import { RUN_FILES, readVerdict } from "../harness/history/run-files.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { checksByDefault } from "../harness/plan/checks.ts";
-import { mistakesIn, planText } from "../harness/plan/plan.ts";
+import { planText, validatePlan } from "../harness/plan/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { BUILT_IN } from "../harness/registry.ts";
+import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { rateText, type ShrinkOptions, type Shrunk, shrinkPlan } from "../harness/series/shrink/shrink.ts";
 import { checkOf, type Failure, failuresOf, isCrashFailure } from "../harness/series/trials/failure.ts";
 import { CommandError } from "./shared/exit.ts";
 import { Interrupt, stoppedBy } from "./shared/interrupt.ts";
 import { checkLaunched, parseCount } from "./shared/option-values.ts";
-import { loadPlan, PLAN_KINDS } from "./shared/plan-file.ts";
 import { print } from "./shared/print.ts";
 import { Progress } from "./shared/progress.ts";
 import { TrialRuns } from "./shared/trial-runs.ts";
@@ -44,7 +45,7 @@ export function addShrink(program: Command, exit: (code: number) => void): void 
 
 async function shrink(run: string, options: ShrinkCommandOptions): Promise<number> {
   const target = options.target === undefined ? null : parseTarget(options.target);
-  const plan = await loadPlan(run, { target, seed: null });
+  const { plan } = await loadPlanFile(run, { target, seed: null });
   if (plan.target.kind === "endpoints")
     throw new CommandError("shrink starts a new cluster for each run: name a --target that faultline can launch");
   if (options.promise !== undefined) checkWanted(options.promise);
@@ -86,9 +87,9 @@ export function shrinkWith(
   return shrinkPlan({
     ...options,
     run: (candidate) => runs.run(candidate),
-    isPlan: (candidate) => mistakesIn(candidate, PLAN_KINDS).length === 0,
-    loads: PLAN_KINDS.load.map(({ name }) => name),
-    checksOf: (candidate) => checksByDefault(candidate, PLAN_KINDS.checks),
+    isPlan: (candidate) => validatePlan(candidate, BUILT_IN).length === 0,
+    loads: BUILT_IN.workloads.map(({ name }) => name),
+    checksOf: (candidate) => checksByDefault(candidate, BUILT_IN.checks),
   });
 }
 
@@ -110,7 +111,7 @@ function isWanted(failure: Failure, wanted: string | undefined): boolean {
 
 /** Before twenty runs look for a word that was mistyped. */
 function checkWanted(wanted: string): void {
-  const names = PLAN_KINDS.checks.map(({ name }) => name);
+  const names = BUILT_IN.checks.map(({ name }) => name);
   if (!names.includes(checkOf(wanted)) && !isCrashFailure(wanted))
     throw new CommandError(`--promise ${wanted}: it begins with crash or the name of a check: ${names.join(", ")}`);
 }
@@ -142,5 +143,5 @@ export function shrunkText({ plan, runs, before, after, without, stoppedBy }: Sh
     ...(stoppedBy === null ? [] : [`Perhaps it can be smaller: ${stoppedBy}.`]),
     `Found with ${runs} runs.`,
   ];
-  return planText(plan, PLAN_KINDS, { comment: lines.join("\n"), seeded: false });
+  return planText(plan, BUILT_IN, { comment: lines.join("\n"), seeded: false });
 }

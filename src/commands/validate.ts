@@ -1,21 +1,22 @@
 /** `faultline validate`: checks a plan, or a suite with its plans, without starting anything, and lists its metrics. */
+
 import type { Command } from "commander";
 import { displayName } from "../env/node/text-files.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import { type FigureUnit, splitMetricName } from "../harness/model/metric.ts";
 import type { Plan } from "../harness/model/plan.ts";
+import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
 import { readPlanText } from "../harness/plan/text.ts";
 import { refuseTargets } from "../harness/run/extra-targets.ts";
+import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/series/compare/limits.ts";
 import { comparedPhase } from "../harness/series/compare/load.ts";
 import { LISTS } from "../harness/series/suite/schema.ts";
 import { accessOf } from "./run/endpoints.ts";
 import { CommandError } from "./shared/exit.ts";
 import { checkTarget } from "./shared/option-values.ts";
-import { findPlan, loadPlan, readFile } from "./shared/plan-file.ts";
 import { print } from "./shared/print.ts";
-import { noSuchPlan } from "./shared/shipped-plans.ts";
 import { loadSuite } from "./suite/file.ts";
 
 export interface Options {
@@ -61,10 +62,8 @@ export async function validate(argument: string, options: Options): Promise<Vali
   const file = findPlan(argument);
   if (file === null) throw new CommandError(noSuchPlan(argument));
   // A pipe can be read only once.
-  const { text, value } = await readFile(file, (text) => ({
-    text,
-    value: readPlanText(text, displayName(file)).value,
-  }));
+  const text = await readInputFile(file);
+  const { value } = readPlanText(text, displayName(file));
   const keys = typeof value === "object" && value !== null ? Object.keys(value) : [];
   if (Array.isArray(value) || keys.join() === "thresholds")
     throw new CommandError(
@@ -76,10 +75,10 @@ export async function validate(argument: string, options: Options): Promise<Vali
 
 async function validatePlan(file: string, text: string, { target, thresholds }: Options): Promise<Validated> {
   const overrides = { target: target === undefined ? null : parseTarget(target), seed: 0, thresholdFile: thresholds };
-  const plan = await loadPlan(file, overrides, text);
+  const { plan, registry } = await loadPlanFile(file, { ...overrides, text });
   // Nothing is sent, so endpoints on other machines need no consent here.
-  if (plan.target.kind === "endpoints") accessOf(plan, { yes: true });
-  else refuseTargets(plan, plan.target);
+  if (plan.target.kind === "endpoints") accessOf({ plan, registry }, { yes: true });
+  else refuseTargets(plan, registry, plan.target);
   return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [])] };
 }
 

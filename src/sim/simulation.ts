@@ -9,7 +9,7 @@ import type { Member } from "../etcd/member/member.ts";
 import type { ClusterMember, LogBase } from "../etcd/model.ts";
 import { NEWEST } from "../etcd/mvcc/store.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
-import { judge } from "../harness/checks/run-checks.ts";
+import { runChecks } from "../harness/checks/run-checks.ts";
 import type { RunEvent } from "../harness/model/events.ts";
 import type { LeaseRecord } from "../harness/model/history.ts";
 import type { CheckName } from "../harness/model/plan.ts";
@@ -255,7 +255,7 @@ class Simulation {
       { atNs, kind: "converged", converged: true, revisions },
       { atNs, kind: "watchers-waited", caughtUp: true },
     ];
-    const verdict = judge(
+    const verdict = runChecks(
       {
         header: {
           type: "history",

@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import { Prng } from "../../src/base/prng.ts";
-import { judge } from "../../src/harness/checks/run-checks.ts";
+import { runChecks } from "../../src/harness/checks/run-checks.ts";
 import { simulate } from "../harness/checks/simulated.ts";
 import { figuresOf, recordLongRun } from "./long-run.ts";
 
@@ -30,7 +30,7 @@ const unknown = records.operations.filter(
 );
 const startedMs = performance.now();
 const startedCpu = process.cpuUsage();
-const verdict = judge(
+const verdict = runChecks(
   { ...records, leases: [] },
   {
     checks: ["linearizable", "serializable", "watch", "converged"],
@@ -61,7 +61,7 @@ figuresOf(long);
 const counted = process.cpuUsage(countedCpu);
 const judgedMs = performance.now();
 const judgedCpu = process.cpuUsage();
-const later = judge(
+const later = runChecks(
   {
     header: { ...records.header, run: "long", watchers: 3 },
     operations: long.operations,

@@ -152,6 +152,7 @@ async function runDriver(
     measured: true,
   };
   const driver = await LoadDriver.open({
+    workloads: [],
     members: [{ name: "bench", address: { host: "127.0.0.1", port } }],
     plan: {
       keys: { prefix: "bench/", count: 1, distribution: "uniform", valueBytes: 16 },

@@ -13,11 +13,11 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { Interrupt } from "../../src/commands/shared/interrupt.ts";
-import { loadPlan } from "../../src/commands/shared/plan-file.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
 import { formatTable } from "../../src/commands/shared/table.ts";
 import { TrialRuns } from "../../src/commands/shared/trial-runs.ts";
 import type { LaunchedTarget } from "../../src/harness/model/plan.ts";
+import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
 import { checkOf } from "../../src/harness/series/trials/failure.ts";
 import { SILENT_MAX } from "../../src/harness/series/trials/trial.ts";
 import { MUTANTS, SIMULATED } from "../../src/mutants/catalogue.ts";
@@ -81,7 +81,7 @@ async function runAll(): Promise<number> {
 
   /** `fewest`: so many of `runsMax` have to find something, or none where it is 0. */
   const series = async (label: string, target: LaunchedTarget, planName: string, fewest: number): Promise<void> => {
-    const plan = await loadPlan(planName, { target, seed: Number(values.base) });
+    const { plan } = await loadPlanFile(planName, { target, seed: Number(values.base) });
     const found = new Map<string, number>();
     const startMs = performance.now();
     let [made, hits, silent] = [0, 0, 0];

@@ -5,19 +5,20 @@
  *
  * NAME is one of workloads/bugs/: etcd-18089. Prints each plan as soon as it is done: all of them take hours.
  */
+
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
 import { parse } from "yaml";
 import { Interrupt } from "../../src/commands/shared/interrupt.ts";
-import { PACKAGE_FOLDER } from "../../src/commands/shared/package.ts";
-import { PLAN_KINDS } from "../../src/commands/shared/plan-file.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
 import { TrialRuns } from "../../src/commands/shared/trial-runs.ts";
 import { firstFailure, shrinkWith, shrunkText } from "../../src/commands/shrink.ts";
+import { PACKAGE_FOLDER } from "../../src/harness/host/package.ts";
 import type { Plan } from "../../src/harness/model/plan.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../src/harness/registry.ts";
 
 const FOLDER = join(PACKAGE_FOLDER, "workloads", "bugs");
 const LINES_MAX = 10;
@@ -43,7 +44,7 @@ function withNeedlessFaults(name: string): Plan {
     { latency: { between: "clients", delay: "5ms" } },
   ].map((fault) => ({ ...fault, phase }));
   const text = JSON.stringify({ ...written, faults: [...(written.faults ?? []), ...needless] });
-  return parsePlan(text, name, () => 1, PLAN_KINDS);
+  return parsePlan(text, name, () => 1, BUILT_IN);
 }
 
 const names = readdirSync(FOLDER).map((file) => basename(file, ".yaml"));

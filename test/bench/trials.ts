@@ -8,10 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Interrupt } from "../../src/commands/shared/interrupt.ts";
-import { loadPlan } from "../../src/commands/shared/plan-file.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
 import { TrialRuns } from "../../src/commands/shared/trial-runs.ts";
 import { parseTarget } from "../../src/harness/plan/target.ts";
+import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
 
 const { values } = parseArgs({
   options: {
@@ -23,7 +23,7 @@ const { values } = parseArgs({
 });
 
 const trials = values.smoke ? 2 : Number(values.trials);
-const plan = await loadPlan("trial", { target: parseTarget(values.target), seed: 1 });
+const { plan } = await loadPlanFile("trial", { target: parseTarget(values.target), seed: 1 });
 const reportsDir = mkdtempSync(join(tmpdir(), "faultline-trials-"));
 const progress = new Progress();
 const interrupt = new Interrupt(() => progress.say("the trials that run are the last"));

@@ -1,4 +1,5 @@
 /** `faultline check` on histories that did not come from a run of ours, and on a run's that somebody has touched. */
+
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -6,7 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { judgeHistory, judgeRun } from "../../src/harness/run/evaluate.ts";
+import { BUILT_IN } from "../../src/harness/registry.ts";
+import { checkHistory, checkRunFolder } from "../../src/harness/run/evaluate.ts";
 import { FAULTLINE } from "../support/faultline.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-check-"));
@@ -22,7 +24,7 @@ const get = (serializable: boolean): string =>
 async function verdictOf(...lines: readonly string[]): Promise<readonly [string, readonly string[]]> {
   const file = join(folder, "history");
   writeFileSync(file, [HEADER, ...lines].join("\n"));
-  const { verdict, checks } = await judgeHistory(file);
+  const { verdict, checks } = await checkHistory(file, BUILT_IN);
   return [verdict, checks.map(({ check }) => check)];
 }
 
@@ -48,8 +50,8 @@ test("a history is taken from standard input", () => {
 test("a history that there is no memory for is refused before it is gone", async () => {
   const file = join(folder, "long");
   writeFileSync(file, [HEADER, PUT, get(false)].join("\n"));
-  await assert.rejects(judgeHistory(file, 180), /long: more records than Node has memory for; NODE_OPTIONS=/);
-  assert.equal((await judgeHistory(file, 200)).verdict, "valid");
+  await assert.rejects(checkHistory(file, BUILT_IN, 180), /long: more records than Node has memory for; NODE_OPTIONS=/);
+  assert.equal((await checkHistory(file, BUILT_IN, 200)).verdict, "valid");
 });
 
 test("a run whose history somebody has unpacked is judged like before", async () => {
@@ -58,18 +60,18 @@ test("a run whose history somebody has unpacked is judged like before", async ()
   const packed = join(run, "history.jsonl.gz");
   writeFileSync(join(run, "history.jsonl"), gunzipSync(readFileSync(packed)));
   rmSync(packed);
-  assert.equal((await judgeRun(run)).verdict, "valid");
+  assert.equal((await checkRunFolder(run, BUILT_IN)).verdict, "valid");
 });
 
 test("a run that lacks its samples does not pass on its history alone", async () => {
   const run = join(folder, "unfinished");
   cpSync("test/harness/report/released-run", run, { recursive: true });
   rmSync(join(run, "samples.json"));
-  const { exitCode, headline } = await judgeRun(run);
+  const { exitCode, headline } = await checkRunFolder(run, BUILT_IN);
   assert.equal(exitCode, 3);
   assert.match(headline, /samples\.json is missing, so crashes, liveness and thresholds were not checked/);
   rmSync(join(run, "plan.json"));
-  assert.equal((await judgeRun(run)).exitCode, 0);
+  assert.equal((await checkRunFolder(run, BUILT_IN)).exitCode, 0);
 });
 
 test("a folder without a history is refused with the name of the missing file", () => {

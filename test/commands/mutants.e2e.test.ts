@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { after, test } from "node:test";
-import { loadPlan } from "../../src/commands/shared/plan-file.ts";
 import { readVerdict } from "../../src/harness/history/run-files.ts";
+import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
 import { MUTANTS } from "../../src/mutants/catalogue.ts";
 import { DELAYED } from "../../src/mutants/delayed.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
@@ -21,7 +21,8 @@ test("every mutant has its name, and every name its mutant", () => {
 
 test("each plan that is to find a mutant ships", async () => {
   for (const [name, plan] of Object.entries(PLANS))
-    if (plan !== null) assert.equal((await loadPlan(plan, { target: null, seed: 1 })).name, basename(plan), name);
+    if (plan !== null)
+      assert.equal((await loadPlanFile(plan, { target: null, seed: 1 })).plan.name, basename(plan), name);
 });
 
 test("mutant:read-locally breaks a promise when its leader is cut off", async () => {

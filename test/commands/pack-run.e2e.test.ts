@@ -1,15 +1,16 @@
 /** One small file of a run: a plan that runs again, and what it did. */
+
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { PLAN_KINDS } from "../../src/commands/shared/plan-file.ts";
 import { openHistory } from "../../src/harness/history/reader.ts";
 import { readPlan, readSamples, readVerdict, writeVerdict } from "../../src/harness/history/run-files.ts";
 import type { OperationRecord } from "../../src/harness/model/history.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../src/harness/registry.ts";
 import type { Evidence } from "../../src/harness/report/evidence.ts";
 import { Faultline } from "../support/faultline.ts";
 
@@ -43,8 +44,8 @@ test("what is packed runs again, and says what broke with the operations and log
     assert.equal((await new Faultline(["pack", folder, "--out", out]).ended).code, 0);
     const text = readFileSync(out, "utf8");
     assert.deepEqual(
-      parsePlan(text, out, () => assert.fail("the seed is kept"), PLAN_KINDS),
-      parsePlan(JSON.stringify(readPlan(folder)), "plan.json", () => 0, PLAN_KINDS),
+      parsePlan(text, out, () => assert.fail("the seed is kept"), BUILT_IN),
+      parsePlan(JSON.stringify(readPlan(folder)), "plan.json", () => 0, BUILT_IN),
     );
     const evidence = (parse(text) as { readonly "x-evidence": Evidence })["x-evidence"];
     assert.deepEqual(evidence.checks[first.check], [finding.text]);

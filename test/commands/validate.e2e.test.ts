@@ -4,8 +4,8 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { shippedPlans, shippedSuites } from "../../src/commands/shared/shipped-plans.ts";
 import { type Validated, validate } from "../../src/commands/validate.ts";
+import { shippedPlans, shippedSuites } from "../../src/harness/plan/shipped.ts";
 import { FAULTLINE, faultline, Workplace } from "../support/faultline.ts";
 
 const place = new Workplace();

@@ -1,4 +1,5 @@
 /** What the pages show for others to copy works: plans parse, histories are judged valid, command lines name what exists. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +9,6 @@ import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import { parseDocument } from "yaml";
 import { programFor } from "../../src/commands/program.ts";
-import { PLAN_KINDS } from "../../src/commands/shared/plan-file.ts";
 import { loadSuite } from "../../src/commands/suite/file.ts";
 import { parseConfig } from "../../src/etcd/config/config.ts";
 import { parseConfigFile } from "../../src/etcd/config/file.ts";
@@ -16,7 +16,8 @@ import type { World } from "../../src/etcdctl/context.ts";
 import { run as runEtcdctl } from "../../src/etcdctl/program.ts";
 import { readRecord } from "../../src/harness/history/records.ts";
 import { parsePlan, planText } from "../../src/harness/plan/plan.ts";
-import { judgeHistory } from "../../src/harness/run/evaluate.ts";
+import { BUILT_IN } from "../../src/harness/registry.ts";
+import { checkHistory } from "../../src/harness/run/evaluate.ts";
 import { type Block, type Example, readPage, readPages, wordsOf } from "./markdown.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-docs-"));
@@ -68,8 +69,8 @@ async function yamlProblem({ place, text }: Block): Promise<string | null> {
       return null;
     }
     const whole = keys.includes("phases") ? text : JSON.stringify({ ...WHOLE, ...(value as object) });
-    const plan = parsePlan(whole, place, () => 1, PLAN_KINDS);
-    const again = parsePlan(planText(plan, PLAN_KINDS), "plan.yaml", () => 1, PLAN_KINDS);
+    const plan = parsePlan(whole, place, () => 1, BUILT_IN);
+    const again = parsePlan(planText(plan, BUILT_IN), "plan.yaml", () => 1, BUILT_IN);
     return isDeepStrictEqual(again, plan) ? null : `${place}: written into a run's folder, it is another plan`;
   } catch (error) {
     return (error as Error).message;
@@ -85,7 +86,7 @@ async function historyProblem({ place, text }: Block): Promise<string | null> {
     }
     const file = join(folder, "history.jsonl");
     writeFileSync(file, text);
-    const { verdict, headline } = await judgeHistory(file);
+    const { verdict, headline } = await checkHistory(file, BUILT_IN);
     return verdict === "valid" ? null : `${place} ${headline}`;
   } catch (error) {
     return `${place} ${(error as Error).message}`;

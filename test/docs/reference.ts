@@ -2,9 +2,10 @@
  * The parts of the pages that come from the program's own words: what faults, checks and loads there are, and their settings. They stand between
  * markers in docs/; `npm run generate:docs` writes them anew.
  */
+
 import { readFileSync, writeFileSync } from "node:fs";
-import { PLAN_KINDS } from "../../src/commands/shared/plan-file.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../src/harness/registry.ts";
 
 interface Schema {
   readonly type?: string;
@@ -18,25 +19,27 @@ interface Schema {
   readonly required?: readonly string[];
 }
 
-const plan = planJsonSchema(PLAN_KINDS) as Schema;
+const plan = planJsonSchema(BUILT_IN) as Schema;
 
 /** A page and its generated parts, by the names in their markers. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   "docs/faults.md": {
     faults: () => {
       const faults = plan.properties?.["faults"]?.items?.properties ?? {};
-      return PLAN_KINDS.faults.map(({ name, about }) => section(name, about, faults[name])).join("\n\n");
+      return BUILT_IN.faults.map(({ name, description: about }) => section(name, about, faults[name])).join("\n\n");
     },
   },
   "docs/plans.md": {
     load: () =>
-      PLAN_KINDS.load.map(({ name, about }) => section(name, about, whole(plan.properties?.[name]))).join("\n\n"),
+      BUILT_IN.workloads
+        .map(({ name, description: about }) => section(name, about, whole(plan.properties?.[name])))
+        .join("\n\n"),
   },
   "docs/checks.md": {
     checks: () =>
       table(
         ["check", "promise"],
-        PLAN_KINDS.checks.map(({ name, about }) => [`\`${name}\``, about]),
+        BUILT_IN.checks.map(({ name, description: about }) => [`\`${name}\``, about]),
       ),
   },
 };

@@ -1,13 +1,16 @@
 /** `faultline compare`: its options, and the result that it publishes. */
+
 import { join } from "node:path";
 import type { Command } from "commander";
 import { parseDurationMs } from "../../base/duration.ts";
+import { faultlineVersion } from "../../harness/host/package.ts";
 import { readThresholds } from "../../harness/metrics/thresholds.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../harness/model/outcome.ts";
 import type { Phase, Plan } from "../../harness/model/plan.ts";
-import { planText } from "../../harness/plan/plan.ts";
 import { parseTarget, TARGET_FORMS, targetMistake } from "../../harness/plan/target.ts";
+import { BUILT_IN } from "../../harness/registry.ts";
 import { codeBlock } from "../../harness/report/markdown.ts";
+import { loadPlanFile, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { calibrate } from "../../harness/series/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../../harness/series/compare/compare.ts";
 import { readLimits, withDefaultLimits } from "../../harness/series/compare/limits.ts";
@@ -19,8 +22,6 @@ import { CommandError } from "../shared/exit.ts";
 import { Interrupt } from "../shared/interrupt.ts";
 import { addTo, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
-import { faultlineVersion } from "../shared/package.ts";
-import { loadPlan, PLAN_KINDS, readThresholdFile } from "../shared/plan-file.ts";
 import { commandText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
 import { calibrationText, comparisonText } from "./text.ts";
@@ -79,7 +80,7 @@ async function run(a: string, b: string, options: Options): Promise<number> {
     a: askedTarget(a),
     b: askedTarget(b),
     ...(await judgedBy(plan, phase, options)),
-    safety: await loadPlan(options.safetyPlan, { target: { kind: "ts" }, seed }),
+    safety: (await loadPlanFile(options.safetyPlan, { target: { kind: "ts" }, seed })).plan,
   };
   const progress = new Progress();
   const interrupt = new Interrupt((signal) => progress.say(`${signal}: stopping`));
@@ -94,7 +95,7 @@ async function run(a: string, b: string, options: Options): Promise<number> {
     reportsDir: options.out,
     command: commandText(["compare", a, b, ...argumentsOf(options), "--seed", String(seed)]),
     runCommand: (folder, target) => commandText(["run", folder, "--target", target]),
-    planText: (one) => planText(one, PLAN_KINDS),
+    registry: BUILT_IN,
     version: faultlineVersion(),
     environment: process.env,
     progress,
@@ -122,6 +123,7 @@ async function measureMachine(options: Options): Promise<number> {
   try {
     const calibration = await calibrate({
       plan,
+      registry: BUILT_IN,
       phase,
       seed,
       durationMs: durationOf(options),
@@ -148,7 +150,7 @@ async function measureMachine(options: Options): Promise<number> {
 }
 
 async function comparedPlan(options: Options, seed: number): Promise<{ readonly plan: Plan; readonly phase: Phase }> {
-  const plan = await loadPlan(options.plan, { target: { kind: "ts" }, seed });
+  const { plan } = await loadPlanFile(options.plan, { target: { kind: "ts" }, seed });
   const phase = comparedPhase(plan);
   if (phase !== null) return { plan, phase };
   throw new CommandError(`${options.plan}: ${NO_COMPARED_PHASE}`);

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
+import { faultlineVersion } from "../../harness/host/package.ts";
 import { EXIT } from "../../harness/model/exit.ts";
-import { faultlineVersion } from "../shared/package.ts";
 import { paint } from "../shared/table.ts";
 import type { Finding } from "./finding.ts";
 import { lookAtMachine } from "./machine.ts";

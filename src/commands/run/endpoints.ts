@@ -2,11 +2,12 @@ import { isIPv4 } from "node:net";
 import type { Credentials } from "../../client/credentials.ts";
 import { readCaFile, readPemFile } from "../../env/node/pem.ts";
 import { tlsStreams } from "../../env/node/streams-tls.ts";
-import { ABILITIES } from "../../harness/model/capabilities.ts";
-import type { Plan, Target } from "../../harness/model/plan.ts";
+import { CAPABILITIES } from "../../harness/model/capabilities.ts";
+import type { Target } from "../../harness/model/plan.ts";
 import { parseTarget } from "../../harness/plan/target.ts";
 import type { Access } from "../../harness/run/launch.ts";
-import { needing } from "../../harness/run/requirements.ts";
+import type { LoadedPlan } from "../../harness/run/plan-file.ts";
+import { partsRequiring } from "../../harness/run/requirements.ts";
 import { CommandError } from "../shared/exit.ts";
 
 const PASSWORD_VARIABLE = "ETCDCTL_PASSWORD";
@@ -35,7 +36,11 @@ export function targetOf(text: string, { cacert, cert, key }: AccessOptions): Ta
  * Keys, certificates and the user for a plan's endpoints. Throws `CommandError` when the plan, the addresses and the options do not go
  * together, before anything is touched.
  */
-export function accessOf(plan: Plan, options: AccessOptions, environment: NodeJS.ProcessEnv = process.env): Access {
+export function accessOf(
+  { plan, registry }: LoadedPlan,
+  options: AccessOptions,
+  environment: NodeJS.ProcessEnv = process.env,
+): Access {
   const { target } = plan;
   const given = (["cacert", "cert", "key", "user", "yes"] as const).filter((name) => options[name] !== undefined);
   if (target.kind !== "endpoints") {
@@ -45,10 +50,10 @@ export function accessOf(plan: Plan, options: AccessOptions, environment: NodeJS
   const launching = (["runtime", "proxy"] as const).find((name) => options[name] !== undefined);
   if (launching !== undefined)
     throw new CommandError(`--${launching} is for members that faultline launches: these endpoints run already`);
-  const beyond = needing("own-cluster", plan);
+  const beyond = partsRequiring("own-cluster", plan, registry);
   if (beyond.length > 0)
     throw new CommandError(
-      `plan ${plan.name} is not for endpoints: it asks for ${beyond.join(" and ")}, and that takes ${ABILITIES["own-cluster"]}; name a plan without, for example steady`,
+      `plan ${plan.name} is not for endpoints: it asks for ${beyond.join(" and ")}, and that takes ${CAPABILITIES["own-cluster"]}; name a plan without, for example steady`,
     );
   const secure = target.endpoints.every((endpoint) => endpoint.startsWith("https:"));
   const secret = given.find((name) => name !== "yes" && name !== "user");

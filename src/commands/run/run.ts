@@ -6,15 +6,13 @@ import type { StopSignal } from "../../harness/model/events.ts";
 import { interruptEvidence } from "../../harness/model/outcome.ts";
 import type { ProxyChoice, Runtime } from "../../harness/model/plan.ts";
 import { RUN_SUBJECT } from "../../harness/model/verdict.ts";
-import { planText } from "../../harness/plan/plan.ts";
 import { TARGET_FORMS } from "../../harness/plan/target.ts";
 import { detailedOutcome, metricsMarkdown } from "../../harness/report/run-result.ts";
+import { loadPlanFile } from "../../harness/run/plan-file.ts";
 import { type RunResult, runPlan } from "../../harness/run/run.ts";
 import { Interrupt } from "../shared/interrupt.ts";
 import { addTo, checkTarget, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
 import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
-import { faultlineVersion } from "../shared/package.ts";
-import { loadPlan, PLAN_KINDS } from "../shared/plan-file.ts";
 import { print } from "../shared/print.ts";
 import { commandText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
@@ -71,7 +69,7 @@ export function addRun(program: Command, exit: (code: number) => void): void {
 
 async function run(planArgument: string, options: RunOptions): Promise<number> {
   const target = options.target === undefined ? null : targetOf(options.target, options);
-  const plan = await loadPlan(planArgument, {
+  const { plan, registry } = await loadPlanFile(planArgument, {
     target,
     upgradeTo: options.upgradeTo,
     runtime: options.runtime,
@@ -81,17 +79,16 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
     thresholds: options.threshold,
     thresholdFile: options.thresholds,
   });
-  const access = accessOf(plan, options);
+  const access = accessOf({ plan, registry }, options);
   const progress = new Progress();
   const interrupt = new Interrupt((signal) => progress.say(`${signal}: healing, stopping, writing down what there is`));
   const runOf = (seed: number): Promise<RunResult> =>
     runPlan({
       plan: { ...plan, seed },
-      planText: planText({ ...plan, seed }, PLAN_KINDS),
+      registry,
       access,
       // What came from standard input is only in the run's folder now.
       command: (folder) => commandLine(planArgument === STANDARD_INPUT ? folder : planArgument, options, seed),
-      version: faultlineVersion(),
       label: options.label,
       reportsDir: options.out,
       keep: options.keep === true,

@@ -3,14 +3,12 @@ import { dirname } from "node:path";
 import { readEvents } from "../../harness/history/run-files.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import type { Plan } from "../../harness/model/plan.ts";
-import { planText } from "../../harness/plan/plan.ts";
+import { BUILT_IN } from "../../harness/registry.ts";
 import { RunError } from "../../harness/run/error.ts";
 import { runPlan } from "../../harness/run/run.ts";
 import type { Catch } from "../../harness/series/hunt/hunt.ts";
 import { failuresOf, idleChecksOf, odditiesOf } from "../../harness/series/trials/failure.ts";
 import type { Interrupt } from "./interrupt.ts";
-import { faultlineVersion } from "./package.ts";
-import { PLAN_KINDS } from "./plan-file.ts";
 import type { Progress } from "./progress.ts";
 
 export interface TrialRunsOptions {
@@ -42,9 +40,8 @@ export class TrialRuns {
     try {
       const { verdict, reportPath } = await runPlan({
         plan,
-        planText: planText(plan, PLAN_KINDS),
+        registry: BUILT_IN,
         command: (folder) => `faultline run ${folder}`,
-        version: faultlineVersion(),
         reportsDir,
         keep: false,
         noPageOfPass: true,

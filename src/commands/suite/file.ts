@@ -2,15 +2,16 @@ import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import type { Plan } from "../../harness/model/plan.ts";
+import { noSuchSuite, shippedFile } from "../../harness/plan/shipped.ts";
 import { parseTarget } from "../../harness/plan/target.ts";
+import { PlanError } from "../../harness/plan/text.ts";
+import { loadPlanFile, readInputFile, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { type PlanFinder, type PlanWanted, parseSuite } from "../../harness/series/suite/parse.ts";
 import type { Suite } from "../../harness/series/suite/suite.ts";
 import { withThresholds } from "../../harness/series/suite/thresholds.ts";
 import { accessOf } from "../run/endpoints.ts";
 import { scaleOf } from "../run/scale-options.ts";
 import { CommandError } from "../shared/exit.ts";
-import { loadPlan, readFile, readThresholdFile } from "../shared/plan-file.ts";
-import { noSuchSuite, shippedFile } from "../shared/shipped-plans.ts";
 
 /** What a command line says about a suite. */
 export interface SuiteAsked {
@@ -29,11 +30,8 @@ export async function loadSuite(argument: string, asked: SuiteAsked, known?: str
   const file = findSuite(argument);
   if (file === null) throw new CommandError(noSuchSuite(argument));
   const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file));
-  const parsed = await readFile(
-    file,
-    (text) => parseSuite(text, displayName(file), find, { targets: target, against }),
-    known,
-  );
+  const text = known ?? (await readInputFile(file));
+  const parsed = await parseSuite(text, displayName(file), find, { targets: target, against });
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label };
   if (thresholds === undefined) return suite;
   const judged = withThresholds(suite, await readThresholdFile(thresholds));
@@ -56,7 +54,7 @@ function finderIn(folder: string): PlanFinder {
       const [plan] = await Promise.all(wanted.targets.map((target) => load(argument, target, wanted)));
       return plan === undefined ? "no target" : { plan, argument };
     } catch (error) {
-      if (error instanceof CommandError) return error.message.split("\n", 1)[0] as string;
+      if (error instanceof CommandError || error instanceof PlanError) return error.message.split("\n", 1)[0] as string;
       throw error;
     }
   };
@@ -65,13 +63,13 @@ function finderIn(folder: string): PlanFinder {
 /** As it will run: what cannot is to be known now, and not in the middle of a night. */
 async function load(argument: string, target: string, { part, scale, against }: PlanWanted): Promise<Plan> {
   const isUpgrade = part === "upgrades";
-  const plan = await loadPlan(argument, {
+  const { plan, registry } = await loadPlanFile(argument, {
     target: parseTarget(isUpgrade && against !== null ? against : target),
     upgradeTo: isUpgrade ? target : undefined,
     seed: 0,
     scale: scaleOf(scale),
   });
-  accessOf(plan, {});
+  accessOf({ plan, registry }, {});
   return plan;
 }
 

@@ -1,5 +1,6 @@
 /** `faultline suite`. */
 import { type Command, InvalidArgumentError } from "commander";
+import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { TARGET_FORMS } from "../../harness/plan/target.ts";
 import { timeMachine } from "../../harness/series/suite/host-probes.ts";
@@ -10,7 +11,6 @@ import { CommandError } from "../shared/exit.ts";
 import { Interrupt } from "../shared/interrupt.ts";
 import { addTo, checkTarget, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
-import { faultlineVersion } from "../shared/package.ts";
 import { programText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
 import { loadSuite } from "./file.ts";

@@ -20,9 +20,11 @@ const REFUSED = "refused";
 export const AUTH: CheckKind = {
   name: "auth",
   label: "Users",
-  about: "Users are never refused what they may do, and in the end no member serves anybody who has not logged in.",
-  nothing: "No request of a user was answered",
-  lacks: ({ clients: { users = 0 } }) => (users > 0 ? null : "without users (clients.users) there is nothing to judge"),
+  description:
+    "Users are never refused what they may do, and in the end no member serves anybody who has not logged in.",
+  whenEmpty: "No request of a user was answered",
+  whyNotApplicable: ({ clients: { users = 0 } }) =>
+    users > 0 ? null : "without users (clients.users) there is nothing to judge",
   needsEvents: true,
   needsFinalReads: true,
   async observe(members) {
@@ -32,7 +34,7 @@ export const AUTH: CheckKind = {
     const texts = said.map(([name, answer]) => `${name} ${answer ?? "does not say"}`);
     return { members: Object.fromEntries(said), text: `somebody who has not logged in: ${texts.join("; ")}` };
   },
-  judge({ operations, events }) {
+  check({ operations, events }) {
     const findings = new Findings();
     const all = Operations.of(operations);
     const final = all.texts.phases.code(FINAL_PHASE);

@@ -19,12 +19,12 @@ export interface ConvergedOptions {
 export const CONVERGED: CheckKind = {
   name: "converged",
   label: "Agreement after the fault",
-  about: "After the faults every member reaches the same revision, and no acknowledged write is missing.",
-  nothing: "No write was acknowledged",
-  lacks: lacksWrites,
+  description: "After the faults every member reaches the same revision, and no acknowledged write is missing.",
+  whenEmpty: "No write was acknowledged",
+  whyNotApplicable: lacksWrites,
   needsEvents: true,
   needsFinalReads: true,
-  judge: ({ operations, events, header: { initialRevision, members, exclusive = true } }) =>
+  check: ({ operations, events, header: { initialRevision, members, exclusive = true } }) =>
     checkConverged(operations, events, { initialRevision, members, exclusive }),
 };
 

@@ -1,6 +1,6 @@
 import type { ObservedKeyValue, OperationRecord } from "../model/history.ts";
 import type { CheckResult, Finding, VerdictKind } from "../model/verdict.ts";
-import type { CheckKind } from "./kind.ts";
+import type { CheckKind, CheckReport } from "./kind.ts";
 
 export const FINDINGS_SHOWN_MAX = 20;
 
@@ -14,8 +14,12 @@ export class Findings {
   }
 
   add(text: string, operations: readonly OperationRecord[], atNs: number | null): void {
+    this.addFinding({ text, operations: operations.map((operation) => operation.id), atNs });
+  }
+
+  addFinding(finding: Finding): void {
     this.#total++;
-    this.#kept.push({ text, operations: operations.map((operation) => operation.id), atNs });
+    this.#kept.push(finding);
     if (this.#kept.length >= 50 * FINDINGS_SHOWN_MAX) this.#kept = this.earliest();
   }
 
@@ -30,7 +34,7 @@ export class Findings {
    * `otherwise`. The time taken is filled in by whoever holds a clock.
    */
   result(
-    check: Pick<CheckKind, "name" | "nothing">,
+    check: Pick<CheckKind, "name" | "whenEmpty">,
     judged: number,
     otherwise: Exclude<VerdictKind, "invalid">,
     summary: string,
@@ -39,13 +43,22 @@ export class Findings {
     return {
       check: check.name,
       verdict: this.#total > 0 ? "invalid" : hasNothing ? "unknown" : otherwise,
-      summary: hasNothing ? `${check.nothing}: nothing to judge.` : summary,
+      summary: hasNothing ? `${check.whenEmpty ?? "No matching entry was recorded"}: nothing to judge.` : summary,
       findings: this.earliest(),
       findingsTotal: this.#total,
       judged,
       tookMs: 0,
     };
   }
+}
+
+/** Expands the short form of a result; a full result is returned as it is. */
+export function resultOf(kind: CheckKind, report: CheckResult | CheckReport): CheckResult {
+  if ("verdict" in report) return report;
+  const findings = new Findings();
+  for (const { text, operations = [], atNs = null } of report.findings) findings.addFinding({ text, operations, atNs });
+  const counts = `${count(findings.total, "violation")} in ${report.checked.toLocaleString("en-US")} checked.`;
+  return findings.result(kind, report.checked, "valid", report.summary ?? counts);
 }
 
 /** "3 reads", "1 read". */

@@ -13,10 +13,10 @@ import type { CheckKind } from "./kind.ts";
 export const HASHES: CheckKind = {
   name: "hashes",
   label: "The same data on every member",
-  about:
+  description:
     "All members' data have the same hash (HashKV) at one revision: after the faults, and whenever a fault compares them.",
-  nothing: "No write was acknowledged",
-  lacks: lacksWrites,
+  whenEmpty: "No write was acknowledged",
+  whyNotApplicable: lacksWrites,
   needsEvents: true,
   async observe(members) {
     const revisions = Object.values(await members.revisions()).filter((revision) => revision !== null);
@@ -26,7 +26,7 @@ export const HASHES: CheckKind = {
     const texts = Object.entries(said).map(([name, hash]) => `${name} ${hash ?? "does not say"}`);
     return { members: said, text: `hashes at revision ${revision}: ${texts.join("; ")}` };
   },
-  judge({ operations, events, header }) {
+  check({ operations, events, header }) {
     const findings = new Findings();
     const all = Operations.of(operations);
     const writes = rowsWhere(all.length, (row) => !all.isGet(row) && all.isOk(row)).length;

@@ -1,8 +1,10 @@
+/** The interface that every check implements, built in or from a plugin. */
 import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
 import type {
   CompactionRecord,
+  CustomRecord,
   HistoryHeader,
   LeaseRecord,
   ListRecord,
@@ -11,44 +13,54 @@ import type {
   WatchEventRecord,
   WatcherRecord,
 } from "../model/history.ts";
-import type { CheckResult } from "../model/verdict.ts";
-import type { CheckWords } from "../plan/checks.ts";
+import type { CheckResult, Finding } from "../model/verdict.ts";
+import type { CheckSpec } from "../plan/checks.ts";
 import type { Budget } from "./linearizable/partitions.ts";
 
-/** A promise that a run is held to: one file, and one line in the catalogue. */
-export interface CheckKind extends CheckWords {
-  /** Its heading on the page. */
+/** A check of one guarantee against a run's history. */
+export interface CheckKind extends CheckSpec {
+  /** The check's heading in the report. */
   readonly label: string;
-  /** What a run lacks in which it has judged nothing: "No write was acknowledged". */
-  readonly nothing: string;
-  /** The rules that `CheckResult.rules` can name. Absent: the check is a single rule. */
+  /** Says what was missing when there was nothing to check: "No write was acknowledged". */
+  readonly whenEmpty?: string;
+  /** The rules that `CheckResult.rules` can name. If absent, the check is a single rule. */
   readonly rules?: readonly string[];
-  /** It needs more than a history has: what the run waited for, or what members said in the end. */
+  /** The check needs the run's events, so it is left out when a history file is checked alone. */
   readonly needsEvents?: true;
-  /** It learns from every key's being read through every member at the end, which takes a while where there are many. */
+  /** The check needs every key read through every member after the load, which is slow with many keys. */
   readonly needsFinalReads?: true;
-  judge(records: RunTables, options: CheckOptions): CheckResult;
-  /** Asks the members when everything has healed and they agree; the answer is kept in the run's events. */
+  /** Checks the history; it must be synchronous and deterministic. If it throws, the check is inconclusive. */
+  check(history: RunTables, options: CheckOptions): CheckResult | CheckReport;
+  /** Queries the members once all faults have healed and they have converged. The result becomes an `observed` event. */
   observe?(members: ObservedMembers): Promise<Observation>;
 }
 
-/** What a check may ask of a cluster in the end. */
+/** The short form of a check's result: FAIL with any finding, otherwise PASS, or INCONCLUSIVE if `checked` is 0. */
+export interface CheckReport {
+  /** The number of operations or entries that were checked. */
+  readonly checked: number;
+  readonly findings: readonly (Pick<Finding, "text"> & Partial<Finding>)[];
+  /** One sentence. Default: the two counts. */
+  readonly summary?: string;
+}
+
+/** What `observe` may ask the members. A member that does not respond has null. */
 export interface ObservedMembers {
   revisions(): Promise<Readonly<Record<string, number | null>>>;
   servesStrangers(): Promise<Readonly<Record<string, boolean | null>>>;
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
 }
 
-/** What each member said, and a sentence for people: kept as an event, which the check finds again when it judges. */
+/** Each member's response, and one sentence for the report. */
 export type Observation = Pick<Extract<RunEvent, { kind: "observed" }>, "members" | "text">;
 
-/** All that the checks look at. */
+/** A run's history as checks receive it. Operations and watch events are in columns; `record(row)` returns one. */
 export interface RunTables extends Omit<RunRecords, "operations" | "watchEvents"> {
   readonly operations: Operations;
   readonly watchEvents: WatchEvents;
 }
 
-/** The same as it stands in a history. */
+/** A run's history as plain records. An absent list is empty. */
 export interface RunRecords {
   readonly header: HistoryHeader;
   readonly operations: readonly OperationRecord[];
@@ -56,20 +68,20 @@ export interface RunRecords {
   readonly watchers: readonly WatcherRecord[];
   readonly leases: readonly LeaseRecord[];
   readonly events: readonly RunEvent[];
-  /** Absent: nobody listed or compacted. */
   readonly lists?: readonly ListRecord[];
   readonly compactions?: readonly CompactionRecord[];
-  /** Absent: nobody asked for a lock. */
   readonly locks?: readonly LockRecord[];
+  /** Plugins' entries, in the order in which they were recorded. */
+  readonly custom?: readonly CustomRecord[];
 }
 
 export interface CheckOptions {
-  /** For a search. */
+  /** Limits the steps and time of a linearization search. */
   readonly budget: Budget;
-  /** Leases the plan holds. */
+  /** The number of leases that the plan holds. */
   readonly leases: number;
-  /** Somebody compacted whom the records do not name: who is told that a revision is compacted may have been told the truth. */
+  /** A fault compacted without a history record, so a "compacted" error may be correct at any revision. */
   readonly othersCompact: boolean;
-  /** All answered operations took effect in one order, serializable reads too: then no part of them has to be put in order again. */
+  /** Whether the whole history, serializable reads included, is linearizable; then so is every part of it. */
   readonly isAllInOrder: () => boolean;
 }

@@ -22,10 +22,10 @@ interface Life {
 export const LEASE: CheckKind = {
   name: "lease",
   label: "Leases",
-  about: "No lease ends before its time to live has passed since its last acknowledged keepalive was asked for.",
-  nothing: "No keepalive was acknowledged",
-  lacks: (plan) => lacksLoad(plan, "leases"),
-  judge: ({ leases }, { leases: planned }) => checkLease(leases, { planned }),
+  description: "No lease ends before its time to live has passed since its last acknowledged keepalive was asked for.",
+  whenEmpty: "No keepalive was acknowledged",
+  whyNotApplicable: (plan) => lacksLoad(plan, "leases"),
+  check: ({ leases }, { leases: planned }) => checkLease(leases, { planned }),
 };
 
 /**

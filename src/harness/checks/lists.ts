@@ -23,10 +23,10 @@ const FUTURE = "etcdserver: mvcc: required revision is a future revision";
 export const LISTS: CheckKind = {
   name: "lists",
   label: "Lists and compaction",
-  about: "Ranges over many keys show one revision each, and only what was compacted is refused.",
-  nothing: "No list was answered",
-  lacks: (plan) => (asksFor(plan, "look-back") ? null : lacksLoad(plan, "kubernetes")),
-  judge: ({ operations, lists = [], compactions = [], header: { initialRevision } }, { othersCompact }) =>
+  description: "Ranges over many keys show one revision each, and only what was compacted is refused.",
+  whenEmpty: "No list was answered",
+  whyNotApplicable: (plan) => (asksFor(plan, "look-back") ? null : lacksLoad(plan, "kubernetes")),
+  check: ({ operations, lists = [], compactions = [], header: { initialRevision } }, { othersCompact }) =>
     checkLists(operations, lists, compactions, { initialRevision, othersCompact }),
 };
 

@@ -8,11 +8,11 @@ import { untilNs } from "./lease.ts";
 export const LOCK: CheckKind = {
   name: "lock",
   label: "Locks",
-  about:
+  description:
     "A lock is given only to the first in line while its lease lives, and never to two whose leases are certainly alive.",
-  nothing: "No lock was given whose line could be read",
-  lacks: (plan) => lacksLoad(plan, "locks"),
-  judge: ({ locks = [], leases }) => checkLocks(locks, leases),
+  whenEmpty: "No lock was given whose line could be read",
+  whyNotApplicable: (plan) => lacksLoad(plan, "locks"),
+  check: ({ locks = [], leases }) => checkLocks(locks, leases),
 };
 
 /**

@@ -4,7 +4,8 @@ import type { RunEvent } from "../model/events.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { Verdict, VerdictKind } from "../model/verdict.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
-import type { CheckOptions, RunRecords, RunTables } from "./kind.ts";
+import { resultOf } from "./findings.ts";
+import type { CheckKind, CheckOptions, RunRecords, RunTables } from "./kind.ts";
 import { checkLinearizable } from "./linearizable/linearizable.ts";
 import { DEFAULT_STEPS } from "./linearizable/partitions.ts";
 import { checkLiveness, type LivenessOptions } from "./liveness/liveness.ts";
@@ -12,7 +13,9 @@ import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { silentPhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
 
-export interface JudgeOptions {
+export interface RunChecksOptions {
+  /** Default: the built-in checks. */
+  readonly kinds?: readonly CheckKind[];
   /** Names of the catalogue; one that it does not know stays without a result. */
   readonly checks: readonly string[];
   /** Nobody planned these checks: those that find nothing to judge are left out. Absent: each is owed an answer. */
@@ -41,7 +44,7 @@ const LIMIT_MS = 20_000;
 const LIMIT_EACH_MS = 0.01;
 
 /** Runs the planned checks over a run's records and says what follows. */
-export function judge(all: RunRecords | RunTables, options: JudgeOptions): Verdict {
+export function runChecks(all: RunRecords | RunTables, options: RunChecksOptions): Verdict {
   const operations = Operations.of(all.operations);
   const watchEvents = WatchEvents.of(all.watchEvents, operations.texts);
   const records = { ...all, operations, watchEvents, events: owedEvents(all.events) };
@@ -62,12 +65,13 @@ export function judge(all: RunRecords | RunTables, options: JudgeOptions): Verdi
   };
   const isAllInOrder = (): boolean => serializableAsLinearizable() === "valid";
   const checks = options.checks
-    .flatMap((name) => CHECK_KINDS.filter((kind) => kind.name === name))
-    .map((kind) =>
-      guarded(kind.name, options.nowMs, () =>
-        kind.judge(records, { ...checkOptions(options, operations.length), isAllInOrder }),
+    .flatMap((name) => (options.kinds ?? CHECK_KINDS).filter((kind) => kind.name === name))
+    .map((kind) => ({
+      ...guarded(kind.name, options.nowMs, () =>
+        resultOf(kind, kind.check(records, { ...checkOptions(options, operations.length), isAllInOrder })),
       ),
-    )
+      ...(CHECK_KINDS.includes(kind) ? {} : { label: kind.label }),
+    }))
     .filter(({ judged, verdict }) => !(options.unplanned && judged === 0 && verdict === "unknown"));
   const crashes = records.events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
   return combine({
@@ -97,7 +101,7 @@ function doubtOf(event: RunEvent): string[] {
   return event.kind === "harness-broke" ? [event.reason] : [];
 }
 
-function checkOptions(options: JudgeOptions, operations: number): Omit<CheckOptions, "isAllInOrder"> {
+function checkOptions(options: RunChecksOptions, operations: number): Omit<CheckOptions, "isAllInOrder"> {
   const {
     nowMs,
     limitMs = LIMIT_MS + operations * LIMIT_EACH_MS,

@@ -20,11 +20,12 @@ export interface SerializableOptions {
 export const SERIALIZABLE: CheckKind = {
   name: "serializable",
   label: "Serializable reads",
-  about: "Serializable reads may be old but not wrong, and never go back for a client that stays with its member.",
-  nothing: "No serializable read was answered",
-  lacks: () => null,
+  description:
+    "Serializable reads may be old but not wrong, and never go back for a client that stays with its member.",
+  whenEmpty: "No serializable read was answered",
+  whyNotApplicable: () => null,
   isIdle: (plan) => !asksForAny(plan, ({ serializable }) => serializable),
-  judge: ({ operations, header: { initialRevision, exclusive = true } }, { isAllInOrder }) =>
+  check: ({ operations, header: { initialRevision, exclusive = true } }, { isAllInOrder }) =>
     checkSerializable(operations, { initialRevision, exclusive, isAllInOrder: isAllInOrder() }),
 };
 

@@ -1,93 +1,91 @@
+/** The interface that every kind of fault implements, built in or from a plugin. */
 import type { Prng } from "../../base/prng.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { Builds, OwnCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
-import type { Ability } from "../model/capabilities.ts";
 import type { FaultFigure } from "../model/events.ts";
 import type { SaidHashes } from "../model/hashes.ts";
+import type { RecordCustom } from "../model/history.ts";
 import type { PlannedFault } from "../model/plan.ts";
-import type { FaultWords } from "../plan/faults.ts";
+import type { FaultSpec } from "../plan/faults.ts";
 import type { FlagNumbers } from "./members/requirements.ts";
 import type { RoundTrips } from "./network/round-trips.ts";
 
-/** A trouble that a plan can ask for: one file in kinds/, and one line in the catalogue. */
-export interface FaultKind<Settings = unknown> extends FaultWords<Settings> {
-  /** A plan whose target lacks one is refused before the run. */
-  readonly needs: readonly Ability[];
-  /** It compacts the history, which nothing in the run's records says. */
+/** A kind of fault that plans can name. Faults apply only to clusters that faultline launched. */
+export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
+  /** The fault compacts the store without a history record, so a "compacted" error is not a violation. */
   readonly compacts?: true;
-  /** Targets, as the plan writes them, whose programs it starts members with: they are found, or built, before the run. */
+  /** Other targets that the fault starts members with, as plans write them. They are found or built before the run. */
   programs?(settings: Settings): readonly string[];
   /**
-   * Flags that members need from their start. Where two faults ask for the same one, the smaller number counts. `settings` may lack what can be drawn: these must not decide.
+   * Flags that members must be started with. If two faults set the same flag, the smaller value applies. `settings` may
+   * be empty when a nemesis chooses them later.
    */
   memberFlags?(settings: Partial<Settings>): FlagNumbers;
-  /** What members' disks have to be from their start on; `settings` as above. */
+  /** The kind of disk that members must be started on. `settings` may be empty, as for `memberFlags`. */
   diskNeeds?(settings: Partial<Settings>): DiskNeeds;
-  /** How many members beyond the plan's it may add; `settings` as above. */
+  /** The number of members that the fault may add. `settings` may be empty, as for `memberFlags`. */
   spares?(settings: Partial<Settings>): number;
-  /** Asked before the run, with what members run and what `programs` are: why it cannot be done with these; null when it can. */
+  /** Called before the run. Returns why the fault is impossible with these builds, or null if it is possible. */
   refuse?(settings: Settings, builds: Builds): string | null;
-  /** Once. Rejects when it could not be done; what was registered to be undone is undone all the same. */
-  inject(settings: Settings, context: FaultContext): Promise<Effect>;
+  /** Injects the fault. A rejection makes the run inconclusive; the registered undo steps run either way. */
+  inject(settings: Settings, context: FaultContext): Promise<ActiveFault>;
 }
 
+/** What `inject` may use. */
 export interface FaultContext {
-  /** Of this fault, unique in the run. */
+  /** The name of this fault in the plan, unique in the run. */
   readonly name: string;
-  /** How long it is to last. */
+  /** How long the fault is planned to last. */
   readonly durationMs: number;
-  /** The run is over before its time: nothing more is owed but to undo. */
+  /** Aborted when the run is interrupted: only the undo steps still matter. */
   readonly interrupted: AbortSignal;
   readonly cluster: OwnCluster;
-  /** The proxies between the members and before their clients. */
+  /** The proxies on every peer link and in front of every member's client port. */
   readonly toxiproxy: ToxiproxyClient;
-  /** This fault's own. */
-  readonly chance: Prng;
+  /** Seeded from the run's seed and the fault's name. */
+  readonly prng: Prng;
   /**
-   * Called before each step with how to take it back. That may be asked for more than once, also when the step failed half way; what
-   * was registered last is taken back first.
+   * Registers how to reverse the next step; call it before taking that step. Undo steps run in reverse order, and must
+   * tolerate being repeated and following a step that failed halfway.
    */
   undo(step: () => Promise<void>): void;
-  /** Of what it did: written down together once it is over. One of the same name takes the place of the one before. */
-  figure(figure: FaultFigure): void;
-  /**
-   * Sends one put more than the load has, with a large value, which is recorded as all others. False: not now, for no load runs or it
-   * waits for the answers to others.
-   */
+  /** Reports a measurement of the fault's effect. A later metric of the same name replaces it. */
+  metric(metric: FaultFigure): void;
+  /** Adds a custom entry to the history. */
+  readonly record: RecordCustom;
+  /** Adds a note to the run's events. */
+  log(text: string): void;
+  /** Sends one extra, recorded put with a large value. Returns false if no load is running or too many are in flight. */
   putLarge(): boolean;
-  /** Injects another fault and heals it when its time, or this one's, is over; resolves when writes go on. */
-  also(fault: Pick<PlannedFault, "name" | "fault" | "durationMs">, ended: AbortSignal): Promise<void>;
-  /** A line for people among the run's events. */
-  say(text: string): void;
-  /** The member exited rather than serve data that this fault damaged; `reason` is its crash signature. */
-  refused(member: string, reason: string | null): void;
-  /** Members were seen to hold different data: what each of them said, and the same for people. The check of hashes judges it. */
-  differ(members: SaidHashes, text: string): void;
-  /** Writes down how long answers take, as the run's events keep it. */
-  measured(when: "before" | "during" | "after", roundTripsNs: RoundTrips): void;
+  /** Injects another fault and heals it after its duration, or when `ended` aborts. Resolves once writes resume. */
+  injectNested(fault: Pick<PlannedFault, "name" | "fault" | "durationMs">, ended: AbortSignal): Promise<void>;
+  /** Records that a member exited rather than serve data that this fault damaged. `reason` is its crash signature. */
+  recordRefusal(member: string, reason: string | null): void;
+  /** Records that members reported different hashes, for the `hashes` check. */
+  recordDivergence(members: SaidHashes, text: string): void;
+  /** Records round-trip times to the members, in nanoseconds. */
+  recordRoundTrips(when: "before" | "during" | "after", roundTripsNs: RoundTrips): void;
 }
 
-/** What an injected fault did. */
-export interface Effect {
+/** A fault that has been injected. With neither `verify` nor `verifyAtEnd`, its effect is taken for granted. */
+export interface ActiveFault {
+  /** The affected members. */
   readonly members: readonly string[];
-  /** One line for people. */
+  /** One line for the terminal and the report. */
   readonly description: string;
   /**
-   * Looks whether it took effect: null when that is proven, otherwise what was seen instead. The signal says that its time is over, and
-   * with it the look. Absent: `lasted` or `goOn` sees to it. A promise that the store may break proves nothing.
+   * Verifies that the fault took effect. Resolves with null if it did, or with what was observed instead, which makes
+   * the run inconclusive. `ended` aborts when the fault's time is over. It must not rely on a guarantee under test.
    */
-  prove?(ended: AbortSignal): Promise<string | null>;
+  verify?(ended: AbortSignal): Promise<string | null>;
+  /** Keeps a multi-step fault going until `ended` aborts. The undo steps wait for it. Rejects if a step failed. */
+  sustain?(ended: AbortSignal): Promise<void>;
   /**
-   * What it does step by step while it lasts. The signal says that its time is over; nothing is undone before this has resolved. Rejects
-   * when a step did not do what it should.
+   * Called just before healing, to ask the OS or the proxy whether the fault lasted. Resolves with null if it did, with
+   * the reason if not, or with undefined if they cannot tell. It decides when `verify` has not finished.
    */
-  goOn?(ended: AbortSignal): Promise<void>;
-  /**
-   * Asked when its time is over, of those who know at once: the system, the proxies. Null when it took effect and was there until then,
-   * otherwise what was the matter: that decides where `prove` has not come to an end. Undefined: they do not say.
-   */
-  lasted?(): Promise<string | null | undefined>;
-  /** Called once everything has been undone, to see that things are as before. */
-  healed?(): Promise<void>;
+  verifyAtEnd?(): Promise<string | null | undefined>;
+  /** Called after all undo steps have succeeded. */
+  afterHeal?(): Promise<void>;
 }

@@ -3,12 +3,14 @@ import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
 import type { FaultFigure, RunEvent } from "../model/events.ts";
 import type { PlannedFault } from "../model/plan.ts";
-import { FAULT_KINDS } from "./catalogue.ts";
 import { Consequences, type Witness } from "./consequences.ts";
-import type { Effect, FaultContext } from "./fault.ts";
+import type { ActiveFault, FaultContext, FaultKind } from "./fault.ts";
 import { UndoList } from "./undo.ts";
 
 export interface InjectionOptions extends Pick<FaultContext, "cluster" | "toxiproxy" | "putLarge">, Witness {
+  readonly kinds: readonly FaultKind[];
+  /** Absent if no history is recorded. */
+  readonly recordCustom?: FaultContext["record"];
   /** Of the run: each fault draws from it by its own name. */
   readonly seed: number;
   readonly record: (event: RunEvent) => void;
@@ -35,7 +37,7 @@ export class Injection {
   readonly #done = new UndoList();
   readonly #figures = new Map<string, FaultFigure>();
   readonly #ended = new AbortController();
-  #effect: Effect | null = null;
+  #effect: ActiveFault | null = null;
   #consequences: Consequences | null = null;
   #inner: Injection | null = null;
   /** What was seen of its effect: null, that it took; undefined, nothing yet. */
@@ -76,7 +78,7 @@ export class Injection {
     const healed = failures.length === 0;
     if (healed && this.#effect !== null) {
       record({ atNs: nowNs(), kind: "fault-healed", fault });
-      if (!cut) await this.#effect.healed?.();
+      if (!cut) await this.#effect.afterHeal?.();
     }
     const consequences = (await this.#consequences?.end(loadOver)) ?? [];
     const figures = [...this.#figures.values(), ...consequences];
@@ -88,34 +90,40 @@ export class Injection {
   async #whyUnproven(): Promise<string | null> {
     const seen = this.#seen;
     if (this.#effect === null || this.#interrupted.aborted) return seen ?? null;
-    const lasted = await (this.#effect.lasted?.() ?? Promise.resolve(undefined)).catch(unseen);
+    const lasted = await (this.#effect.verifyAtEnd?.() ?? Promise.resolve(undefined)).catch(unseen);
     if (typeof seen === "string") return seen;
     if (lasted !== undefined) return lasted;
     if (seen === null) return null;
-    const isLooked = this.#effect.prove !== undefined;
+    const isLooked = this.#effect.verify !== undefined;
     return isLooked ? "it ended before its effect could be seen" : "this proxy does not say what it held back";
   }
 
   async #inject({ fault, durationMs }: Injected): Promise<void> {
-    const kind = FAULT_KINDS.find(({ name }) => name === fault.kind);
+    const kind = this.#options.kinds.find(({ name }) => name === fault.kind);
     assert(kind !== undefined, "a plan asks for faults of the catalogue", { fault });
     const { cluster, toxiproxy, putLarge, seed, nowNs, record } = this.#options;
     const name = this.#fault;
     let atNs: number | null = null;
     try {
       this.#effect = await kind.inject(fault, {
-        ...{ name, durationMs, cluster, toxiproxy, putLarge, interrupted: this.#interrupted },
-        chance: namedPrng(seed, name),
+        name,
+        durationMs,
+        cluster,
+        toxiproxy,
+        putLarge,
+        interrupted: this.#interrupted,
+        record: this.#options.recordCustom ?? (() => undefined),
+        prng: namedPrng(seed, name),
         undo: (step) => {
           // What came before its first step changed nothing.
           atNs ??= nowNs();
           this.#consequences ??= new Consequences(this.#options);
           this.#done.add(step);
         },
-        figure: (figure) => this.#figures.set(figure.name, figure),
-        also: (planned, ended) => this.#also(planned, ended),
-        say: (text) => record({ atNs: nowNs(), kind: "note", text }),
-        refused: (member, reason) =>
+        metric: (figure) => this.#figures.set(figure.name, figure),
+        injectNested: (planned, ended) => this.#also(planned, ended),
+        log: (text) => record({ atNs: nowNs(), kind: "note", text }),
+        recordRefusal: (member, reason) =>
           record({
             atNs: nowNs(),
             kind: "member-refused",
@@ -123,8 +131,10 @@ export class Injection {
             fault: name,
             ...(reason === null ? {} : { reason }),
           }),
-        differ: (members, text) => record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
-        measured: (when, membersNs) => record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),
+        recordDivergence: (members, text) =>
+          record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
+        recordRoundTrips: (when, membersNs) =>
+          record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),
       });
     } catch (error) {
       this.#seen = `it could not be injected: ${message(error)}`;
@@ -133,7 +143,7 @@ export class Injection {
     const { members, description } = this.#effect;
     record({ atNs: atNs ?? nowNs(), kind: "fault-injected", fault: name, members, description });
     const { signal } = this.#ended;
-    this.#going = this.#effect.goOn?.(signal).then(() => null, message) ?? this.#going;
+    this.#going = this.#effect.sustain?.(signal).then(() => null, message) ?? this.#going;
     void this.#prove(this.#effect);
   }
 
@@ -146,10 +156,10 @@ export class Injection {
   }
 
   /** A look that takes longer than the fault proves nothing. */
-  async #prove(effect: Effect): Promise<void> {
+  async #prove(effect: ActiveFault): Promise<void> {
     const { signal } = this.#ended;
     const seen = await (
-      effect.prove?.(signal) ?? Promise.resolve(effect.lasted === undefined ? null : undefined)
+      effect.verify?.(signal) ?? Promise.resolve(effect.verifyAtEnd === undefined ? null : undefined)
     ).catch(unseen);
     if (!signal.aborted) this.#seen = seen;
   }

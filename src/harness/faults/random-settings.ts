@@ -1,9 +1,9 @@
 import { z } from "zod";
 import type { Prng } from "../../base/prng.ts";
-import type { FaultWords } from "../plan/faults.ts";
+import type { FaultSpec } from "../plan/faults.ts";
 
 /** Settings of a kind of fault as a person would write them, as its schema allows. That does not say how settings go together: so until they do. */
-export function drawSettings(prng: Prng, { name, settings }: FaultWords): object {
+export function drawSettings(prng: Prng, { name, settings }: FaultSpec): object {
   const schema = z.toJSONSchema(settings, { io: "input" });
   for (let tries = 0; tries < 100; tries++) {
     const written = drawValue(prng, schema) as object;

@@ -1,5 +1,6 @@
 import type {
   CompactionRecord,
+  CustomRecord,
   HistoryRecord,
   LeaseRecord,
   ListRecord,
@@ -24,7 +25,7 @@ export interface TakenDown {
   readonly watchEvents: Table<WatchEventRecord> & { readonly atNs: { get(row: number): number } };
   readonly watchers: readonly WatcherRecord[];
   readonly leases: readonly LeaseRecord[];
-  readonly lists: readonly (ListRecord | CompactionRecord | LockRecord)[];
+  readonly lists: readonly (ListRecord | CompactionRecord | LockRecord | CustomRecord)[];
 }
 
 /**

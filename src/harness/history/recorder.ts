@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type {
   CompactionRecord,
   Condition,
+  CustomRecord,
   HistoryRecord,
   LeaseRecord,
   ListRecord,
@@ -24,6 +25,12 @@ const WATCHER_RECORDS_MAX = 1_000_000;
 const LEASE_RECORDS_MAX = 1_000_000;
 /** Objects, with all that was listed. */
 const LIST_RECORDS_MAX = 100_000;
+/** Limits on plugins' entries, which stay in memory. Sizes are characters of JSON. */
+const CUSTOM_RECORDS_MAX = 1_000_000;
+const CUSTOM_ENTRY_MAX_BYTES = 64 * 1024;
+const CUSTOM_TOTAL_MAX_BYTES = 128 * 1024 * 1024;
+export const CUSTOM_LIMIT_TEXT =
+  "plugins recorded more than 1,000,000 history entries or 128 MiB; the rest were dropped";
 
 /** Different texts that servers may put into values, keys and errors. */
 const TEXTS_MAX = 100_000;
@@ -54,7 +61,9 @@ export class Recorder {
   readonly watchEvents: WatchEvents;
   readonly watchers: WatcherRecord[] = [];
   readonly leases: LeaseRecord[] = [];
-  readonly lists: (ListRecord | CompactionRecord | LockRecord)[] = [];
+  readonly lists: (ListRecord | CompactionRecord | LockRecord | CustomRecord)[] = [];
+  #customRecords = 0;
+  #customBytes = 0;
   readonly #names: RecorderNames;
   readonly #foreign = new TextTable(TEXTS_MAX);
   /** What stands in the columns for the driver's keys, members and phases. */
@@ -205,8 +214,24 @@ export class Recorder {
 
   /** A list, a compaction or a request about a lock is over. False: there was no room for it. */
   list(record: ListRecord | CompactionRecord | LockRecord): boolean {
-    if (this.lists.length >= LIST_RECORDS_MAX) return false;
+    if (this.lists.length - this.#customRecords >= LIST_RECORDS_MAX) return false;
     this.lists.push(record);
+    return true;
+  }
+
+  /** Records a plugin's entry. Returns false if the limit is reached. Throws `TypeError` for an invalid entry. */
+  custom(name: string, data: unknown, startNs: number, endNs: number): boolean {
+    if (typeof name !== "string" || name === "") throw new TypeError("a history entry needs a name");
+    if (!Number.isSafeInteger(startNs) || startNs < 0 || startNs > endNs)
+      throw new TypeError(`history entry ${name}: its start must be an earlier value of nowNs()`);
+    // Copied through JSON, so that a check sees the same data in memory as in the history file.
+    const json = JSON.stringify(data) ?? "null";
+    const bytes = name.length + json.length;
+    if (bytes > CUSTOM_ENTRY_MAX_BYTES) throw new TypeError(`history entry ${name.slice(0, 60)}: larger than 64 KiB`);
+    if (this.#customRecords >= CUSTOM_RECORDS_MAX || this.#customBytes + bytes > CUSTOM_TOTAL_MAX_BYTES) return false;
+    this.#customRecords++;
+    this.#customBytes += bytes;
+    this.lists.push({ type: "custom", name, startNs, endNs, data: JSON.parse(json) });
     return true;
   }
 

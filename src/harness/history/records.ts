@@ -66,8 +66,10 @@ export function readRecord(input: unknown, line = 0): HistoryRecord {
       return readCompaction(fields);
     case "lock":
       return readLock(fields);
+    case "custom":
+      return { type: "custom", name: text(fields, "name"), ...readTimes(fields), data: fields["data"] ?? null };
     default:
-      throw wrong(fields, "type", '"operation", "event", "watcher", "lease", "list", "compaction" or "lock"');
+      throw wrong(fields, "type", '"operation", "event", "watcher", "lease", "list", "compaction", "lock" or "custom"');
   }
 }
 

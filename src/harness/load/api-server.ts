@@ -51,7 +51,7 @@ export interface ApiServerOptions {
   readonly nowNs: () => number;
   readonly deadlineMs: number;
   readonly keys: Keys;
-  readonly workload: KvWorkload;
+  readonly kv: KvWorkload;
   readonly recorder: Recorder;
   /** A watch of all keys on the same member; null: there is none. */
   readonly watcher: Watcher | null;
@@ -185,10 +185,10 @@ export class ApiServer {
 
   #outcome(answer: RangeResponse | GrpcError): ListRecord["outcome"] {
     if (answer instanceof GrpcError) return { kind: outcomeOf(answer), reason: reasonOf(answer) };
-    const { workload, recorder } = this.#options;
+    const { kv, recorder } = this.#options;
     const kvs = answer.kvs.map(({ key, value, createRevision, modRevision, version }) => ({
       key: decoder.decode(key),
-      value: recorder.valueText(workload.valueCode(value)),
+      value: recorder.valueText(kv.valueCode(value)),
       createRevision,
       modRevision,
       version,
@@ -230,14 +230,14 @@ export class ApiServer {
 
   /** Who finds `compact_rev_key` as it saw it last compacts to what was newest then; the others learn that somebody has. */
   async #compact(connection: Connection): Promise<void> {
-    const { keys, client, nowNs, recorder, workload, deadlineMs } = this.#options;
+    const { keys, client, nowNs, recorder, kv, deadlineMs } = this.#options;
     if (recorder.full) return;
     const key = keys.count - 1;
     const startNs = nowNs();
     const id = recorder.begin(this.#phase, client, UPDATE, key, startNs, startNs);
     const answer = await new Promise<TxnResponse | GrpcError>((resolve) => {
       const operation = { kind: UPDATE, key, id, target: "version" } as const;
-      workload.transact(connection, operation, { timeoutMs: deadlineMs }, (error, response) =>
+      kv.transact(connection, operation, { timeoutMs: deadlineMs }, (error, response) =>
         resolve(error ?? (response as TxnResponse)),
       );
     });
@@ -245,7 +245,7 @@ export class ApiServer {
       recorder.unanswered(id, nowNs(), outcomeOf(answer), reasonOf(answer));
       return;
     }
-    workload.record(UPDATE, key, id, nowNs(), answer);
+    kv.record(UPDATE, key, id, nowNs(), answer);
     const revision = this.#remembered;
     this.#remembered = answer.header?.revision ?? 0;
     if (answer.succeeded && revision > this.#compacted) await this.#compactTo(connection, revision);
@@ -265,14 +265,14 @@ export class ApiServer {
 
   /** Objects share a lease until it has enough of them. */
   async #renewLease(connection: Connection): Promise<void> {
-    const { plan, workload, deadlineMs } = this.#options;
-    if (workload.lease !== 0n && workload.leased < plan.keysPerLease) return;
+    const { plan, kv, deadlineMs } = this.#options;
+    if (kv.lease !== 0n && kv.leased < plan.keysPerLease) return;
     const request = LeaseGrantRequest.create({ ttl: LEASE_SECONDS });
     await new Promise<void>((resolve) => {
       connection.unary(Lease.LeaseGrant, request, { timeoutMs: deadlineMs }, (error, response) => {
         if (error === null && response !== null) {
-          workload.lease = response.id;
-          workload.leased = 0;
+          kv.lease = response.id;
+          kv.leased = 0;
         }
         resolve();
       });

@@ -6,16 +6,17 @@ import type { Clock } from "../../env/clock.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { RangeRequest, type RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
-import { Recorder } from "../history/recorder.ts";
+import { CUSTOM_LIMIT_TEXT, Recorder } from "../history/recorder.ts";
 import type { RunEvent } from "../model/events.ts";
+import type { RecordCustom } from "../model/history.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import type { Phase, Plan } from "../model/plan.ts";
-import { askedOf } from "../plan/load.ts";
+import { settingsOf } from "../plan/workloads.ts";
 import { Calls, NO_LANE, type Tally } from "./calls.ts";
-import { LOAD_KINDS } from "./catalogue.ts";
 import { asksByRole, type Client, clientPicker } from "./clients.ts";
 import { type KeyPicker, Keys, keyPicker } from "./keys.ts";
-import { type LoadContext, LoadError, type LoadMember, type SideLoad } from "./kind.ts";
+import type { WorkloadKind } from "./kind.ts";
+import { LoadError, type LoadMember } from "./kind.ts";
 import { GET_LINEARIZABLE, KvWorkload, PUT_KIND } from "./kv.ts";
 import { Link } from "./link.ts";
 import { type ClientPicker, type LaneSource, type LoopOptions, runLanes, runOpenLoop } from "./loops.ts";
@@ -23,6 +24,7 @@ import { reasonOf } from "./outcomes.ts";
 import { Arrivals, OperationSource } from "./schedule.ts";
 import { Values } from "./values.ts";
 import { type WatchedKeys, Watcher } from "./watch.ts";
+import { Workloads } from "./workloads.ts";
 
 /** Reads in flight on each member while every key is read at the end. */
 const FINAL_LANES_PER_MEMBER = 16;
@@ -42,6 +44,8 @@ export interface LoadOptions {
   readonly spares?: readonly LoadMember[];
   /** With what goes on beside the operations, by the names of its kinds. */
   readonly plan: Pick<Plan, "keys" | "clients" | "phases"> & Readonly<Record<string, unknown>>;
+  /** The kinds of workload that the plan may name. */
+  readonly workloads: readonly WorkloadKind[];
   /** As whom clients call, in turn, and who may do everything. Absent: nobody asks. */
   readonly logins?: { readonly clients: readonly Login[]; readonly operator: Login } | undefined;
   readonly network: StreamNetwork;
@@ -103,7 +107,7 @@ export class LoadDriver {
   /** Of the clients of `members`. */
   readonly #links: readonly Link[];
   readonly #watchers: Watcher[] = [];
-  readonly #beside: SideLoad[] = [];
+  readonly #workloads = new Workloads();
   readonly #calls: Calls;
   readonly #pick: KeyPicker;
   /** Those of the operations. */
@@ -118,6 +122,7 @@ export class LoadDriver {
   /** The running phase still starts operations; afterwards it only waits for those in flight. */
   #isStarting = false;
   #largePuts = 0;
+  #hasDroppedCustom = false;
   #looked: { readonly atNs: number; readonly ok: number } = { atNs: 0, ok: 0 };
 
   /**
@@ -128,7 +133,7 @@ export class LoadDriver {
     const driver = new LoadDriver(options);
     try {
       await driver.#connect(options.openMs ?? 10_000);
-      await driver.#openBeside();
+      await driver.#openWorkloads();
     } catch (error) {
       driver.close();
       throw error;
@@ -143,7 +148,10 @@ export class LoadDriver {
     this.#linkPrng = prng.fork();
     // One stream for each phase of the plan, so that one phase's length does not shift another's numbers.
     this.#phasePrngs = plan.phases.map(() => prng.fork());
-    const ownKeys = LOAD_KINDS.reduce((sum, kind) => sum + (askedOf(plan, kind) === null ? 0 : kind.ownKeys), 0);
+    const ownKeys = options.workloads.reduce(
+      (sum, kind) => sum + (settingsOf(plan, kind) === null ? 0 : (kind.reservedKeys ?? 0)),
+      0,
+    );
     this.#ordinaryKeys = plan.keys.count - ownKeys;
     this.#pick = keyPicker(this.#ordinaryKeys, plan.keys.distribution);
     const inTurn = (perMember: number, count = members.length, first = 0): number[] =>
@@ -180,6 +188,14 @@ export class LoadDriver {
     });
   }
 
+  /** Adds a plugin's entry to the history. Once the history is full, the run is inconclusive. */
+  readonly recordCustom: RecordCustom = (name, data, startNs) => {
+    const endNs = this.#nowNs();
+    if (this.recorder.custom(name, data, startNs ?? endNs, endNs) || this.#hasDroppedCustom) return;
+    this.#hasDroppedCustom = true;
+    this.#options.onEvent({ atNs: endNs, kind: "harness-broke", reason: CUSTOM_LIMIT_TEXT });
+  };
+
   /** Revision of the store before the first operation. */
   get initialRevision(): number {
     return this.#initialRevision;
@@ -195,7 +211,7 @@ export class LoadDriver {
     const { loop } = phase;
     const clientFor = await this.#clientsFor(phase);
     const ended = new AbortController();
-    const beside = Promise.all(this.#beside.map((one) => one.during?.(index, ended.signal)));
+    const beside = this.#workloads.during(index, ended.signal);
     const run = this.#measure(phase.name, index, phase.durationMs, async (options) => {
       if (loop.kind === "open") {
         const arrivals = new Arrivals(loop, phase.durationMs * 1e6, arrivalsPrng);
@@ -257,12 +273,17 @@ export class LoadDriver {
 
   /** After the last phase: what goes on beside the operations comes to its end. */
   async finish(): Promise<void> {
-    for (const one of this.#beside) await one.finish?.();
+    await this.#workloads.finish();
   }
 
   /** Takes back what would stay, beside the run's keys, in a store that goes on without the run; also after an abort. */
-  async withdraw(): Promise<void> {
-    for (const one of this.#beside) await one.withdraw?.();
+  async cleanUp(): Promise<void> {
+    for (const prefix of await this.#workloads.cleanUp())
+      this.#options.onEvent({
+        atNs: this.#nowNs(),
+        kind: "note",
+        text: `the keys under ${prefix} could not be deleted`,
+      });
   }
 
   /**
@@ -384,7 +405,7 @@ export class LoadDriver {
   /** Ends watchers and connections. No phase may be running. */
   close(): void {
     assert(this.#running === null, "a driver is closed between phases");
-    for (const one of this.#beside) one.close();
+    this.#workloads.close();
     for (const watcher of this.#watchers) watcher.close();
     for (const { link } of this.#clients) link.close();
   }
@@ -472,26 +493,22 @@ export class LoadDriver {
     return { first: this.#chance.below(keys.count - watched + 1), count: watched };
   }
 
-  async #openBeside(): Promise<void> {
-    const { plan, leader = async () => null } = this.#options;
-    for (const kind of LOAD_KINDS) {
-      const settings = askedOf(plan, kind);
-      if (settings === null) continue;
-      const context: LoadContext = {
-        ...this.#options,
-        login: this.#loginOf(0),
-        operator: this.#options.logins?.operator,
-        leader,
-        nowNs: this.#nowNs,
-        prng: this.#linkPrng.fork(),
-        deadlineMs: plan.clients.deadlineMs,
-        keys: this.#keys,
-        workload: this.#workload,
-        recorder: this.recorder,
-        watchers: this.#watchers,
-      };
-      this.#beside.push(await kind.open(settings, context));
-    }
+  async #openWorkloads(): Promise<void> {
+    const { plan, workloads, leader = async () => null } = this.#options;
+    await this.#workloads.open(plan, workloads, () => ({
+      ...this.#options,
+      login: this.#loginOf(0),
+      operator: this.#options.logins?.operator,
+      leader,
+      nowNs: this.#nowNs,
+      prng: this.#linkPrng.fork(),
+      deadlineMs: plan.clients.deadlineMs,
+      keys: this.#keys,
+      kv: this.#workload,
+      recorder: this.recorder,
+      watchers: this.#watchers,
+      record: this.recordCustom,
+    }));
   }
 
   /** A cluster that has just started may still refuse: asked again until the time is up. */

@@ -9,19 +9,19 @@ const DIGIT_ZERO = 48;
 export class Keys {
   readonly count: number;
   readonly prefixBytes: Uint8Array;
-  readonly #prefix: string;
+  readonly prefix: string;
   readonly #digits: number;
 
   constructor(space: Pick<KeySpace, "prefix" | "count">) {
     assert(space.count >= 1, "there is at least one key");
     this.count = space.count;
-    this.#prefix = space.prefix;
+    this.prefix = space.prefix;
     this.prefixBytes = encoder.encode(space.prefix);
     this.#digits = String(space.count - 1).length;
   }
 
   text(index: number): string {
-    return this.#prefix + String(index).padStart(this.#digits, "0");
+    return this.prefix + String(index).padStart(this.#digits, "0");
   }
 
   bytes(index: number): Uint8Array {
@@ -46,14 +46,19 @@ export class Keys {
 
   /** The first key after all keys with the prefix, as etcd writes a prefix range; "\0" where there is none. */
   rangeEnd(): Uint8Array {
-    const end = this.prefixBytes.slice();
-    for (let at = end.length - 1; at >= 0; at--) {
-      if ((end[at] as number) === 0xff) continue;
-      end[at] = (end[at] as number) + 1;
-      return end.subarray(0, at + 1);
-    }
-    return new Uint8Array(1);
+    return prefixEnd(this.prefixBytes);
   }
+}
+
+/** The first key after all keys that start with `prefix`; a single zero byte, etcd's "no end", if there is none. */
+export function prefixEnd(prefix: Uint8Array): Uint8Array {
+  const end = prefix.slice();
+  for (let at = end.length - 1; at >= 0; at--) {
+    if ((end[at] as number) === 0xff) continue;
+    end[at] = (end[at] as number) + 1;
+    return end.subarray(0, at + 1);
+  }
+  return new Uint8Array(1);
 }
 
 /** The number that these digits write, -1 when one of them is none. */

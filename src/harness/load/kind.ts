@@ -1,16 +1,19 @@
+/** The interface that every kind of workload implements, built in or from a plugin. */
 import type { Prng } from "../../base/prng.ts";
+import type { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
 import type { Recorder } from "../history/recorder.ts";
-import type { Ability } from "../model/capabilities.ts";
+import type { Capability } from "../model/capabilities.ts";
 import type { RunEvent } from "../model/events.ts";
-import type { LoadWords } from "../plan/load.ts";
+import type { RecordCustom } from "../model/history.ts";
+import type { WorkloadSpec } from "../plan/workloads.ts";
 import type { Keys } from "./keys.ts";
 import type { KvWorkload } from "./kv.ts";
 import type { Watcher } from "./watch.ts";
 
-/** The cluster is not as the load needs it: unreachable, or not empty. */
+/** The load cannot start: the cluster is unreachable, or already has keys under the run's prefix. */
 export class LoadError extends Error {
   override readonly name = "LoadError";
 }
@@ -18,59 +21,71 @@ export class LoadError extends Error {
 export interface LoadMember {
   readonly name: string;
   readonly address: StreamAddress;
-  /** Default http. */
+  /** Default: http. */
   readonly scheme?: "http" | "https";
-  /** Where its /metrics are. Absent: nobody looks at them. */
+  /** The base URL of the member's /metrics. If absent, they are not read. */
   readonly metricsUrl?: string;
 }
 
-/** Something that a plan can have go on beside its operations: one file in kinds/, and one line in the catalogue. */
-export interface LoadKind<Settings = unknown> extends LoadWords<Settings> {
-  /** A plan whose target lacks one is refused before the run. */
-  readonly needs: readonly Ability[];
-  /** So many of the run's last keys are its own: the operations leave them alone. */
-  readonly ownKeys: number;
-  /** It writes keys of its own that no record has: the store's revision moves by itself then. */
-  readonly writesBeside?: true;
-  /** Once, before the first phase. Rejects with `LoadError` when the store does not let it begin; nothing stays open then. */
-  open(settings: Settings, context: LoadContext): Promise<SideLoad>;
+/** A workload that runs alongside the phases' operation mix. A plan enables it with a top-level key of its name. */
+export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings> {
+  /** Capabilities that the target must have; otherwise the plan is refused before the run. Default: none. */
+  readonly requires?: readonly Capability[];
+  /** The number of keys at the end of the key space that the operation mix must not touch. Default: 0. */
+  readonly reservedKeys?: number;
+  /** Every write of the workload is recorded as an operation, so the checks may treat a revision gap as a violation. */
+  readonly recordsAllWrites?: true;
+  /** Called once, before the first phase. If it rejects, it must leave nothing open. */
+  open(settings: Settings, context: WorkloadContext): Promise<Workload>;
 }
 
-/** What the operations' driver shares with what goes on beside them. */
-export interface LoadContext {
+/** What a workload may use. */
+export interface WorkloadContext {
   readonly members: readonly LoadMember[];
-  /** Who leads just now; null: nobody known. */
+  /** The current leader's name, or null if none is known. */
   leader(): Promise<string | null>;
-  /** As whom clients call, and who may do everything; absent: nobody asks. */
+  /**
+   * A client that talks to one member through its proxy and never retries, so that each call is one request. It is
+   * logged in if the plan has users, and closed when the load ends. Throws for an unknown member.
+   */
+  client(member: string): EtcdClient;
+  /** A prefix for the workload's own keys, outside the key space that the built-in checks observe. */
+  readonly keyPrefix: string;
+  /** Adds a custom entry to the history. */
+  readonly record: RecordCustom;
+  /** Nanoseconds since the run began: the clock of the history. */
+  readonly nowNs: () => number;
+  /** Seeded from the run's seed. */
+  readonly prng: Prng;
+  /** The request timeout. A write that times out has an unknown outcome. */
+  readonly deadlineMs: number;
+  /** Aborted when the run is interrupted. */
+  readonly signal: AbortSignal;
+  /** The credentials of an ordinary client, and of root. Absent if authentication is off. */
   readonly login?: Login | undefined;
   readonly operator?: Login | undefined;
   readonly network: StreamNetwork;
   readonly clock: Clock;
   /** `clock.monotonicMs()` when the run began. */
   readonly originMs: number;
-  /** Since then. */
-  readonly nowNs: () => number;
-  readonly prng: Prng;
-  /** After this a request is over, of unknown outcome. */
-  readonly deadlineMs: number;
-  /** The load is to stop. */
-  readonly signal: AbortSignal;
+  /** The key space of the operation mix. */
   readonly keys: Keys;
-  readonly workload: KvWorkload;
+  /** Sends and records operations on that key space. */
+  readonly kv: KvWorkload;
   readonly recorder: Recorder;
-  /** On the members in turn. */
+  /** The plan's watchers, assigned to the members round-robin. */
   readonly watchers: readonly Watcher[];
   readonly onEvent: (event: RunEvent) => void;
 }
 
-/** A kind of load in a run. */
-export interface SideLoad {
-  /** What it does while the operations of a phase (its number) are started: until `ended`, resolving when its last request is over. */
+/** An opened workload. */
+export interface Workload {
+  /** Runs during the phase with this index, until `ended` aborts. Resolves when its last request has ended. */
   during?(phase: number, ended: AbortSignal): Promise<void>;
-  /** Once, after the last phase: what it wants to know at last. */
+  /** Called once after the last phase, with all faults healed, for final reads. */
   finish?(): Promise<void>;
-  /** Takes back what would stay in a store that goes on without the run; also after an abort. */
-  withdraw?(): Promise<void>;
-  /** Ends its streams, timers and connections. May be called more than once. */
-  close(): void;
+  /** Removes what the workload left outside `keyPrefix` in an external cluster. Also called after an interrupt. */
+  cleanUp?(): Promise<void>;
+  /** Ends the workload's own streams, timers and connections. May be called more than once. */
+  close?(): void;
 }

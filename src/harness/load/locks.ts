@@ -14,7 +14,7 @@ import { KV, Lease, Lock } from "../../proto/gen/rpc.ts";
 import { LockRequest, UnlockRequest } from "../../proto/gen/v3lockpb.ts";
 import type { LeaseRecord, LockRecord } from "../model/history.ts";
 import { KeepAliveStream } from "./keepalive.ts";
-import type { LoadContext, LoadMember } from "./kind.ts";
+import type { LoadMember, WorkloadContext } from "./kind.ts";
 import { leaseName } from "./leases.ts";
 import { Link } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
@@ -41,7 +41,7 @@ export function lockName(prefix: string, index: number): string {
 }
 
 export type LocksContext = Pick<
-  LoadContext,
+  WorkloadContext,
   "members" | "network" | "login" | "clock" | "nowNs" | "prng" | "deadlineMs" | "keys" | "recorder"
 >;
 

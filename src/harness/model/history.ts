@@ -221,6 +221,24 @@ export interface LockRecord {
     | NotDone;
 }
 
+/** An entry that a plugin's workload or fault recorded, for a plugin's check. The built-in checks ignore it. */
+export interface CustomRecord {
+  readonly type: "custom";
+  /** Chosen by the plugin. */
+  readonly name: string;
+  readonly startNs: number;
+  /** When the entry was recorded. */
+  readonly endNs: number;
+  /** Any JSON value. */
+  readonly data: unknown;
+}
+
+/**
+ * Adds a `CustomRecord` to the history that ends now and starts at `startNs` (default: now). `data` is copied as JSON.
+ * Throws if it is not JSON or larger than 64 KiB.
+ */
+export type RecordCustom = (name: string, data: unknown, startNs?: number) => void;
+
 export type HistoryRecord =
   | OperationRecord
   | WatchEventRecord
@@ -228,4 +246,5 @@ export type HistoryRecord =
   | LeaseRecord
   | ListRecord
   | CompactionRecord
-  | LockRecord;
+  | LockRecord
+  | CustomRecord;

@@ -1,4 +1,4 @@
-import type { Ability } from "./capabilities.ts";
+import type { Capability } from "./capabilities.ts";
 
 /** A class of operations, as everything that sends, records, counts or draws it needs to know it. */
 export interface Operation {
@@ -13,7 +13,7 @@ export interface Operation {
   /** What else there is to it; null: that key alone is read, put or deleted. */
   readonly form: Form | null;
   /** A plan whose target lacks one is refused before the run. */
-  readonly needs: readonly Ability[];
+  readonly needs: readonly Capability[];
   /** Its colour on the page, light and dark. */
   readonly colours: readonly [string, string];
 }

@@ -21,6 +21,8 @@ export interface Finding {
 
 export interface CheckResult {
   readonly check: CheckName;
+  /** The heading of a plugin's check, stored so that the report can be written without the plugin. */
+  readonly label?: string;
   readonly verdict: VerdictKind;
   /** One sentence a person reads. */
   readonly summary: string;

@@ -1,27 +1,29 @@
 import { OPERATION_CLASSES, OPERATIONS, type Operation, type OperationClass } from "../model/operations.ts";
 import type { Plan } from "../model/plan.ts";
-import type { Mistake } from "./text.ts";
+import type { ValidationError } from "./text.ts";
 
 /** How a plan asks for one check: all that a plan's reader knows of it. */
-export interface CheckWords {
+export interface CheckSpec {
   /** In the plan's list of checks, and in verdicts. */
   readonly name: string;
   /** One sentence for docs, schema and editors. */
-  readonly about: string;
+  readonly description: string;
   /** Why a run of this plan would give it nothing to judge; null when it would. */
-  lacks(plan: Plan): string | null;
+  whyNotApplicable?(plan: Plan): string | null;
   /** For a check that every plan may name: whether this one's operations are none for it. */
   isIdle?(plan: Plan): boolean;
 }
 
 /** Those of a plan that names none: all that it gives something to judge. */
-export function checksByDefault(plan: Plan, kinds: readonly CheckWords[]): readonly string[] {
-  return kinds.filter((kind) => kind.lacks(plan) === null && kind.isIdle?.(plan) !== true).map(({ name }) => name);
+export function checksByDefault(plan: Plan, kinds: readonly CheckSpec[]): readonly string[] {
+  return kinds
+    .filter((kind) => (kind.whyNotApplicable?.(plan) ?? null) === null && kind.isIdle?.(plan) !== true)
+    .map(({ name }) => name);
 }
 
-export function checkMistakes(plan: Plan, kinds: readonly CheckWords[]): readonly Mistake[] {
+export function checkMistakes(plan: Plan, kinds: readonly CheckSpec[]): readonly ValidationError[] {
   return plan.checks.flatMap((name, i) => {
-    const lack = kinds.find((kind) => kind.name === name)?.lacks(plan) ?? null;
+    const lack = kinds.find((kind) => kind.name === name)?.whyNotApplicable?.(plan) ?? null;
     return lack === null ? [] : [{ path: ["checks", i], message: lack }];
   });
 }

@@ -3,19 +3,20 @@ import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import { LEADER_CHANGE, MOMENTS, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
 import { duration, moment } from "./duration.ts";
 import { suggestion } from "./issues.ts";
-import type { Mistake } from "./text.ts";
+import type { ValidationError } from "./text.ts";
 
 /** How a plan asks for one kind of fault: all that a plan's reader knows of it. */
-export interface FaultWords<Settings = unknown> {
+export interface FaultSpec<Settings = unknown> {
   /** Its key in a plan, and the word for it in reports. */
   readonly name: string;
   /** One sentence for docs, schema and editors. */
-  readonly about: string;
+  readonly description: string;
   /**
    * Of an object. What it reads from a `duration` gets a name that ends in Ms, so that a run's plan can be written as people write it.
    */
   readonly settings: z.ZodType<Settings>;
-  fewestMembers(settings: Settings): number;
+  /** The smallest cluster that the fault can be injected into. Default: 1. */
+  minMembers?(settings: Settings): number;
 }
 
 /** As a person wrote it: what is left out follows from its phase. */
@@ -25,9 +26,9 @@ export interface WrittenFault extends Omit<MaybeNamed, "atMs" | "durationMs"> {
 }
 
 /** A list of faults, each of one of these kinds. */
-export function faultsSchema(kinds: readonly FaultWords[]): z.ZodType<readonly WrittenFault[]> {
+export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly WrittenFault[]> {
   const settings = Object.fromEntries(
-    kinds.map(({ name, about, settings }) => [name, settings.describe(about).optional()]),
+    kinds.map(({ name, description: about, settings }) => [name, settings.describe(about).optional()]),
   );
   const fault = z
     .strictObject({
@@ -77,18 +78,21 @@ export function plannedFaults(written: readonly WrittenFault[], phases: readonly
 }
 
 /** What one fault alone does not show. */
-export function faultMistakes({ faults, phases, members }: Plan, kinds: readonly FaultWords[]): readonly Mistake[] {
+export function faultMistakes(
+  { faults, phases, members }: Plan,
+  kinds: readonly FaultSpec[],
+): readonly ValidationError[] {
   const names = faults.map(({ name }) => name);
   return faults.flatMap((planned, i) => {
     const { name, fault } = planned;
-    const mistakes: Mistake[] = [];
+    const mistakes: ValidationError[] = [];
     if (names.indexOf(name) !== i)
       mistakes.push({ path: ["faults", i, "name"], message: `"${name}" names an earlier fault` });
     const misplaced = misplacedIn(phases, planned);
     if (misplaced !== null) mistakes.push({ path: ["faults", i, misplaced.setting], message: misplaced.message });
     const unknown = momentMistake(planned, faults);
     if (unknown !== null) mistakes.push({ path: ["faults", i, "after"], message: unknown });
-    const fewest = kinds.find((kind) => kind.name === fault.kind)?.fewestMembers(fault) ?? 1;
+    const fewest = kinds.find((kind) => kind.name === fault.kind)?.minMembers?.(fault) ?? 1;
     if (members < fewest)
       mistakes.push({ path: ["members"], message: `the fault ${name} needs at least ${fewest} members` });
     return mistakes;

@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import { nearest as nearestWord } from "../../base/nearest.ts";
 import { nearest } from "./coerce.ts";
-import type { Mistake } from "./text.ts";
+import type { ValidationError } from "./text.ts";
 
 /** The part of JSON Schema that says which keys a map may have. */
 interface JsonSchema {
@@ -28,8 +28,8 @@ const WANTED: Readonly<Record<string, string>> = {
 const SUGGESTED_MAX = 20;
 
 /** `schema` is the JSON schema of the whole file; the issues were reported with their input. */
-export function mistakesOf(issues: readonly z.core.$ZodIssue[], schema: object): readonly Mistake[] {
-  return issues.flatMap(nearest).flatMap((issue, place): readonly Mistake[] => {
+export function mistakesOf(issues: readonly z.core.$ZodIssue[], schema: object): readonly ValidationError[] {
+  return issues.flatMap(nearest).flatMap((issue, place): readonly ValidationError[] => {
     if (issue.code !== "unrecognized_keys") return [{ path: issue.path, message: messageOf(issue) }];
     const keys = place < SUGGESTED_MAX ? keysAt(schema, issue.path) : [];
     // Points at each unknown key, not at the map around it.

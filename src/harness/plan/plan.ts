@@ -4,15 +4,15 @@ import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import { ASKED, KEYS_BY_DEFAULT, MEMBERS_MAX, type Phase, type Plan, RATE_MAX, WATCH_STARTS } from "../model/plan.ts";
-import { type CheckWords, checkMistakes, checksByDefault } from "./checks.ts";
+import { type CheckSpec, checkMistakes, checksByDefault } from "./checks.ts";
 import { parseAsWanted } from "./coerce.ts";
 import { duration } from "./duration.ts";
-import { type FaultWords, faultMistakes, faultsSchema, plannedFaults } from "./faults.ts";
+import { type FaultSpec, faultMistakes, faultsSchema, plannedFaults } from "./faults.ts";
 import { mistakesOf } from "./issues.ts";
-import { type LoadWords, loadFields, loadMistakes } from "./load.ts";
 import { type PlanFrame, planYaml, wordsOfRecord } from "./record.ts";
 import { parseTarget, targetMistake } from "./target.ts";
-import { type Mistake, readPlanText } from "./text.ts";
+import { readPlanText, type ValidationError } from "./text.ts";
+import { type WorkloadSpec, workloadErrors, workloadFields } from "./workloads.ts";
 
 const CONCURRENCY_MAX = 10_000;
 const STEPS_MAX = 100;
@@ -184,7 +184,7 @@ const loopFields = {
 const planSchema = (kinds: PlanKinds) =>
   z.strictObject({
     ...planFields,
-    ...loadFields(kinds.load),
+    ...workloadFields(kinds.workloads),
     ...loopFields,
     faults: faultsSchema(kinds.faults),
     checks: z
@@ -196,10 +196,10 @@ const planSchema = (kinds: PlanKinds) =>
 
 /** The catalogues: every kind of thing that a plan can ask for. */
 export interface PlanKinds {
-  readonly faults: readonly FaultWords[];
+  readonly faults: readonly FaultSpec[];
   /** Beside the operations. */
-  readonly load: readonly LoadWords[];
-  readonly checks: readonly CheckWords[];
+  readonly workloads: readonly WorkloadSpec[];
+  readonly checks: readonly CheckSpec[];
 }
 
 /**
@@ -214,16 +214,16 @@ export function parsePlan(text: string, file: string, drawSeed: () => number, ki
   const { seed, faults, checks, ...rest } = parsed.data;
   const unjudged = { ...rest, faults: plannedFaults(faults, rest.phases), seed: seed ?? drawSeed(), checks: [] };
   const plan: Plan = { ...unjudged, checks: checks ?? checksByDefault(unjudged, kinds.checks) };
-  const mistakes = mistakesIn(plan, kinds);
+  const mistakes = validatePlan(plan, kinds);
   if (mistakes.length > 0) throw written.refusal(mistakes);
   return plan;
 }
 
 /** What does not go together in a plan whose settings are right one by one. */
-export function mistakesIn(plan: Plan, kinds: PlanKinds): readonly Mistake[] {
+export function validatePlan(plan: Plan, kinds: PlanKinds): readonly ValidationError[] {
   return [
     ...crossChecks(plan),
-    ...loadMistakes(plan, kinds.load),
+    ...workloadErrors(plan, kinds.workloads),
     ...checkMistakes(plan, kinds.checks),
     ...faultMistakes(plan, kinds.faults),
   ];
@@ -235,8 +235,8 @@ export function withoutExtensions(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).filter(([key]) => !key.startsWith("x-")));
 }
 
-function crossChecks(plan: Plan): Mistake[] {
-  const issues: Mistake[] = readThresholds(plan).mistakes.map(({ place, message }) => ({
+function crossChecks(plan: Plan): ValidationError[] {
+  const issues: ValidationError[] = readThresholds(plan).mistakes.map(({ place, message }) => ({
     path: ["thresholds", place],
     message,
   }));

@@ -6,7 +6,7 @@ export class PlanError extends Error {
   override readonly name = "PlanError";
 }
 
-export interface Mistake {
+export interface ValidationError {
   /** From the plan's top to the setting. */
   readonly path: readonly PropertyKey[];
   readonly message: string;
@@ -18,7 +18,7 @@ export interface PlanText {
   /** What stands there, letter by letter; undefined where there is no single value. */
   source(path: readonly PropertyKey[]): string | undefined;
   /** An error with a line for each mistake: "file:line:column path: what". */
-  refusal(mistakes: readonly Mistake[]): PlanError;
+  refusal(mistakes: readonly ValidationError[]): PlanError;
 }
 
 /** The largest plan that can be asked for, 50 phases and 100 faults, is an eighth of this. */

@@ -130,7 +130,7 @@ export function checks(verdict: Verdict): Html {
   return html`${verdict.checks.map(
     (
       check,
-    ) => html`<h3>${badge(check.verdict)} ${CHECK_KINDS.find(({ name }) => name === check.check)?.label ?? check.check}</h3>
+    ) => html`<h3>${badge(check.verdict)} ${CHECK_KINDS.find(({ name }) => name === check.check)?.label ?? check.label ?? check.check}</h3>
 <p>${check.summary} <span class="soft">(${formatDuration(check.tookMs * 1e6)})</span></p>
 ${findings(check)}`,
   )}`;

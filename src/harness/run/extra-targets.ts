@@ -1,38 +1,39 @@
 import type { Build, Builds, MemberFlags } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
-import { FAULT_KINDS } from "../faults/catalogue.ts";
+import type { FaultKind } from "../faults/fault.ts";
 import { allNeeds, leastOf } from "../faults/members/requirements.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import { parseTarget } from "../plan/target.ts";
+import type { Registry } from "../registry.ts";
 import { RunError } from "./error.ts";
 
 /** Targets that the plan's faults start members with, by what the plan calls them. */
-export function otherTargets({ faults }: Plan): ReadonlyMap<string, LaunchedTarget> {
-  const names = faults.flatMap(({ fault }) => kindOf(fault.kind)?.programs?.(fault) ?? []);
+export function otherTargets({ faults }: Plan, registry: Registry): ReadonlyMap<string, LaunchedTarget> {
+  const names = faults.flatMap(({ fault }) => kindOf(fault.kind, registry)?.programs?.(fault) ?? []);
   return new Map(names.map((name) => [name, parseTarget(name) as LaunchedTarget]));
 }
 
 /** What members are to be started with by the plan's own words, and by what its faults need, which counts where both say something. */
-export function memberFlags({ faults, flags = {} }: Plan): MemberFlags {
+export function memberFlags({ faults, flags = {} }: Plan, registry: Registry): MemberFlags {
   const own = Object.entries(flags).map(([name, value]) => [`--${name}`, value] as const);
-  const needed = leastOf(faults.map(({ fault }) => kindOf(fault.kind)?.memberFlags?.(fault) ?? {}));
+  const needed = leastOf(faults.map(({ fault }) => kindOf(fault.kind, registry)?.memberFlags?.(fault) ?? {}));
   return { ...Object.fromEntries(own), ...needed };
 }
 
 /** What the plan's faults need members' disks to be. */
-export function diskNeeds({ faults }: Plan): DiskNeeds {
-  return allNeeds(faults.map(({ fault }) => kindOf(fault.kind)?.diskNeeds?.(fault) ?? {}));
+export function diskNeeds({ faults }: Plan, registry: Registry): DiskNeeds {
+  return allNeeds(faults.map(({ fault }) => kindOf(fault.kind, registry)?.diskNeeds?.(fault) ?? {}));
 }
 
 /** How many members the plan's faults may add to its own. They take turns, so the most that one of them adds. */
-export function sparesOf({ faults }: Plan): number {
-  return Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind)?.spares?.(fault) ?? 0));
+export function sparesOf({ faults }: Plan, registry: Registry): number {
+  return Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind, registry)?.spares?.(fault) ?? 0));
 }
 
 /** `refuseBuilds` by what the targets' names tell, before anything is found or built. */
-export function refuseTargets(plan: Plan, target: LaunchedTarget): void {
-  const others = new Map([...otherTargets(plan)].map(([name, one]) => [name, buildOf(one)]));
-  refuseBuilds(plan, { own: buildOf(target), others });
+export function refuseTargets(plan: Plan, registry: Registry, target: LaunchedTarget): void {
+  const others = new Map([...otherTargets(plan, registry)].map(([name, one]) => [name, buildOf(one)]));
+  refuseBuilds(plan, registry, { own: buildOf(target), others });
 }
 
 /** As far as the target's own words tell. */
@@ -43,13 +44,13 @@ export function buildOf(target: LaunchedTarget): Build {
 }
 
 /** Throws `RunError` when a fault could do nothing with these. */
-export function refuseBuilds({ faults }: Plan, builds: Builds): void {
+export function refuseBuilds({ faults }: Plan, registry: Registry, builds: Builds): void {
   for (const { name, fault } of faults) {
-    const reason = kindOf(fault.kind)?.refuse?.(fault, builds) ?? null;
+    const reason = kindOf(fault.kind, registry)?.refuse?.(fault, builds) ?? null;
     if (reason !== null) throw new RunError(`fault ${name}: ${reason}`, "usage");
   }
 }
 
-function kindOf(name: string): (typeof FAULT_KINDS)[number] | undefined {
-  return FAULT_KINDS.find((kind) => kind.name === name);
+function kindOf(name: string, registry: Registry): FaultKind | undefined {
+  return registry.faults.find((kind) => kind.name === name);
 }

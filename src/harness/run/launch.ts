@@ -15,7 +15,6 @@ import type { BuildIdentity } from "../model/build.ts";
 import type { Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Journal } from "./journal.ts";
-import { needing } from "./requirements.ts";
 import type { Runtime } from "./runtime.ts";
 
 /** To members that run already. */
@@ -92,7 +91,6 @@ export async function connectMembers(
   const prefix = `${plan.keys.prefix}${run}-${randomBytes(3).toString("hex")}/`;
   const say = (text: string): void => journal.note(text);
   assert(plan.target.kind === "endpoints", "there is something to connect to");
-  assert(needing("own-cluster", plan).length === 0, "nothing is done to others' members beyond the run's own keys");
   const { endpoints } = plan.target;
   const cluster = await connectEndpoints({ endpoints, ...access, keyPrefix: prefix, prng: prng.fork(), say });
   journal.note(`all keys of this run have the prefix ${prefix}`);

@@ -15,6 +15,7 @@ import type { CpuReading } from "../metrics/cpu.ts";
 import type { RunEvent } from "../model/events.ts";
 import { type Plan, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
+import type { Registry } from "../registry.ts";
 import { formatCount, formatRate } from "../report/format.ts";
 import { CpuMeter } from "./cpu-meter.ts";
 import type { Progress } from "./hooks.ts";
@@ -27,6 +28,7 @@ const SHOW_MS = 200;
 
 export interface LoadContext {
   readonly plan: Plan;
+  readonly registry: Registry;
   readonly cluster: Cluster;
   /** Dials the members' clientEndpoint. */
   readonly network: StreamNetwork;
@@ -64,8 +66,10 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   };
   let driver: LoadDriver | null = null;
   const controller = controllerOf(context, {
-    ...{ nowNs, record },
+    nowNs,
+    record,
     newestChange: () => driver?.newestChange ?? 0,
+    recordCustom: (...entry) => driver?.recordCustom(...entry),
     putLarge: () => driver?.putLarge() ?? false,
   });
   const leadersEnd = new AbortController();
@@ -84,6 +88,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       members: cluster.members.map(loadMember),
       spares: cluster.own?.spares.map(loadMember) ?? [],
       plan,
+      workloads: context.registry.workloads,
       network: context.network,
       logins: cluster.logins,
       clock: nodeClock,
@@ -107,9 +112,9 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       else await controller.runPhase(phase, planned, signal, load);
     }
     await driver.finish();
-    const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan) };
+    const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, context.registry) };
     if (!signal.aborted) runs.push(await settle(settling, driver, sharesStore(plan)));
-    if (sharesStore(plan)) await driver.withdraw();
+    if (sharesStore(plan)) await driver.cleanUp();
     // What comes after the run's keys are removed would stay.
     if (sharesStore(plan) && driver.progress().unknown > 0) await lateWrites(context.progress);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
@@ -133,12 +138,12 @@ function loadMember({ name, clientEndpoint, directClientEndpoint: metricsUrl }: 
 
 /** Null: the cluster is not ours, so the plan has no faults (needs.ts). */
 function controllerOf(
-  { plan, cluster: { own } }: LoadContext,
-  load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "putLarge">,
+  { plan, registry, cluster: { own } }: LoadContext,
+  load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "putLarge" | "recordCustom">,
 ): FaultController | null {
   if (own === null) return null;
   const toxiproxy = new ToxiproxyClient(own.proxyUrl);
-  return new FaultController({ cluster: own, toxiproxy, seed: plan.seed, ...load });
+  return new FaultController({ kinds: registry.faults, cluster: own, toxiproxy, seed: plan.seed, ...load });
 }
 
 /** Whether others may write to the store, too. */

@@ -6,6 +6,7 @@ import { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
 import type {
   CompactionRecord,
+  CustomRecord,
   HistoryRecord,
   LeaseRecord,
   ListRecord,
@@ -49,6 +50,7 @@ export async function readTables(
   const lists: ListRecord[] = [];
   const compactions: CompactionRecord[] = [];
   const locks: LockRecord[] = [];
+  const custom: CustomRecord[] = [];
   let bytes = 0;
   let lastNs = 0;
   const doubts: string[] = [];
@@ -64,6 +66,7 @@ export async function readTables(
       else if (record.type === "lease") leases.push(record);
       else if (record.type === "list") lists.push(record);
       else if (record.type === "compaction") compactions.push(record);
+      else if (record.type === "custom") custom.push(record);
       else locks.push(record);
     }
   } catch (error) {
@@ -72,5 +75,5 @@ export async function readTables(
     operations.endAt(lastNs);
     doubts.push(error.message);
   }
-  return { header, operations, watchEvents, watchers, leases, events, lists, compactions, locks, doubts };
+  return { header, operations, watchEvents, watchers, leases, events, lists, compactions, locks, custom, doubts };
 }

@@ -6,14 +6,17 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { makeLogins } from "../cluster/credentials.ts";
 import { HistoryError } from "../history/reader.ts";
 import { RUN_FILES, writeEvents, writePlan, writePlanText, writeSamples, writeVerdict } from "../history/run-files.ts";
+import { faultlineVersion } from "../host/package.ts";
 import { sweep } from "../host/sweep.ts";
 import { EXIT } from "../model/exit.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
+import { planText } from "../plan/plan.ts";
+import type { Registry } from "../registry.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/lease-evidence.ts";
 import { RunError } from "./error.ts";
-import { judgeRecorded } from "./evaluate.ts";
+import { checkRecorded } from "./evaluate.ts";
 import { diskNeeds, memberFlags, otherTargets, refuseBuilds, refuseTargets, sparesOf } from "./extra-targets.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { HistoryLog } from "./history-log.ts";
@@ -21,19 +24,18 @@ import type { Interruption, Progress } from "./hooks.ts";
 import { Journal } from "./journal.ts";
 import { type Access, connectMembers, launchMembers, type Subject } from "./launch.ts";
 import { type LoadResult, runLoad } from "./load.ts";
+import { partsRequiring } from "./requirements.ts";
 import { findRuntime, isEnvironmental, type Runtime } from "./runtime.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
 
 export interface RunOptions {
   readonly plan: Plan;
-  /** The same as people write it, for its folder. */
-  readonly planText: string;
+  /** The registry that the plan was parsed with. */
+  readonly registry: Registry;
   /** To endpoints. */
   readonly access?: Access;
   /** Repeats the run whose folder this is; for its report. */
   readonly command: (folder: string) => string;
-  /** This program's, for the report. */
-  readonly version: string;
   /** The user's name for the build, recorded with it. */
   readonly label?: string | undefined;
   readonly reportsDir: string;
@@ -84,7 +86,7 @@ class Run {
   }
 
   async go(): Promise<RunResult> {
-    const { plan, progress, reportsDir, interruption } = this.#options;
+    const { plan, registry, progress, reportsDir, interruption } = this.#options;
     const journal = this.#journal;
     checkReportsDir(reportsDir);
     const runtime = plan.target.kind === "endpoints" ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
@@ -96,19 +98,20 @@ class Run {
     let load: LoadResult;
     try {
       writePlan(this.#folder, plan);
-      writePlanText(this.#folder, this.#options.planText);
+      writePlanText(this.#folder, planText(plan, registry));
       const prng = new Prng(plan.seed);
       subject = await this.#open(runtime, run, prng);
       this.#cluster = subject.cluster;
       load = await runLoad({
         ...subject,
+        registry,
         prng,
         journal,
         signal: interruption.signal,
         progress,
         diskFolder: runtime === null ? undefined : this.#folder,
         opened: (driver) => {
-          const header = headerOf(run, plan, driver, subject);
+          const header = headerOf(run, plan, registry, driver, subject);
           this.#history = new HistoryLog(this.#folder, header, driver.recorder, ({ message }) =>
             journal.note(
               `the history cannot be written any more (${message}); the run goes on and is judged from memory`,
@@ -135,14 +138,18 @@ class Run {
   }
 
   #open(runtime: Runtime | null, run: string, prng: Prng): Promise<Subject> {
-    const { plan, access = { tls: {} } } = this.#options;
+    const { plan, registry, access = { tls: {} } } = this.#options;
+    assert(
+      runtime !== null || partsRequiring("own-cluster", plan, registry).length === 0,
+      "a run touches nothing but its own keys in an external cluster",
+    );
     return runtime === null
       ? connectMembers(plan, access, run, this.#folder, prng, this.#journal)
       : launchMembers(runtime, plan, this.#folder, prng, this.#journal);
   }
 
   async #conclude(run: string, subject: Subject, load: LoadResult): Promise<RunResult> {
-    const { plan } = this.#options;
+    const { plan, registry } = this.#options;
     const { recorder } = load.driver;
     const folder = this.#folder;
     let verdict: Verdict | null = null;
@@ -153,14 +160,21 @@ class Run {
       await this.#history.end().catch((error: unknown) => refused.push(error));
       const { events } = this.#journal;
       const command = this.#options.command(folder);
-      const samples = samplesOfRun(run, { ...this.#options, command, subject, load, journal: this.#journal });
+      const samples = samplesOfRun(run, {
+        ...this.#options,
+        version: faultlineVersion(),
+        command,
+        subject,
+        load,
+        journal: this.#journal,
+      });
       try {
         writeEvents(folder, events);
         writeSamples(folder, samples);
       } catch (error) {
         refused.push(error);
       }
-      verdict = judgeRecorded({ plan, events, samples }, this.#history.header, recorder);
+      verdict = checkRecorded({ plan, registry, events, samples }, this.#history.header, recorder);
       if (refused.length > 0) throw refused[0];
       writeVerdict(folder, verdict);
       const leases = await readLeaseEvidence(folder, { ...this.#history.header, leases: recorder.leases });
@@ -195,11 +209,11 @@ class Run {
 
   /** Before anything is made: a target that cannot be had leaves no run behind. */
   async #findRuntime(target: LaunchedTarget): Promise<Runtime> {
-    const { plan, keep, environment, reportsDir, progress, interruption } = this.#options;
+    const { plan, registry, keep, environment, reportsDir, progress, interruption } = this.#options;
     const say = (text: string): void => progress.say(text);
-    const others = otherTargets(plan);
+    const others = otherTargets(plan, registry);
     try {
-      refuseTargets(plan, target);
+      refuseTargets(plan, registry, target);
       // Only the embedded proxy says at once what it held back.
       const { users = 0 } = plan.clients;
       const proxy = plan.proxy === "auto" && plan.faults.length > 0 ? "embedded" : plan.proxy;
@@ -208,9 +222,9 @@ class Run {
         proxy,
         target,
         others,
-        flags: memberFlags(plan),
-        disks: diskNeeds(plan),
-        spares: sparesOf(plan),
+        flags: memberFlags(plan, registry),
+        disks: diskNeeds(plan, registry),
+        spares: sparesOf(plan, registry),
         logins: users > 0 ? makeLogins(users) : undefined,
         keep,
         environment,
@@ -218,7 +232,7 @@ class Run {
         signal: interruption.signal,
       };
       const runtime = await findRuntime(options, reportsDir);
-      refuseBuilds(plan, runtime.builds);
+      refuseBuilds(plan, registry, runtime.builds);
       return runtime;
     } catch (error) {
       throw this.#explained(error);

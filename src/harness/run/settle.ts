@@ -3,12 +3,12 @@
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
 import { nodeClock } from "../../env/node/clock.ts";
-import { CHECK_KINDS } from "../checks/catalogue.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { MemberProbe } from "../cluster/probe.ts";
 import type { LoadDriver, PhaseRun } from "../load/driver.ts";
 import { exemptMembers, hasQuorumWithout } from "../model/exempt.ts";
 import type { Plan } from "../model/plan.ts";
+import type { Registry } from "../registry.ts";
 import type { Progress } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
 import { Standstill } from "./standstill.ts";
@@ -37,6 +37,7 @@ const LATE_WRITES_MS = 7000;
 
 export interface Settling {
   readonly cluster: Cluster;
+  readonly registry: Pick<Registry, "checks">;
   /** Of the plan: some of them ask the members something. */
   readonly checks: Plan["checks"];
   /** How long the cluster may take to recover from a fault. Absent: no longer than the usual wait. */
@@ -68,10 +69,12 @@ export async function settle(context: Settling, driver: LoadDriver, shared: bool
   const progressing = !caughtUp && nowNs() - startedNs >= CATCH_UP_MOST_MS * 1e6;
   if (caughtUp || (isChecked && !signal.aborted))
     record({ atNs: nowNs(), kind: "watchers-waited", caughtUp, ...(progressing ? { progressing } : {}) });
-  for (const { name: check, observe } of CHECK_KINDS)
+  for (const { name: check, observe } of context.registry.checks)
     if (checks.includes(check) && observe !== undefined && !signal.aborted)
       record({ atNs: nowNs(), kind: "observed", check, ...(await observe(cluster)) });
-  const areNeeded = CHECK_KINDS.some(({ name, needsFinalReads }) => needsFinalReads && checks.includes(name));
+  const areNeeded = context.registry.checks.some(
+    ({ name, needsFinalReads }) => needsFinalReads && checks.includes(name),
+  );
   return await driver.finalReads(FINAL_READS_IDLE_MS, areNeeded ? serving() : []);
 }
 

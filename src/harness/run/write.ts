@@ -1,11 +1,11 @@
-import { LOAD_KINDS } from "../load/catalogue.ts";
 import type { LoadDriver } from "../load/driver.ts";
 import { samplesOf } from "../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
 import type { HistoryHeader } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
-import { askedOf } from "../plan/load.ts";
+import { settingsOf } from "../plan/workloads.ts";
+import type { Registry } from "../registry.ts";
 import type { Journal } from "./journal.ts";
 import type { Subject } from "./launch.ts";
 import { type LoadResult, sharesStore } from "./load.ts";
@@ -20,8 +20,16 @@ export interface Recorded {
   readonly journal: Journal;
 }
 
-export function headerOf(run: string, plan: Plan, driver: LoadDriver, { cluster }: Subject): HistoryHeader {
-  const writesBeside = LOAD_KINDS.some((kind) => kind.writesBeside && askedOf(plan, kind) !== null);
+export function headerOf(
+  run: string,
+  plan: Plan,
+  registry: Registry,
+  driver: LoadDriver,
+  { cluster }: Subject,
+): HistoryHeader {
+  const hasUnrecordedWrites = registry.workloads.some(
+    (kind) => !kind.recordsAllWrites && settingsOf(plan, kind) !== null,
+  );
   return {
     type: "history",
     version: 1,
@@ -30,7 +38,7 @@ export function headerOf(run: string, plan: Plan, driver: LoadDriver, { cluster 
     initialRevision: driver.initialRevision,
     watchers: plan.clients.watchersPerMember * plan.members,
     watchEventsLost: 0,
-    ...(sharesStore(plan) || writesBeside ? { exclusive: false } : {}),
+    ...(sharesStore(plan) || hasUnrecordedWrites ? { exclusive: false } : {}),
   };
 }
 

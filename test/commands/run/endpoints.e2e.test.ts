@@ -1,4 +1,5 @@
 /** Load and checks on members that run already, while others write there. */
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -10,7 +11,6 @@ import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
 import { type AccessOptions, accessOf } from "../../../src/commands/run/endpoints.ts";
 import { CommandError } from "../../../src/commands/shared/exit.ts";
-import { loadPlan } from "../../../src/commands/shared/plan-file.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import type { TlsOptions } from "../../../src/env/node/streams-tls.ts";
@@ -19,7 +19,9 @@ import { TargetError } from "../../../src/harness/cluster/targets/command-line.t
 import { openHistory } from "../../../src/harness/history/reader.ts";
 import { readEvents, readSamples } from "../../../src/harness/history/run-files.ts";
 import { parseTarget } from "../../../src/harness/plan/target.ts";
-import { judgeHistory } from "../../../src/harness/run/evaluate.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { checkHistory } from "../../../src/harness/run/evaluate.ts";
+import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
 import { faultline, Workplace } from "../../support/faultline.ts";
 import { startThree } from "../../support/three-members.ts";
@@ -136,7 +138,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
 
     // The same writes, unknown of, would look like revisions made out of nothing.
     assert.ok(writes > 10, `${writes} writes of others`);
-    assert.equal((await judgeHistory(join(run, "history.jsonl.gz"))).verdict, "valid");
+    assert.equal((await checkHistory(join(run, "history.jsonl.gz"), BUILT_IN)).verdict, "valid");
 
     if (kind === "etcd") return;
     await interrupt(servers);
@@ -266,7 +268,7 @@ test("what does not go together is one line and exit code 64, before anything is
   ];
   const access = async (plan: string, endpoints: string | null, options: AccessOptions): Promise<unknown> => {
     const target = endpoints === null ? null : parseTarget(`endpoints=${endpoints}`);
-    return accessOf(await loadPlan(plan, { target, seed: 1 }), options);
+    return accessOf(await loadPlanFile(plan, { target, seed: 1 }), options);
   };
   for (const [plan, target, options, line] of cases)
     await assert.rejects(

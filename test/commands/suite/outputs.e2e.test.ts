@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { faultlineVersion } from "../../../src/commands/shared/package.ts";
+import { faultlineVersion } from "../../../src/harness/host/package.ts";
 import type { Night } from "../../../src/harness/model/suite-run.ts";
 import { faultline, Workplace } from "../../support/faultline.ts";
 

@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { CommandError } from "../../../src/commands/shared/exit.ts";
-import { shippedSuites } from "../../../src/commands/shared/shipped-plans.ts";
 import { loadSuite, type SuiteAsked } from "../../../src/commands/suite/file.ts";
+import { shippedSuites } from "../../../src/harness/plan/shipped.ts";
+import { PlanError } from "../../../src/harness/plan/text.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-suites-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -16,7 +17,7 @@ async function refusal(text: string, asked: SuiteAsked = {}): Promise<string> {
   try {
     await loadSuite(file, asked);
   } catch (error) {
-    assert.ok(error instanceof CommandError, String(error));
+    assert.ok(error instanceof CommandError || error instanceof PlanError, String(error));
     return error.message.replaceAll(`${file}:`, "");
   }
   return assert.fail("it was taken");
@@ -56,7 +57,10 @@ test("what cannot run, or would judge nothing, is refused with its place before 
   );
   assert.match(await refusal(`${head}upgrades: [upgrade]\n`), /^3:1 upgrades: needs the build before/);
   assert.match(await refusal(`${head}plans: [steady]\n`, { against: "ts" }), /nothing to do with --against/);
-  assert.match(await refusal(`${head}upgrades: [steady]\n`, { against: "ts" }), /no upgrade among its faults/);
+  assert.match(
+    await refusal(`${head}upgrades: [steady]\n`, { against: "ts" }),
+    /requires a plan with an upgrade fault/,
+  );
   assert.match(await refusal(`${head}reference: ts\nplans: [steady]\n`), /^3:1 reference: a build that stays the same/);
 });
 

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { AUTH } from "../../../src/harness/checks/auth.ts";
 import type { RunTables } from "../../../src/harness/checks/kind.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
+import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder } from "./builder.ts";
 
 const OPTIONS = {
@@ -23,7 +24,7 @@ async function judged(reason: string, serves: Readonly<Record<string, boolean | 
   assert.ok(put !== undefined);
   const refused = { ...put, id: 1, outcome: { kind: "failed", reason } } as const;
   const tables = { operations: Operations.of([put, refused]), events } as unknown as RunTables;
-  const { verdict, findings } = AUTH.judge(tables, OPTIONS);
+  const { verdict, findings } = AUTH.check(tables, OPTIONS) as CheckResult;
   return [verdict, ...findings.map(({ text }) => text)].join(": ");
 }
 

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
 import type { RunRecords } from "../../../src/harness/checks/kind.ts";
-import { judge } from "../../../src/harness/checks/run-checks.ts";
+import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import type { Finding, VerdictKind } from "../../../src/harness/model/verdict.ts";
 import fc, { runs } from "../../support/fast-check.ts";
@@ -67,7 +67,7 @@ function judged(records: RunRecords): {
   readonly kinds: readonly VerdictKind[];
 } {
   const options = { checks: CHECK_NAMES, windows: [], interruptedBy: null, nowMs: () => 0 };
-  const { checks } = judge(records, options);
+  const { checks } = runChecks(records, options);
   return { findings: checks.flatMap(({ findings }) => findings), kinds: checks.map(({ verdict }) => verdict) };
 }
 

@@ -5,6 +5,7 @@ import type { RunTables } from "../../../src/harness/checks/kind.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { SaidHashes } from "../../../src/harness/model/hashes.ts";
+import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder } from "./builder.ts";
 
 const { operations: put } = new HistoryBuilder().put("k", "0", 2, { at: [0, 1] });
@@ -28,7 +29,7 @@ async function judged(said: SaidHashes, records = put, earlier: readonly RunEven
   const events = [...earlier, { atNs: 5, kind: "observed", check: "hashes", ...observed }] as const;
   const operations = Operations.of(records);
   const tables = { header: { members: Object.keys(said) }, operations, events } as unknown as RunTables;
-  const { verdict, findings } = HASHES.judge(tables, OPTIONS);
+  const { verdict, findings } = HASHES.check(tables, OPTIONS) as CheckResult;
   return [verdict, ...findings.map(({ text }) => text)].join(": ");
 }
 

@@ -7,12 +7,12 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import type { RunRecords } from "../../../src/harness/checks/kind.ts";
-import { type JudgeOptions, judge } from "../../../src/harness/checks/run-checks.ts";
+import { type RunChecksOptions, runChecks } from "../../../src/harness/checks/run-checks.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 
 interface Judged {
   readonly records: RunRecords;
-  readonly options: Omit<JudgeOptions, "nowMs">;
+  readonly options: Omit<RunChecksOptions, "nowMs">;
   readonly verdict: Verdict;
 }
 
@@ -21,7 +21,7 @@ test("what was judged before is judged alike", () => {
   const found = new Set<string>();
   for (const line of lines) {
     const { records, options, verdict }: Judged = JSON.parse(line);
-    const now = judge(records, { ...options, nowMs: () => 0 });
+    const now = runChecks(records, { ...options, nowMs: () => 0 });
     // A verdict and its checks may gain fields.
     const written: Verdict = JSON.parse(JSON.stringify(now));
     const checks = verdict.checks.map((check, i) => ({ ...written.checks[i], ...check }));

@@ -2,7 +2,7 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { judge } from "../../../src/harness/checks/run-checks.ts";
+import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import {
   FINAL_PHASE,
   type ListRecord,
@@ -187,7 +187,7 @@ for (const [check, faults] of Object.entries(PLANTED) as [CheckName, Readonly<Re
         planted++;
         const wrong = { ...prng.pick(places)(), leases: [] };
         const options = { checks: [check], windows: [], interruptedBy: null, nowMs: () => 0 };
-        equal(judge(wrong, options).verdict, "invalid");
+        equal(runChecks(wrong, options).verdict, "invalid");
       });
       fc.assert(property, { numRuns: 30 });
       equal(planted > runs(30) / 2, true, `planted in ${planted} of ${runs(30)} histories`);

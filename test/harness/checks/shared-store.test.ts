@@ -3,7 +3,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import type { RunRecords } from "../../../src/harness/checks/kind.ts";
-import { judge } from "../../../src/harness/checks/run-checks.ts";
+import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { readHeader } from "../../../src/harness/history/records.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CheckName } from "../../../src/harness/model/plan.ts";
@@ -26,7 +26,7 @@ const SHAPE = {
 const MEMBERS = ["n1", "n2", "n3"];
 
 function verdictOf(records: RunRecords): Verdict {
-  return judge(records, { checks: CHECKS, windows: [], interruptedBy: null, nowMs: () => 0 });
+  return runChecks(records, { checks: CHECKS, windows: [], interruptedBy: null, nowMs: () => 0 });
 }
 
 test("what a correct store does among other writers is valid, and would not be if they were not known of", () => {
@@ -79,7 +79,7 @@ function convergedAt(revisions: Readonly<Record<string, number>>, converged: boo
   });
   const events: RunEvent[] = [{ atNs: 9e8, kind: "converged", converged, revisions, needed: 20 }];
   const records = { header, operations, watchEvents, watchers, leases: [], events };
-  const verdict = judge(records, { checks: ["converged"], windows: [], interruptedBy: null, nowMs: () => 0 });
+  const verdict = runChecks(records, { checks: ["converged"], windows: [], interruptedBy: null, nowMs: () => 0 });
   return verdict.checks[0] as Verdict["checks"][number];
 }
 
@@ -109,7 +109,7 @@ test("a serializable read from before what others had written is old; a key in i
     } as const;
     const records = { operations, watchEvents, watchers, leases: [], events: [] };
     const options = { checks: ["serializable"], windows: [], interruptedBy: null, nowMs: () => 0 } as const;
-    return judge({ ...records, header: { ...header, initialRevision: 10, exclusive: false } }, options).verdict;
+    return runChecks({ ...records, header: { ...header, initialRevision: 10, exclusive: false } }, options).verdict;
   };
   equal(read(null), "valid");
   equal(read(kv("1", 6)), "invalid");

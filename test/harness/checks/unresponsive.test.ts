@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
 import type { RunRecords } from "../../../src/harness/checks/kind.ts";
-import { judge } from "../../../src/harness/checks/run-checks.ts";
+import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { FINAL_PHASE } from "../../../src/harness/model/history.ts";
 import { simulate } from "./simulated.ts";
 
@@ -40,7 +40,7 @@ function refusing(answered = 0): RunRecords {
 test("with nothing of the load answered no check decides anything, and the verdict says so", () => {
   const records = refusing();
   assert.ok(records.operations.some(({ phase, outcome }) => phase === FINAL_PHASE && outcome.kind === "ok"));
-  const { checks, verdict, exitCode, silentPhases } = judge(records, OPTIONS);
+  const { checks, verdict, exitCode, silentPhases } = runChecks(records, OPTIONS);
   assert.deepEqual(
     checks.map(({ check, verdict, judged }) => ({ check, verdict, judged })),
     CHECK_NAMES.map((check) => ({ check, verdict: "unknown", judged: 0 })),
@@ -51,11 +51,11 @@ test("with nothing of the load answered no check decides anything, and the verdi
 });
 
 test("a phase is silent below one answer in ten, and one without any request is", () => {
-  const silent = (answered: number) => judge(refusing(answered), OPTIONS).silentPhases;
+  const silent = (answered: number) => runChecks(refusing(answered), OPTIONS).silentPhases;
   assert.equal(silent(3)?.[0]?.answered, 3);
   assert.deepEqual(silent(4), []);
   const idle = { ...refusing(4), operations: [] };
-  assert.deepEqual(judge(idle, OPTIONS).silentPhases, [{ phase: "load", requests: 0, answered: 0, reason: "" }]);
+  assert.deepEqual(runChecks(idle, OPTIONS).silentPhases, [{ phase: "load", requests: 0, answered: 0, reason: "" }]);
 });
 
 test("what the harness reads at the end proves a broken store all the same", () => {
@@ -65,14 +65,14 @@ test("what the harness reads at the end proves a broken store all the same", () 
     const kv = { value: "phantom", createRevision: 1, modRevision: 1, version: 1 };
     return { ...each, outcome: { kind: "ok" as const, response: { kind: "get" as const, revision: 1, kv } } };
   });
-  assert.equal(judge({ ...records, operations }, OPTIONS).exitCode, 2);
+  assert.equal(runChecks({ ...records, operations }, OPTIONS).exitCode, 2);
 });
 
 test("every check says how much of the load it judged", () => {
   const { header, ...records } = simulate(new Prng(1), { ...SHAPE, lists: 10 });
   const load = records.operations.filter(({ phase, outcome }) => phase !== FINAL_PHASE && outcome.kind === "ok");
   const isSerializable = ({ request }: (typeof load)[number]) => request.kind === "get" && request.serializable;
-  const { checks } = judge({ header, ...records, leases: [] }, OPTIONS);
+  const { checks } = runChecks({ header, ...records, leases: [] }, OPTIONS);
   const judged = Object.fromEntries(checks.map(({ check, judged }) => [check, judged]));
   assert.equal(judged["linearizable"], load.filter((each) => !isSerializable(each)).length);
   assert.equal(judged["serializable"], load.filter(isSerializable).length);
@@ -88,13 +88,13 @@ test("every check says how much of the load it judged", () => {
 test("of a history that nobody planned only what it holds is judged", () => {
   const { header, ...records } = simulate(new Prng(1), { ...SHAPE, serializable: 0, watchers: 0 });
   const bare = { header, ...records, leases: [], events: [] };
-  const { checks, verdict, exitCode } = judge(bare, { ...OPTIONS, unplanned: true });
+  const { checks, verdict, exitCode } = runChecks(bare, { ...OPTIONS, unplanned: true });
   assert.deepEqual(
     checks.map(({ check }) => check),
     ["linearizable", "converged", "hashes"],
   );
-  assert.equal(judge(bare, OPTIONS).exitCode, 3);
+  assert.equal(runChecks(bare, OPTIONS).exitCode, 3);
   assert.deepEqual([verdict, exitCode], ["unknown", 3], "nobody waited for the members to converge");
-  const nothing = judge({ ...bare, operations: [] }, { ...OPTIONS, unplanned: true });
+  const nothing = runChecks({ ...bare, operations: [] }, { ...OPTIONS, unplanned: true });
   assert.deepEqual([nothing.checks, nothing.headline, nothing.exitCode], [[], "Nothing was checked", 3]);
 });

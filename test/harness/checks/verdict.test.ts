@@ -4,7 +4,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
 import { checkConverged } from "../../../src/harness/checks/converged.ts";
 import { FINDINGS_SHOWN_MAX, Findings } from "../../../src/harness/checks/findings.ts";
-import { judge } from "../../../src/harness/checks/run-checks.ts";
+import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { combine, guarded } from "../../../src/harness/checks/verdict.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CheckName } from "../../../src/harness/model/plan.ts";
@@ -157,7 +157,7 @@ test("a crash fails the gate, and a fault without proven effect decides nothing"
 test("of very many findings the earliest few are kept and all are counted", () => {
   const findings = new Findings();
   for (let i = 5_000; i > 0; i--) findings.add(`finding ${i}`, [], i);
-  const { findings: shown, findingsTotal } = findings.result({ name: "watch", nothing: "" }, 1, "valid", "");
+  const { findings: shown, findingsTotal } = findings.result({ name: "watch", whenEmpty: "" }, 1, "valid", "");
   deepEqual([shown.length, findingsTotal], [FINDINGS_SHOWN_MAX, 5_000]);
   deepEqual(
     shown.map((each) => each.atNs),
@@ -181,7 +181,7 @@ test("a whole run of a correct store is valid, its lagging reads would not be li
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const records = simulate(new Prng(seed), SHAPE);
-      const verdict = judge(
+      const verdict = runChecks(
         { ...records, leases: [] },
         {
           // The others look at what these records have none of.
@@ -220,7 +220,7 @@ test("members that are apart once the harness itself broke decide nothing; what 
     nowMs: () => 0,
   };
   const judged = (events: readonly RunEvent[], operations = records.operations) =>
-    judge({ ...records, operations, leases: [], events }, options);
+    runChecks({ ...records, operations, leases: [], events }, options);
   deepEqual([judged([apart]).verdict, judged([apart]).exitCode], ["invalid", 2]);
   deepEqual([judged([broke, apart]).verdict, judged([broke, apart]).exitCode], ["unknown", 3]);
   const answered = records.operations.findIndex(

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import { FaultController } from "../../../src/harness/faults/controller.ts";
 import type { FaultResult } from "../../../src/harness/faults/injection.ts";
 import { watchLeaders } from "../../../src/harness/faults/members/leaders.ts";
@@ -31,6 +32,7 @@ async function control(t: TestContext): Promise<Controlled> {
   const events: RunEvent[] = [];
   const nowNs = (): number => Math.round(performance.now() * 1e6);
   const controller = new FaultController({
+    kinds: FAULT_KINDS,
     ...fake,
     seed: 5,
     nowNs,

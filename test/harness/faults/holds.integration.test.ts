@@ -14,7 +14,7 @@ test("a member that two faults hold down starts when the second has healed", asy
   const all = begin({ kind: "kill", member: "all" }, cluster);
   await all.effect;
   const leader = begin({ kind: "stop", member: "leader" }, cluster);
-  const { lasted } = await leader.effect;
+  const { verifyAtEnd: lasted } = await leader.effect;
   await all.heal();
   assert.deepEqual([up(), await lasted?.()], [["n1", "n3"], null]);
   await leader.heal();
@@ -30,9 +30,9 @@ test("a rolling restart waits for a member that is killed, and does not start it
     return runs;
   };
   const kill = begin({ kind: "kill", member: "leader" }, cluster);
-  const { lasted } = await kill.effect;
+  const { verifyAtEnd: lasted } = await kill.effect;
   const rolling = begin({ kind: "rolling-restart" }, cluster);
-  const going = (await rolling.effect).goOn?.(AbortSignal.abort());
+  const going = (await rolling.effect).sustain?.(AbortSignal.abort());
   await Promise.race([going, eventually(() => askedInVain >= 2)]);
   assert.equal(await lasted?.(), null);
   await kill.heal();

@@ -4,7 +4,7 @@ import { namedPrng } from "../../../src/base/named-prng.ts";
 import type { ClusterMember, OwnCluster } from "../../../src/harness/cluster/cluster.ts";
 import { clientProxy, peerProxy } from "../../../src/harness/cluster/proxies.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
-import type { Effect, FaultContext } from "../../../src/harness/faults/fault.ts";
+import type { ActiveFault, FaultContext } from "../../../src/harness/faults/fault.ts";
 import type { RoundTrips } from "../../../src/harness/faults/network/round-trips.ts";
 import { UndoList } from "../../../src/harness/faults/undo.ts";
 import type { Fault } from "../../../src/harness/model/plan.ts";
@@ -99,7 +99,7 @@ export function mortal({ cluster }: FakeCluster): FakeCluster["cluster"] {
 
 export interface Begun {
   /** Rejects when it could not be injected; `heal` is due all the same. */
-  readonly effect: Promise<Omit<Effect, "prove"> & { prove(): Promise<string | null> }>;
+  readonly effect: Promise<Omit<ActiveFault, "prove"> & { prove(): Promise<string | null> }>;
   /** What was measured, by when. */
   readonly trips: ReadonlyMap<string, RoundTrips>;
   /** What it measured of itself, by name. */
@@ -139,22 +139,23 @@ export function begin(
       interrupted,
       cluster,
       toxiproxy,
-      chance: namedPrng(seed, name),
+      prng: namedPrng(seed, name),
       undo,
-      measured,
+      recordRoundTrips: measured,
     },
-    figure: ({ name, value }) => figures.set(name, value),
+    metric: ({ name, value }) => figures.set(name, value),
     putLarge,
-    say: () => undefined,
-    refused: (member) => refusals.push(member),
-    differ: (_, text) => differences.push(text),
-    also: async () => undefined,
+    record: () => undefined,
+    log: () => undefined,
+    recordRefusal: (member) => refusals.push(member),
+    recordDivergence: (_, text) => differences.push(text),
+    injectNested: async () => undefined,
   };
   const effect = kind.inject(fault, context).then((made) => ({
     ...made,
     async prove() {
-      assert.ok(made.prove !== undefined, `${fault.kind} has no look of its own: ask whether it lasted`);
-      return await made.prove(signal);
+      assert.ok(made.verify !== undefined, `${fault.kind} has no look of its own: ask whether it lasted`);
+      return await made.verify(signal);
     },
   }));
   effect.catch(() => undefined);
@@ -167,7 +168,7 @@ export function begin(
     async heal() {
       const made = await effect.catch(() => null);
       assert.deepEqual(await done.run(), []);
-      await made?.healed?.();
+      await made?.afterHeal?.();
     },
   };
 }

@@ -6,6 +6,7 @@ import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { checkLinearizable } from "../../../src/harness/checks/linearizable/linearizable.ts";
 import { checkLists } from "../../../src/harness/checks/lists.ts";
 import { checkWatch } from "../../../src/harness/checks/watch/watch.ts";
+import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import { LoadDriver, type LoadOptions } from "../../../src/harness/load/driver.ts";
 import { LoadError } from "../../../src/harness/load/kind.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
@@ -70,6 +71,7 @@ async function optionsFor(server: TinyServer, events: RunEvent[], abort: AbortCo
   return {
     members: await Promise.all(names.map(async (name) => ({ name, address: await server.listen() }))),
     plan,
+    workloads: WORKLOAD_KINDS,
     network: nodeStreams,
     clock: nodeClock,
     originMs: nodeClock.monotonicMs(),

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
-import { LOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
+import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planJsonSchema, planText } from "../../../src/harness/plan/plan.ts";
 import { PlanError } from "../../../src/harness/plan/text.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { memberFlags } from "../../../src/harness/run/extra-targets.ts";
 
 const quickstart = readFileSync("workloads/quickstart.yaml", "utf8");
@@ -15,7 +15,7 @@ function mistake(from: string, to: string): string {
   const text = quickstart.replace(from, to);
   assert.notEqual(text, quickstart, "the test changes the plan");
   try {
-    parsePlan(text, "w.yaml", () => 7, PLAN_KINDS);
+    parsePlan(text, "w.yaml", () => 7, BUILT_IN);
   } catch (error) {
     assert.ok(error instanceof PlanError, String(error));
     return error.message;
@@ -24,9 +24,9 @@ function mistake(from: string, to: string): string {
 }
 
 test("the plans that ship are valid, and a seed is drawn only when the plan names none", () => {
-  const plan = parsePlan(quickstart, "w.yaml", () => 7, PLAN_KINDS);
+  const plan = parsePlan(quickstart, "w.yaml", () => 7, BUILT_IN);
   assert.equal(plan.seed, 7);
-  assert.equal(parsePlan(`${quickstart}\nseed: 9\n`, "w.yaml", () => 7, PLAN_KINDS).seed, 9);
+  assert.equal(parsePlan(`${quickstart}\nseed: 9\n`, "w.yaml", () => 7, BUILT_IN).seed, 9);
   assert.deepEqual(plan.phases[3]?.loop, { kind: "open", ratePerSecond: 2400, arrivals: "poisson" });
   assert.deepEqual(plan.faults[0], {
     name: "partition-leader",
@@ -35,7 +35,7 @@ test("the plans that ship are valid, and a seed is drawn only when the plan name
     atMs: 11_000,
     durationMs: 5_000,
   });
-  parsePlan(readFileSync("workloads/short.yaml", "utf8"), "short.yaml", () => 1, PLAN_KINDS);
+  parsePlan(readFileSync("workloads/short.yaml", "utf8"), "short.yaml", () => 1, BUILT_IN);
 });
 
 test("each mistake is one line with file, line and column, and says what to do", () => {
@@ -52,21 +52,21 @@ test("each mistake is one line with file, line and column, and says what to do",
   assert.match(mistake("name: steady", "name: warm-up"), /names an earlier phase/);
   assert.match(mistake("watchersPerMember: 1", "watchersPerMember: 0"), /w\.yaml:\d+:\d+ checks\.2: without watchers/);
   const unwritten = quickstart.replaceAll(/, put: \d+/g, "");
-  assert.throws(() => parsePlan(unwritten, "w.yaml", () => 7, PLAN_KINDS), /checks\.3: no phase's mix has a put/);
+  assert.throws(() => parsePlan(unwritten, "w.yaml", () => 7, BUILT_IN), /checks\.3: no phase's mix has a put/);
   assert.match(mistake("members: 3", "members: [3"), /^w\.yaml:\d+:\d+ /);
   assert.match(mistake("valueBytes: 256", "valueBytes: 4"), /w\.yaml:12:3 keys\.valueBytes: /);
 });
 
 test("a plan may hold leases and pause members; what makes no sense is one line, too", () => {
   const text = readFileSync("workloads/bugs/etcd-15247.yaml", "utf8");
-  const plan = parsePlan(text, "b.yaml", () => 7, PLAN_KINDS);
+  const plan = parsePlan(text, "b.yaml", () => 7, BUILT_IN);
   assert.deepEqual(plan["leases"], { count: 64, ttlSeconds: 3, keepAliveEveryMs: 400, through: "every" });
   assert.deepEqual(plan.faults[0]?.fault, { kind: "pause", member: "leader" });
   assert.equal(plan.logLevel, "debug");
   const load = plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
   assert.ok(load <= 45_000, "with its launch and its end a run stays under a minute");
   const wrong = (from: string, to: string, error: RegExp): void =>
-    assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, PLAN_KINDS), error);
+    assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, BUILT_IN), error);
   wrong("ttl: 3s", "ttl: 1500ms", /leases\.ttl: a lease lives for whole seconds/);
   wrong("keepAliveEvery: 400ms", "keepAliveEvery: 3s", /leases\.keepAliveEvery: at least 10ms and less than the ttl/);
   wrong(
@@ -76,10 +76,7 @@ test("a plan may hold leases and pause members; what makes no sense is one line,
   );
   wrong("through: every", "through: all", /leases\.through/);
   const alone = text.replace("members: 3", "members: 1").replace("through: every", "through: followers");
-  assert.throws(
-    () => parsePlan(alone, "b.yaml", () => 7, PLAN_KINDS),
-    /leases\.through: a single member has no follow/,
-  );
+  assert.throws(() => parsePlan(alone, "b.yaml", () => 7, BUILT_IN), /leases\.through: a single member has no follow/);
   wrong("leases: {", "# {", /checks\.0: without leases there is nothing to judge/);
   wrong(
     "pause: { member: leader }",
@@ -93,10 +90,10 @@ test("a plan may hold leases and pause members; what makes no sense is one line,
 
 test("members get flags of etcd's as the plan writes them, but for those that the run itself sets", () => {
   const text = readFileSync("workloads/bugs/etcd-20221.yaml", "utf8");
-  const plan = parsePlan(text, "b.yaml", () => 7, PLAN_KINDS);
-  assert.deepEqual(memberFlags(plan), { "--snapshot-count": 500 });
+  const plan = parsePlan(text, "b.yaml", () => 7, BUILT_IN);
+  assert.deepEqual(memberFlags(plan, BUILT_IN), { "--snapshot-count": 500 });
   const wrong = (from: string, to: string, error: RegExp): void =>
-    assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, PLAN_KINDS), error);
+    assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, BUILT_IN), error);
   wrong("snapshot-count: 500", "data-dir: /tmp", /flags\.data-dir: /);
   wrong("snapshot-count: 500", "--snapshot-count: 100", /flags\.--snapshot-count: /);
   wrong(
@@ -116,7 +113,7 @@ test("faults are named by kind and whom they hit, in the order of the run, or as
     )
     .replace(/faults:\n[\s\S]*\n\n/, `faults:\n${fault("steady")}${fault("early")}${fault("steady", ", name: cut")}\n`);
   const names = (plan: string): readonly string[] =>
-    parsePlan(plan, "w.yaml", () => 7, PLAN_KINDS).faults.map(({ name }) => name);
+    parsePlan(plan, "w.yaml", () => 7, BUILT_IN).faults.map(({ name }) => name);
   assert.deepEqual(names(text), ["partition-leader-2", "partition-leader", "cut"]);
   assert.throws(
     () => names(text.replace("name: cut", "name: partition-leader")),
@@ -129,7 +126,7 @@ test("faults are named by kind and whom they hit, in the order of the run, or as
 function faultsOf(...faults: readonly string[]): Plan["faults"] {
   const written = faults.map((fault) => `  - { ${fault} }\n`).join("");
   const text = quickstart.replace(/faults:\n[\s\S]*?\n\n/, `faults:\n${written}\n`);
-  return parsePlan(text, "w.yaml", () => 7, PLAN_KINDS).faults;
+  return parsePlan(text, "w.yaml", () => 7, BUILT_IN).faults;
 }
 
 test("a fault without a time lasts as long as its phase, or from its beginning, or to its end", () => {
@@ -178,7 +175,7 @@ test("one member is enough for clients that are far away from it, and two for me
   const plan = (members: number, settings: string): Plan => {
     const few = quickstart.replace("members: 3", `members: ${members}`);
     const fault = `  - { latency: { ${settings}, delay: 5ms }, phase: steady }`;
-    return parsePlan(few.replace(/faults:\n[\s\S]*?\n\n/, `faults:\n${fault}\n\n`), "w.yaml", () => 7, PLAN_KINDS);
+    return parsePlan(few.replace(/faults:\n[\s\S]*?\n\n/, `faults:\n${fault}\n\n`), "w.yaml", () => 7, BUILT_IN);
   };
   plan(1, "between: clients");
   plan(1, "between: clients, of: leader");
@@ -189,11 +186,11 @@ test("one member is enough for clients that are far away from it, and two for me
 
 test("values may have several sizes by weight, a rate may change, and a phase ask the leader alone", () => {
   const changed = (from: string, to: string): Plan =>
-    parsePlan(quickstart.replace(from, to), "w.yaml", () => 7, PLAN_KINDS);
+    parsePlan(quickstart.replace(from, to), "w.yaml", () => 7, BUILT_IN);
   const sized = changed("valueBytes: 256", "valueBytes: { 100: 9, 10000: 1 }");
   assert.deepEqual(sized.keys.valueBytes, { 100: 9, 10000: 1 });
   assert.deepEqual(
-    parsePlan(planText(sized, PLAN_KINDS), "p", () => 7, PLAN_KINDS),
+    parsePlan(planText(sized, BUILT_IN), "p", () => 7, BUILT_IN),
     sized,
   );
   assert.equal(changed("valueBytes: 256", "valueBytes: 1_000").keys.valueBytes, 1000);
@@ -203,13 +200,13 @@ test("values may have several sizes by weight, a rate may change, and a phase as
   const each = changed("name: steady\n", "name: steady\n    ask: { put: follower }\n");
   assert.deepEqual(each.phases[3]?.ask, { put: "follower" });
   assert.deepEqual(
-    parsePlan(planText(each, PLAN_KINDS), "p", () => 7, PLAN_KINDS),
+    parsePlan(planText(each, BUILT_IN), "p", () => 7, BUILT_IN),
     each,
   );
   const alone = quickstart.replace("members: 3", "members: 1").replace(/faults:\n[\s\S]*?\n\n/, "");
   for (const ask of ["follower", "{ put: follower }"])
     assert.throws(
-      () => parsePlan(alone.replace("name: steady\n", `name: steady\n    ask: ${ask}\n`), "w", () => 7, PLAN_KINDS),
+      () => parsePlan(alone.replace("name: steady\n", `name: steady\n    ask: ${ask}\n`), "w", () => 7, BUILT_IN),
       /phases\.3\.ask: a single member has no followers/,
     );
   for (const [from, to, line] of [
@@ -232,25 +229,25 @@ test("the schema for editors has a key for each kind of fault and of load, with 
     readonly description?: string;
     readonly items?: { readonly properties: Readonly<Record<string, Described>> };
   }
-  const { properties } = planJsonSchema(PLAN_KINDS) as { properties: Readonly<Record<string, Described>> };
-  for (const { name, about } of FAULT_KINDS)
+  const { properties } = planJsonSchema(BUILT_IN) as { properties: Readonly<Record<string, Described>> };
+  for (const { name, description: about } of FAULT_KINDS)
     assert.equal(properties["faults"]?.items?.properties[name]?.description, about);
-  for (const { name, about } of LOAD_KINDS) assert.equal(properties[name]?.description, about);
+  for (const { name, description: about } of WORKLOAD_KINDS) assert.equal(properties[name]?.description, about);
 });
 
 test("a plan says whether watchers ask for progress: by itself none does", () => {
-  assert.equal(parsePlan(quickstart, "w.yaml", () => 7, PLAN_KINDS).clients.progressEveryMs, null);
+  assert.equal(parsePlan(quickstart, "w.yaml", () => 7, BUILT_IN).clients.progressEveryMs, null);
   const text = readFileSync("workloads/bugs/etcd-15220.yaml", "utf8");
-  assert.equal(parsePlan(text, "b.yaml", () => 7, PLAN_KINDS).clients.progressEveryMs, 5);
+  assert.equal(parsePlan(text, "b.yaml", () => 7, BUILT_IN).clients.progressEveryMs, 5);
   assert.throws(
-    () => parsePlan(text.replace("progressEvery: 5ms", "progressEvery: 1ms"), "b.yaml", () => 7, PLAN_KINDS),
+    () => parsePlan(text.replace("progressEvery: 5ms", "progressEvery: 1ms"), "b.yaml", () => 7, BUILT_IN),
     /b\.yaml:\d+:\d+ clients\.progressEvery: at least 5ms/,
   );
 });
 
 test("anything that is not a plan is refused, never thrown at", () => {
   for (const text of ["", "null", "[]", "7", "- a\n- b", "a: &x [*x]", "\u0000", "name: {}", "phases: 3"]) {
-    assert.throws(() => parsePlan(text, "w.yaml", () => 1, PLAN_KINDS), PlanError, JSON.stringify(text));
+    assert.throws(() => parsePlan(text, "w.yaml", () => 1, BUILT_IN), PlanError, JSON.stringify(text));
   }
 });
 
@@ -258,7 +255,7 @@ test("a fault waits for a moment that can come", () => {
   const after = (first: string, second: string): string =>
     `faults: [{ name: a, after: ${first}, pause: { member: leader }, phase: steady }, { name: b, after: ${second}, kill: { member: leader }, phase: steady }]\nx-old:`;
   const text = (first: string, second: string): string => quickstart.replace(/^faults:/m, after(first, second));
-  const read = (first: string, second: string): Plan => parsePlan(text(first, second), "w.yaml", () => 7, PLAN_KINDS);
+  const read = (first: string, second: string): Plan => parsePlan(text(first, second), "w.yaml", () => 7, BUILT_IN);
   assert.deepEqual(
     read("leader-change", "a").faults.map((fault) => fault.after),
     ["leader-change", "a"],

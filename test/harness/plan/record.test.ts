@@ -1,20 +1,21 @@
 /** A plan as people write it and as a run records it are two forms of one plan. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { Prng } from "../../../src/base/prng.ts";
-import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
-import { shippedPlans } from "../../../src/commands/shared/shipped-plans.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import { readPlan } from "../../../src/harness/history/run-files.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
+import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { drawPlan } from "../../../src/harness/series/hunt/random-plan.ts";
 import fc from "../../support/fast-check.ts";
 
-const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail("the seed is kept"), PLAN_KINDS);
+const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail("the seed is kept"), BUILT_IN);
 
 const RECORDED = ["reports/example", "test/harness/report/released-run"];
 
@@ -24,7 +25,7 @@ test("what a run recorded reads back, that of the release f09421d, too", () => {
     const recorded = readPlan(folder);
     assert.deepEqual(plan, { ...plan, ...recorded, clients: { ...plan.clients, ...recorded.clients } });
     assert.deepEqual(readBack(JSON.stringify(plan)), plan);
-    assert.deepEqual(readBack(planText(plan, PLAN_KINDS)), plan);
+    assert.deepEqual(readBack(planText(plan, BUILT_IN)), plan);
   }
 });
 
@@ -35,16 +36,16 @@ test("every plan that ships survives being recorded and being written", () => {
     const text = readFileSync(join("workloads", file), "utf8");
     // A suite names plans, and is none.
     if (/^plans:/m.test(text)) continue;
-    const plan = parsePlan(text, file, () => 7, PLAN_KINDS);
+    const plan = parsePlan(text, file, () => 7, BUILT_IN);
     assert.deepEqual(readBack(JSON.stringify(plan)), plan, file);
-    assert.deepEqual(readBack(planText(plan, PLAN_KINDS)), plan, file);
+    assert.deepEqual(readBack(planText(plan, BUILT_IN)), plan, file);
   }
 });
 
 test("a plan is written in few words", () => {
-  const plan = parsePlan(readFileSync("workloads/bugs/etcd-15247.yaml", "utf8"), "b", () => 7, PLAN_KINDS);
+  const plan = parsePlan(readFileSync("workloads/bugs/etcd-15247.yaml", "utf8"), "b", () => 7, BUILT_IN);
   const { faults, ...rest } = plan;
-  const text = planText({ ...rest, faults: faults.slice(0, 1) }, PLAN_KINDS);
+  const text = planText({ ...rest, faults: faults.slice(0, 1) }, BUILT_IN);
   assert.equal(
     text.replace(/^#.*\n\n/, ""),
     `name: etcd-15247
@@ -67,22 +68,22 @@ seed: 7
 test("a plan says what it does, and the rest goes without saying", () => {
   const text =
     "name: least\nphases:\n  - { name: p, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }\nchecks: [ watch ]\n";
-  const plan = parsePlan(text, "least", () => 7, PLAN_KINDS);
+  const plan = parsePlan(text, "least", () => 7, BUILT_IN);
   assert.deepEqual([plan.keys.prefix, plan.clients.deadlineMs], ["faultline/", 2000]);
-  assert.equal(planText(plan, PLAN_KINDS, { comment: "least", seeded: false }), `# least\n\n${text}`);
+  assert.equal(planText(plan, BUILT_IN, { comment: "least", seeded: false }), `# least\n\n${text}`);
 });
 
 test("a plan that names no check has every one that it gives something to judge", () => {
   const text = (mix: string, more = ""): string =>
     `name: p\nphases:\n  - { name: p, closed: { concurrency: 1 }, duration: 1s, mix: { ${mix} } }\n${more}`;
-  const checksOf = (written: string): readonly string[] => parsePlan(written, "p", () => 7, PLAN_KINDS).checks;
+  const checksOf = (written: string): readonly string[] => parsePlan(written, "p", () => 7, BUILT_IN).checks;
   assert.deepEqual(checksOf(text("put: 1")), ["linearizable", "watch", "converged", "hashes"]);
   assert.deepEqual(checksOf(text("get-serializable: 1")), ["serializable"]);
   const leases = text("put: 1, get-serializable: 1", "leases: { count: 1, ttl: 3s, keepAliveEvery: 1s }\n");
   assert.deepEqual(checksOf(leases), ["linearizable", "serializable", "watch", "converged", "hashes", "lease"]);
   const named = text("put: 1", "checks: [ linearizable, watch, converged, hashes ]\n");
-  const plan = parsePlan(named, "p", () => 7, PLAN_KINDS);
-  assert.equal(planText(plan, PLAN_KINDS, { comment: "few words", seeded: false }), `# few words\n\n${text("put: 1")}`);
+  const plan = parsePlan(named, "p", () => 7, BUILT_IN);
+  assert.equal(planText(plan, BUILT_IN, { comment: "few words", seeded: false }), `# few words\n\n${text("put: 1")}`);
 });
 
 interface Setting {
@@ -102,7 +103,7 @@ function someValue({ enum: words, type, minimum, anyOf, examples }: Setting): un
 }
 
 test("every kind of fault survives it, with all its settings", () => {
-  const plan = parsePlan(readFileSync("workloads/quickstart.yaml", "utf8"), "q", () => 7, PLAN_KINDS);
+  const plan = parsePlan(readFileSync("workloads/quickstart.yaml", "utf8"), "q", () => 7, BUILT_IN);
   const { faults: _, ...rest } = JSON.parse(JSON.stringify(plan));
   for (const { name, settings } of FAULT_KINDS) {
     const { properties = {} } = z.toJSONSchema(settings, { io: "input" });
@@ -118,7 +119,7 @@ test("every kind of fault survives it, with all its settings", () => {
     };
     const whole = { ...rest, members: 5, faults: [fault] } as Plan;
     assert.deepEqual(readBack(JSON.stringify(whole)).faults, [fault]);
-    assert.deepEqual(readBack(planText(whole, PLAN_KINDS)).faults, [fault]);
+    assert.deepEqual(readBack(planText(whole, BUILT_IN)).faults, [fault]);
   }
 });
 
@@ -154,7 +155,7 @@ test("any plan reads back from its record and from its text, whatever it is call
         })),
       };
       assert.deepEqual(readBack(JSON.stringify(renamed)), renamed);
-      assert.deepEqual(readBack(planText(renamed, PLAN_KINDS)), renamed);
+      assert.deepEqual(readBack(planText(renamed, BUILT_IN)), renamed);
     }),
   );
 });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { parseTarget } from "../../../src/harness/plan/target.ts";
 import { PlanError } from "../../../src/harness/plan/text.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import fc from "../../support/fast-check.ts";
 
 const binary = (name: string) => ({ kind: "etcd", source: { kind: "binary", binary: name } });
@@ -73,7 +73,7 @@ test("a release's version is a plain folder name, whatever is written", () => {
 test("a plan names its target, ours when it does not, and a wrong one is named with its line", () => {
   const quickstart = readFileSync("workloads/quickstart.yaml", "utf8");
   const targetOf = (line: string) =>
-    parsePlan(quickstart.replace("target: ts\n", line), "w.yaml", () => 7, PLAN_KINDS).target;
+    parsePlan(quickstart.replace("target: ts\n", line), "w.yaml", () => 7, BUILT_IN).target;
   assert.deepEqual(targetOf(""), { kind: "ts" });
   assert.deepEqual(targetOf("target: etcd\n"), binary("etcd"));
   assert.deepEqual(targetOf("target: etcd=../etcd\n"), binary("../etcd"));

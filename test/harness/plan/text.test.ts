@@ -1,10 +1,11 @@
 /** Plans as people write them: what YAML, other tools and copied pages bring along is read, or named. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { PLAN_MAX_BYTES, PlanError } from "../../../src/harness/plan/text.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import fc from "../../support/fast-check.ts";
 
 const TEXT = `name: small
@@ -22,7 +23,7 @@ faults:
 checks: [linearizable]
 `;
 
-const read = (text: string): Plan => parsePlan(text, "p.yaml", () => 7, PLAN_KINDS);
+const read = (text: string): Plan => parsePlan(text, "p.yaml", () => 7, BUILT_IN);
 const PLAN = read(TEXT);
 
 function changed(from: string, to: string): string {

@@ -1,12 +1,14 @@
 /** A run's folder that release 0.1.0 wrote (commit f09421d), with every kind of record that it knew, opens whole. */
+
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { readVerdict } from "../../../src/harness/history/run-files.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/write.ts";
-import { judgeRun } from "../../../src/harness/run/evaluate.ts";
+import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
 
 const RELEASED = "test/harness/report/released-run";
 const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
@@ -24,7 +26,7 @@ test("a released run's page is drawn from its files as they are", async () => {
 
 test("a released run, judged again, keeps its verdict, check by check", async () => {
   cpSync(RELEASED, folder, { recursive: true });
-  const [now, then] = [await judgeRun(folder), readVerdict(RELEASED)];
+  const [now, then] = [await checkRunFolder(folder, BUILT_IN), readVerdict(RELEASED)];
   const kinds = ({ checks }: typeof now) => checks.map(({ check, verdict }) => `${check} ${verdict}`);
   assert.deepEqual(kinds(now), kinds(then));
   assert.deepEqual(now.staleness, then.staleness);

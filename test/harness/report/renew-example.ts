@@ -8,8 +8,9 @@ import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readVerdict, writeVerdict } from "../../../src/harness/history/run-files.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/write.ts";
-import { judgeRun } from "../../../src/harness/run/evaluate.ts";
+import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
 
 export const EXAMPLE = "reports/example";
@@ -17,7 +18,7 @@ export const EXAMPLE = "reports/example";
 /** Each check keeps the time that it took before: so files differ only where the product does. */
 export async function renew(folder: string): Promise<void> {
   const before = new Map(readVerdict(folder).checks.map((check) => [check.check, check.tookMs]));
-  const verdict = await judgeRun(folder);
+  const verdict = await checkRunFolder(folder, BUILT_IN);
   const checks = verdict.checks.map((check) => ({ ...check, tookMs: before.get(check.check) ?? check.tookMs }));
   writeVerdict(folder, { ...verdict, checks });
   await writeReport(folder);

@@ -1,11 +1,13 @@
 /** Thresholds of a run that a signal cut short. */
+
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { readEvents, readPlan, writeEvents, writePlan } from "../../../src/harness/history/run-files.ts";
-import { judgeRun } from "../../../src/harness/run/evaluate.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -27,7 +29,7 @@ async function verdictsIfPlanned(durationMs: number): Promise<readonly string[]>
     thresholds: THRESHOLDS,
   });
   writeEvents(folder, [...events, { atNs: 11e9, kind: "interrupted", signal: "SIGTERM" }]);
-  const { thresholds = [] } = await judgeRun(folder);
+  const { thresholds = [] } = await checkRunFolder(folder, BUILT_IN);
   return thresholds.map(({ verdict }) => verdict);
 }
 

@@ -1,4 +1,5 @@
 /** Of a run that was killed its history is left, up to a moment: what it shows until then is judged, and nobody is accused of the rest. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,7 +10,8 @@ import { HistoryCursor } from "../../../src/harness/history/cursor.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
-import { judgeRun } from "../../../src/harness/run/evaluate.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
 import { type Simulated, simulate } from "../checks/simulated.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-killed-"));
@@ -32,7 +34,7 @@ function linesOf({ header, operations: records, watchEvents, watchers }: Simulat
 async function judgedUpTo(lines: readonly string[], line: number): Promise<readonly [number, string]> {
   const next = lines[line] as string;
   writeFileSync(join(folder, "history.jsonl"), lines.slice(0, line).join("") + next.slice(0, next.length / 2));
-  const { exitCode, headline } = await judgeRun(folder);
+  const { exitCode, headline } = await checkRunFolder(folder, BUILT_IN);
   return [exitCode, headline];
 }
 

@@ -1,4 +1,5 @@
 /** `faultline check` on a run folder that a release wrote. */
+
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,7 +7,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { readPlan, writePlan } from "../../../src/harness/history/run-files.ts";
-import { judgeRun } from "../../../src/harness/run/evaluate.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
 
 const RELEASED = fileURLToPath(new URL("../../../../test/harness/run/released-run", import.meta.url));
 
@@ -16,7 +18,7 @@ test("a released run is checked for liveness, and its timeouts no longer meet a 
   cpSync(RELEASED, folder, { recursive: true });
   const plan = readPlan(folder);
   writePlan(folder, { ...plan, thresholds: [...(plan.thresholds ?? []), "request.steady.p60 < 1s"] });
-  const { outcome, thresholds = [] } = await judgeRun(folder);
+  const { outcome, thresholds = [] } = await checkRunFolder(folder, BUILT_IN);
   assert.deepEqual(
     thresholds.map(({ text, verdict }) => `${text}: ${verdict}`),
     ["get-linearizable.cut.longest < 2s: missed", "request.steady.cpu < 1s: met", "request.steady.p60 < 1s: met"],

@@ -1,10 +1,12 @@
 /** What a run waits for after its load, and what it says when somebody does not wait. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import type { Cluster } from "../../../src/harness/cluster/cluster.ts";
 import type { LoadDriver } from "../../../src/harness/load/driver.ts";
 import type { CheckName } from "../../../src/harness/model/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { Journal } from "../../../src/harness/run/journal.ts";
 import { settle } from "../../../src/harness/run/settle.ts";
 
@@ -39,7 +41,7 @@ async function settled(looks: number, ...checks: readonly CheckName[]): Promise<
     finalReads: async (_: number, through: readonly string[]) => (readsAll = through.length === 2),
   } as unknown as LoadDriver;
   const { signal } = interruption;
-  await settle({ cluster, checks, prng: new Prng(1), journal, signal }, driver, false);
+  await settle({ registry: BUILT_IN, cluster, checks, prng: new Prng(1), journal, signal }, driver, false);
   return { events: journal.events.map((event) => event.kind), readsAll };
 }
 
@@ -76,7 +78,11 @@ for (const how of ["crashed", "refused to start"])
       finalReads: async (_: number, through: readonly string[]) => asked.push(through),
     } as unknown as LoadDriver;
     const { signal } = new AbortController();
-    await settle({ cluster, checks: ["linearizable"], prng: new Prng(1), journal, signal }, driver, false);
+    await settle(
+      { registry: BUILT_IN, cluster, checks: ["linearizable"], prng: new Prng(1), journal, signal },
+      driver,
+      false,
+    );
     assert.deepEqual(asked, [["n2"], ["n1", "n3"]]);
     const converged = journal.events.at(-1);
     assert.ok(converged?.kind === "converged");

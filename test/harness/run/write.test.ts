@@ -1,10 +1,11 @@
 /** What a history says of the store that it was taken of. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import type { LoadDriver } from "../../../src/harness/load/driver.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import type { Subject } from "../../../src/harness/run/launch.ts";
 import { headerOf } from "../../../src/harness/run/write.ts";
 
@@ -14,7 +15,8 @@ test("where locks are taken revisions move without the operations, and the histo
   const header = (text: string) =>
     headerOf(
       "r",
-      parsePlan(text, "p", () => 7, PLAN_KINDS),
+      parsePlan(text, "p", () => 7, BUILT_IN),
+      BUILT_IN,
       { initialRevision: 1 } as LoadDriver,
       { cluster: { members: [{ name: "n1" }] } } as unknown as Subject,
     );
@@ -23,7 +25,7 @@ test("where locks are taken revisions move without the operations, and the histo
 });
 
 test("keys of a run are no locks of it", () => {
-  const plan = (prefix: string) => parsePlan(`${WITH_LOCKS}keys: { prefix: ${prefix} }\n`, "p", () => 7, PLAN_KINDS);
+  const plan = (prefix: string) => parsePlan(`${WITH_LOCKS}keys: { prefix: ${prefix} }\n`, "p", () => 7, BUILT_IN);
   for (const prefix of ["l", "locks/"])
     assert.throws(() => plan(prefix), /keys\.prefix: locks have keys such as locks\//);
   plan("locks/a");
@@ -31,5 +33,5 @@ test("keys of a run are no locks of it", () => {
 
 test("a rewrite, which deletes all keys behind its own, does not go with locks", () => {
   const text = WITH_LOCKS.replace("mix: { put: 1 }", "mix: { rewrite: 1 }");
-  assert.throws(() => parsePlan(text, "p", () => 7, PLAN_KINDS), /locks: a `rewrite` deletes all keys behind its own/);
+  assert.throws(() => parsePlan(text, "p", () => 7, BUILT_IN), /locks: a `rewrite` deletes all keys behind its own/);
 });

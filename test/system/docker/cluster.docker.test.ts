@@ -132,7 +132,7 @@ test("a cluster in containers: labelled, published on this machine only, isolate
   await t.test("a partition isolates as it does between processes", async () => {
     await eventually(async () => (await cluster.leader()) !== null);
     const partition = begin({ kind: "partition", isolate: "leader" }, cluster);
-    const { members, lasted } = await partition.effect;
+    const { members, verifyAtEnd: lasted } = await partition.effect;
     const [cut = ""] = members;
     assert.equal(await cluster.servesLinearizable(cut, 1000), false);
     assert.equal(await lasted?.(), null);

@@ -27,10 +27,10 @@ test("etcd-ts in a container has every trouble with its disk, and leaves no volu
   const forgetful = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
   const [slowed, forgetting] = await Promise.all([slow.effect, forgetful.effect]);
   await kv().put({ key, value: key }, { timeoutMs: timeout });
-  assert.equal(await slowed.lasted?.(), null);
+  assert.equal(await slowed.verifyAtEnd?.(), null);
   await slow.heal();
-  await forgetting.goOn?.(AbortSignal.abort());
-  assert.equal(await forgetting.lasted?.(), null);
+  await forgetting.sustain?.(AbortSignal.abort());
+  assert.equal(await forgetting.verifyAtEnd?.(), null);
 
   assert.ok((await cluster.disks.fill("n1")) > 0);
   assert.equal(await cluster.disks.freeBytes("n1"), 0);

@@ -1,13 +1,14 @@
 /** What no schema sees: whether the manifests fit each other, etcd-ts and faultline. */
+
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
 import { type AccessOptions, accessOf } from "../../../src/commands/run/endpoints.ts";
 import { addRun } from "../../../src/commands/run/run.ts";
-import { PLAN_KINDS } from "../../../src/commands/shared/plan-file.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { parseTarget } from "../../../src/harness/plan/target.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { at, type Fields, type Json, type Manifest } from "./manifests.ts";
 
 const POD = "/spec/template/spec";
@@ -145,7 +146,7 @@ function checkJob(job: Manifest, members: Manifest, claim: Manifest, say: Say): 
 
 function shippedPlan(name: string): Plan {
   const file = `workloads/${name}.yaml`;
-  return parsePlan(readFileSync(file, "utf8"), file, () => 1, PLAN_KINDS);
+  return parsePlan(readFileSync(file, "utf8"), file, () => 1, BUILT_IN);
 }
 
 /** As faultline reads it, up to where it would begin. */
@@ -159,7 +160,10 @@ function checkCommand(argv: readonly string[], addresses: readonly string[], job
       .configureOutput(quiet)
       .action((plan: string, options: AccessOptions & { readonly target: string; readonly out: string }) => {
         const target = parseTarget(options.target);
-        accessOf({ ...shippedPlan(plan), ...(target === null ? {} : { target }) }, options);
+        accessOf(
+          { plan: { ...shippedPlan(plan), ...(target === null ? {} : { target }) }, registry: BUILT_IN },
+          options,
+        );
         const endpoints = target?.kind === "endpoints" ? target.endpoints : [];
         if (endpoints.join() !== addresses.join()) say(`the Job asks ${endpoints}, not ${addresses}`);
         if (!isMounted(job, options.out)) say(`${options.out} is on no volume`);

@@ -31,12 +31,12 @@ export interface LinearizableOptions {
 export const LINEARIZABLE: CheckKind = {
   name: "linearizable",
   label: "Linearizable reads and writes",
-  about: "Every acknowledged operation took effect at one moment between its call and its answer.",
-  nothing: "No linearizable operation of the load was answered",
-  lacks: () => null,
+  description: "Every acknowledged operation took effect at one moment between its call and its answer.",
+  whenEmpty: "No linearizable operation of the load was answered",
+  whyNotApplicable: () => null,
   isIdle: (plan) => !asksForAny(plan, ({ serializable }) => !serializable),
   needsFinalReads: true,
-  judge: ({ operations, header }, { budget, isAllInOrder }) =>
+  check: ({ operations, header }, { budget, isAllInOrder }) =>
     checkLinearizable(operations, {
       initialRevision: header.initialRevision,
       exclusive: header.exclusive ?? true,

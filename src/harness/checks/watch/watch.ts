@@ -57,14 +57,14 @@ export interface WatchOptions {
 export const WATCH: CheckKind = {
   name: "watch",
   label: "Watches",
-  about: "Watchers are sent every change that they asked for: once, in order, whole and as it was.",
-  nothing: "No watch event was delivered",
+  description: "Watchers are sent every change that they asked for: once, in order, whole and as it was.",
+  whenEmpty: "No watch event was delivered",
   rules: WATCH_CHECKS.map(({ name }) => name),
-  lacks: (plan) =>
+  whyNotApplicable: (plan) =>
     plan.clients.watchersPerMember === 0
       ? "without watchers (clients.watchersPerMember) there is nothing to judge"
       : lacksWrites(plan),
-  judge: (records) => {
+  check: (records) => {
     const { operations, watchEvents, watchers, header } = records;
     return checkWatch(operations, watchEvents, watchers, {
       initialRevision: header.initialRevision,

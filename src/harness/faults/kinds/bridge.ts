@@ -12,12 +12,11 @@ const settings: z.ZodType<Separation> = z.strictObject({ as: cutWay, every }).tr
 /** The half without the leader can call elections that disturb the other through the member in the middle. */
 export const BRIDGE: FaultKind<Separation> = {
   name: "bridge",
-  about: "Splits the members into halves that reach each other only through one member, a follower.",
+  description: "Splits the members into halves that reach each other only through one member, a follower.",
   settings,
-  needs: ["own-cluster"],
-  fewestMembers: () => 3,
+  minMembers: () => 3,
   async inject(how, context) {
-    const { cluster, chance, interrupted } = context;
+    const { cluster, prng: chance, interrupted } = context;
     const leader = (await soonLeader(cluster, interrupted))?.member ?? "";
     const names = cluster.members.map(({ name }) => name);
     const later = everyName(cluster).filter((name) => !belongs(cluster, name));

@@ -10,10 +10,10 @@ const PASSWORD = "faultline";
  */
 export const CHANGE_USERS: FaultKind<Repeated> = {
   name: "change-users",
-  about: "Adds a user and removes it again, through one member after the other: everybody else has to log in again.",
+  description:
+    "Adds a user and removes it again, through one member after the other: everybody else has to log in again.",
   settings: repeated,
-  needs: ["own-cluster"],
-  fewestMembers: () => 1,
+  minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);
     let added = 0;

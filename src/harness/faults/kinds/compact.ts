@@ -27,11 +27,10 @@ const settings: z.ZodType<Compact> = z
 /** Watchers that are further behind are cancelled, which is their right. */
 export const COMPACT: FaultKind<Compact> = {
   name: "compact",
-  about: "Throws away the history again and again, and compares the members' hashes each time.",
+  description: "Throws away the history again and again, and compares the members' hashes each time.",
   settings,
-  needs: ["own-cluster"],
   compacts: true,
-  fewestMembers: () => 1,
+  minMembers: () => 1,
   async inject({ everyMs, keep }, context) {
     const { cluster } = context;
     const operator = new Operator(context);

@@ -35,18 +35,18 @@ const DONE = { "bit-flip": "a bit flipped", "zero-page": "a page zeroed", trunca
 
 export const CORRUPT: FaultKind<Corrupt> = {
   name: "corrupt",
-  about: "Stops a member, damages one of its files, and starts it when the fault is over. It may refuse to start.",
+  description:
+    "Stops a member, damages one of its files, and starts it when the fault is over. It may refuse to start.",
   settings,
-  needs: ["own-cluster"],
   // The others keep a quorum if this one refuses, and hold the entries that it loses.
-  fewestMembers: () => 3,
+  minMembers: () => 3,
   memberFlags: ({ file = "snapshot" }) => (file === "snapshot" ? { "--snapshot-count": SNAPSHOT_COUNT } : {}),
   refuse(_, { whyNoTrouble }) {
     const why = whyNoTrouble?.("corrupt") ?? null;
     return why === null ? null : `no corruption: ${why}`;
   },
   async inject({ member: choice, file, damage }, context) {
-    const { cluster, chance, undo } = context;
+    const { cluster, prng: chance, undo } = context;
     const member = await chooseMember(choice, context);
     const start = await keepDown(cluster, [member]);
     undo(async () => {
@@ -77,7 +77,7 @@ async function othersAreCurrent(member: string, { cluster }: FaultContext): Prom
 }
 
 /** For the rest of the run, since a server may find the damage only when it reads that page. */
-function allowRefusal(member: string, { cluster, refused }: FaultContext): void {
+function allowRefusal(member: string, { cluster, recordRefusal: refused }: FaultContext): void {
   cluster.mayEnd(member, true);
   cluster.onExit((exit) => {
     if (exit.member === member && exit.planned && isCrash(exit))

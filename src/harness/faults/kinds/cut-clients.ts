@@ -23,10 +23,9 @@ const settings: z.ZodType<CutClients> = z
 /** The member goes on talking to its peers, and leads if it led: only who asks it notices. */
 export const CUT_CLIENTS: FaultKind<CutClients> = {
   name: "cut-clients",
-  about: "Clients no longer reach a member, which goes on talking to its peers.",
+  description: "Clients no longer reach a member, which goes on talking to its peers.",
   settings,
-  needs: ["own-cluster"],
-  fewestMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   async inject({ member: choice, as, everyMs }, context) {
     const member = await chooseMember(choice, context);
     const cut = new Cut(context, as, clientLines(member));

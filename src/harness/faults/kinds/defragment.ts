@@ -27,10 +27,9 @@ const settings: z.ZodType<Defragment> = z
 /** Go etcd answers nobody while it rewrites its file. */
 export const DEFRAGMENT: FaultKind<Defragment> = {
   name: "defragment",
-  about: "Has one member after the other rewrite its data file, and compares their hashes each time.",
+  description: "Has one member after the other rewrite its data file, and compares their hashes each time.",
   settings,
-  needs: ["own-cluster"],
-  fewestMembers: () => 1,
+  minMembers: () => 1,
   async inject({ everyMs, together }, context) {
     const operator = new Operator(context);
     let freedBytes = 0;
@@ -40,7 +39,7 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
       await allOf(Array.from({ length: together ?? 1 }, () => maintenance.defragment({ timeoutMs: 60_000 })));
       const after = await maintenance.status();
       freedBytes += Math.max(0, Number(before.dbSize) - Number(after.dbSize));
-      context.figure({ name: "freed", value: freedBytes, unit: "bytes" });
+      context.metric({ name: "freed", value: freedBytes, unit: "bytes" });
     };
     const description =
       together === undefined

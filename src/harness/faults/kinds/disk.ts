@@ -4,7 +4,7 @@ import { readMetrics } from "../../../client/metrics.ts";
 import { belongs } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
-import type { Effect, FaultContext, FaultKind } from "../fault.ts";
+import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
 import { chooseMember } from "../members/choose.ts";
 import { isDown, keepDown } from "../members/down.ts";
@@ -59,10 +59,9 @@ const settings: z.ZodType<DiskFault> = z
 /** Members have disks of their own for it where a plan asks for it, and the machine's disk otherwise. */
 export const DISK: FaultKind<DiskFault> = {
   name: "disk",
-  about: "A member's disk is full, slow to sync, or forgets on a kill what was never synced.",
+  description: "A member's disk is full, slow to sync, or forgets on a kill what was never synced.",
   settings,
-  needs: ["own-cluster"],
-  fewestMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: ({ is, megabytes = MEGABYTES }) => ({
     ...(is === "full" || is === undefined ? { megabytes } : {}),
     ...(is === "full" ? {} : { told: true }),
@@ -85,10 +84,10 @@ type Trouble = (
   whose: string,
   context: FaultContext,
   syncMs: number,
-) => Promise<Omit<Effect, "members">>;
+) => Promise<Omit<ActiveFault, "members">>;
 
 /** A member that finds no room for its log has to end: that is part of it. */
-const full: Trouble = async (members, whose, { cluster, undo, figure }) => {
+const full: Trouble = async (members, whose, { cluster, undo, metric: figure }) => {
   const { disks } = cluster;
   const makeRoom = async (member: string): Promise<void> => {
     await disks.clear(member);
@@ -106,7 +105,7 @@ const full: Trouble = async (members, whose, { cluster, undo, figure }) => {
   const startMs = performance.now();
   return {
     description: `${whose} is full`,
-    async goOn(ended) {
+    async sustain(ended) {
       let ends = 0;
       while (!ended.aborted) {
         const down = members.filter((member) => isDown(cluster, member)).length;
@@ -116,7 +115,7 @@ const full: Trouble = async (members, whose, { cluster, undo, figure }) => {
         await delay(REFILL_EVERY_MS, undefined, { signal: ended }).catch(() => undefined);
       }
     },
-    async lasted() {
+    async verifyAtEnd() {
       // What a member has removed since the last look is taken, too.
       await fill();
       const free = await Promise.all(members.map((member) => disks.freeBytes(member)));
@@ -140,7 +139,7 @@ async function revive(cluster: FaultContext["cluster"], member: string): Promise
   } while (performance.now() < untilMs);
 }
 
-const slow: Trouble = async (members, whose, { cluster, undo, figure }, syncMs) => {
+const slow: Trouble = async (members, whose, { cluster, undo, metric: figure }, syncMs) => {
   const ask = (): Promise<readonly (Syncs | null)[]> =>
     Promise.all(members.map((member) => readSyncs(endpointOf(cluster, member))));
   const before = await ask();
@@ -148,7 +147,7 @@ const slow: Trouble = async (members, whose, { cluster, undo, figure }, syncMs) 
   for (const member of members) await cluster.disks.slow(member, syncMs);
   return {
     description: `each sync on ${whose} takes about ${syncMs} ms longer`,
-    async lasted() {
+    async verifyAtEnd() {
       const after = await ask();
       const took = members.map((_, i) => ({
         count: (after[i]?.count ?? Number.NaN) - (before[i]?.count ?? Number.NaN),
@@ -167,7 +166,7 @@ const slow: Trouble = async (members, whose, { cluster, undo, figure }, syncMs) 
 };
 
 /** What was acknowledged has been synced, so that nobody misses what is lost: all members at once are what tells. */
-const forgetful: Trouble = async (members, whose, { cluster, undo, figure }) => {
+const forgetful: Trouble = async (members, whose, { cluster, undo, metric: figure }) => {
   const { disks } = cluster;
   let start = async (): Promise<void> => undefined;
   undo(() => start());
@@ -175,12 +174,12 @@ const forgetful: Trouble = async (members, whose, { cluster, undo, figure }) => 
   for (const member of members) await disks.forget(member, true);
   return {
     description: `${whose} forgets what is not synced, and it is killed in the end`,
-    async goOn(ended) {
+    async sustain(ended) {
       if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
       start = await keepDown(cluster, members);
       await Promise.all(members.map((member) => cluster.kill(member)));
     },
-    async lasted() {
+    async verifyAtEnd() {
       const lost = await Promise.all(members.map((member) => disks.forgottenBytes(member)));
       const idle = lost.indexOf(null);
       if (idle >= 0) return `${members[idle]} wrote nothing that could be forgotten`;

@@ -48,12 +48,11 @@ const settings: z.ZodType<FallBehind> = z
 /** As one that comes back after hours: what it lacks is in nobody's log any more. */
 export const FALL_BEHIND: FaultKind<FallBehind> = {
   name: "fall-behind",
-  about:
+  description:
     "Stops a member until the others have thrown away what it lacks, and starts it again: it needs a snapshot. That takes as long as it takes.",
   settings,
-  needs: ["own-cluster"],
   compacts: true,
-  fewestMembers: () => 3,
+  minMembers: () => 3,
   memberFlags: () => ({ "--snapshot-count": SNAPSHOT_COUNT, [KEPT_ENTRIES_IF_KNOWN]: SNAPSHOT_COUNT }),
   async inject({ member: choice, transferMs }, context) {
     const { cluster } = context;
@@ -62,14 +61,14 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
     return {
       members: [member],
       description: `${choice} ${member} is away until it needs a snapshot`,
-      goOn: () => keepAway(member, transferMs, operator, context),
+      sustain: () => keepAway(member, transferMs, operator, context),
     };
   },
 };
 
 /** Resolves when it is back and was sent a snapshot, or the run has been interrupted. */
 async function keepAway(member: string, transferMs: number, operator: Operator, context: FaultContext): Promise<void> {
-  const { cluster, undo, figure } = context;
+  const { cluster, undo, metric: figure } = context;
   const others = founderNames(cluster).filter((name) => name !== member);
   const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
   const hadSnapshot = async (): Promise<boolean> =>

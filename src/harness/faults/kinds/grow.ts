@@ -25,13 +25,12 @@ const settings: z.ZodType<Grow> = z.strictObject({
 /** Single-server changes both ways (Ongaro's thesis, section 4.1), and the removal of a member that runs and may lead (4.2.2). */
 export const GROW: FaultKind<Grow> = {
   name: "grow",
-  about: "Adds members with empty disks one by one, and removes them, running, when its time is over.",
+  description: "Adds members with empty disks one by one, and removes them, running, when its time is over.",
   settings,
-  needs: ["own-cluster"],
-  fewestMembers: () => 1,
+  minMembers: () => 1,
   spares: ({ by = BY }) => by,
   async inject({ by, learner }, context) {
-    const { cluster, interrupted, figure } = context;
+    const { cluster, interrupted, metric: figure } = context;
     const spares = cluster.spares.slice(0, by);
     if (spares.length < by) throw new Error("the cluster was launched without room for them");
     const members = spares.map(({ name }) => name);
@@ -44,7 +43,7 @@ export const GROW: FaultKind<Grow> = {
     return {
       members,
       description: `the cluster grows by ${members.join(", ")}${learner ? ", each a learner at first" : ""}, and shrinks again`,
-      async goOn(ended) {
+      async sustain(ended) {
         await timed("grown after", async () => {
           for (const spare of spares) if (!interrupted.aborted) await membership.letIn(spare, learner);
         });

@@ -67,13 +67,12 @@ const settings: z.ZodType<Latency> = z
 /** Connections stay as they are, and nothing is lost: everything only comes later. */
 export const LATENCY: FaultKind<Latency> = {
   name: "latency",
-  about:
+  description:
     "Makes the way between members, or between clients and members, longer (delay, jitter) or narrower (bandwidth).",
   settings,
-  needs: ["own-cluster"],
-  fewestMembers: ({ between, of }) => (between === "members" || of === "follower" ? 2 : 1),
+  minMembers: ({ between, of }) => (between === "members" || of === "follower" ? 2 : 1),
   async inject(latency, context) {
-    const { name, cluster, measured } = context;
+    const { name, cluster, recordRoundTrips: measured } = context;
     const names = cluster.members.map((member) => member.name);
     const chosen = latency.of === null ? null : await chooseMember(latency.of, context);
     const measure = await meterOf(latency, chosen, context);
@@ -94,7 +93,7 @@ export const LATENCY: FaultKind<Latency> = {
     return {
       members: chosen === null ? names : [chosen],
       description: `${describe(latency, chosen)}${everyText(everyMs)}`,
-      async prove(ended) {
+      async verify(ended) {
         const trips = await measure(ended).finally(seen);
         measured("during", trips);
         return disprove(trips, soonestNs(latency));
@@ -102,8 +101,8 @@ export const LATENCY: FaultKind<Latency> = {
       // It stays until it has been measured.
       ...(everyMs === undefined
         ? {}
-        : { goOn: (ended) => measuredOnce.then(() => comeAndGo(everyMs, { lift, place }, ended)) }),
-      healed: async () => measured("after", await look()),
+        : { sustain: (ended) => measuredOnce.then(() => comeAndGo(everyMs, { lift, place }, ended)) }),
+      afterHeal: async () => measured("after", await look()),
     };
   },
 };
@@ -139,7 +138,7 @@ function placed(toxic: ToxicSettings, fault: string): (line: Line) => PlacedToxi
 async function meterOf(
   latency: Latency,
   chosen: string | null,
-  { cluster, chance }: FaultContext,
+  { cluster, prng: chance }: FaultContext,
 ): Promise<(ended: AbortSignal) => Promise<RoundTrips>> {
   const { between, way, delayMs } = latency;
   const bytes = transferBytes(latency);

@@ -3,12 +3,11 @@ import { Operator, type Repeated, repeated } from "../members/operator.ts";
 
 export const MOVE_LEADER: FaultKind<Repeated> = {
   name: "move-leader",
-  about: "Has the leader hand over to one member after the other.",
+  description: "Has the leader hand over to one member after the other.",
   settings: repeated,
-  needs: ["own-cluster"],
-  fewestMembers: () => 2,
+  minMembers: () => 2,
   async inject({ everyMs }, context) {
-    const { cluster, chance } = context;
+    const { cluster, prng: chance } = context;
     const operator = new Operator(context);
     return operator.keepDoing("handover", everyMs, `the leader hands over every ${everyMs} ms`, async () => {
       const leader = await cluster.leader();

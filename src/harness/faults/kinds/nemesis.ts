@@ -42,12 +42,11 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
     }));
   return {
     name: "nemesis",
-    about:
+    description:
       "Draws one fault after the other from the seed, with its settings, among the kinds that the cluster is large enough for.",
     settings,
-    needs: ["own-cluster"],
     compacts: true,
-    fewestMembers: () => 1,
+    minMembers: () => 1,
     memberFlags: ({ kinds }) =>
       leastOf(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ memberFlags }) => memberFlags?.({}) ?? {})),
     diskNeeds: ({ kinds }) =>
@@ -58,12 +57,12 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
       const fault = draw(drawn, kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
       return typeof fault === "string" ? fault : null;
     },
-    async inject({ kinds, eachMs, restMs }, { cluster, chance, name, also }) {
+    async inject({ kinds, eachMs, restMs }, { cluster, prng: chance, name, injectNested: also }) {
       const members = founderNames(cluster);
       return {
         members,
         description: `faults drawn from the seed, ${eachMs} ms each`,
-        async goOn(ended) {
+        async sustain(ended) {
           for (let number = 1; !ended.aborted; number++) {
             const fault = draw(drawn, kinds, { members: members.length, builds: cluster.builds }, chance);
             if (typeof fault === "string") throw new Error(fault);
@@ -88,7 +87,7 @@ function draw(
     const kind = pick(all, weights, chance);
     const settings = kind.settings.parse(drawSettings(chance, kind)) as object;
     reason = kind.refuse?.(settings, builds) ?? null;
-    if (reason === null && kind.fewestMembers(settings) <= members) return { kind: kind.name, ...settings };
+    if (reason === null && (kind.minMembers?.(settings) ?? 1) <= members) return { kind: kind.name, ...settings };
   }
   return reason ?? `none of these kinds can be had here, with ${members} members`;
 }

@@ -32,11 +32,10 @@ const settings: z.ZodType<Partition> = z
  */
 export const PARTITION: FaultKind<Partition> = {
   name: "partition",
-  about: "Cuts members off from the others; clients still reach them.",
+  description: "Cuts members off from the others; clients still reach them.",
   settings,
-  needs: ["own-cluster"],
   // The others must have a quorum.
-  fewestMembers: () => 3,
+  minMembers: () => 3,
   async inject({ isolate: choice, ...how }, context) {
     const isolation = await isolate(choice, how.way ?? null, context);
     const { members } = isolation;

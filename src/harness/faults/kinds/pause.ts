@@ -8,11 +8,10 @@ import { chooseMember } from "../members/choose.ts";
 /** SIGSTOP, or the freezer of its container: the kernel goes on accepting for the member, and its clocks jump when it wakes up. */
 export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   name: "pause",
-  about: "Freezes a member: it does nothing, its connections stay open, time goes on.",
+  description: "Freezes a member: it does nothing, its connections stay open, time goes on.",
   settings: z.strictObject({ member: z.enum(MEMBER_CHOICES) }),
-  needs: ["own-cluster"],
   // The others must have a quorum.
-  fewestMembers: () => 3,
+  minMembers: () => 3,
   async inject({ member: choice }, context) {
     const { cluster } = context;
     const member = await chooseMember(choice, context);
@@ -23,9 +22,9 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
     return {
       members: [member],
       description: `${choice} ${member} paused: it does nothing and its connections stay open`,
-      prove: () => proveSilent(cluster, member),
+      verify: () => proveSilent(cluster, member),
       // One that ended meanwhile is silent, too, and so is one that was started again and has not come up.
-      lasted: async () => {
+      verifyAtEnd: async () => {
         if (pidOf(cluster, member) !== pid) return `${member} ended while it was paused`;
         return (await cluster.isPaused(member)) ? null : `the system does not say that it stopped ${member}`;
       },

@@ -4,11 +4,10 @@ import { type Downed, downed, takeDown } from "../members/down.ts";
 /** Unlike a kill it takes the system's cache along, so it shows syncs that are missing: of the log, of the store and of folders. */
 export const POWER_LOSS: FaultKind<Downed> = {
   name: "power-loss",
-  about:
+  description:
     "Ends a member, or all of them, and its file system loses whatever was not synced; it starts on what is left when the fault is over.",
   settings: downed,
-  needs: ["own-cluster"],
-  fewestMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: () => ({ losesPower: true }),
   refuse(_, { whyNoTrouble }) {
     const why = whyNoTrouble?.("power-loss") ?? null;
@@ -17,6 +16,6 @@ export const POWER_LOSS: FaultKind<Downed> = {
   inject: (settings, context) =>
     takeDown(settings, "lost power", context, async (members) => {
       const bytes = await context.cluster.disks.cutPower(members);
-      if (bytes !== null) context.figure({ name: "lost", value: bytes, unit: "bytes" });
+      if (bytes !== null) context.metric({ name: "lost", value: bytes, unit: "bytes" });
     }),
 };

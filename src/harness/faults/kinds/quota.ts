@@ -34,12 +34,11 @@ const settings: z.ZodType<Quota> = z.strictObject({
  */
 export const QUOTA: FaultKind<Quota> = {
   name: "quota",
-  about:
+  description:
     "Fills the store up to its quota, so that writes are refused; at the end of its time it is compacted and defragmented, and the alarm disarmed.",
   settings,
-  needs: ["own-cluster"],
   compacts: true,
-  fewestMembers: () => 1,
+  minMembers: () => 1,
   memberFlags: ({ megabytes = MEGABYTES }) => ({ "--quota-backend-bytes": megabytes * 1024 * 1024 }),
   async inject({ megabytes }, context) {
     const recipe = new Recipe(context);
@@ -47,12 +46,12 @@ export const QUOTA: FaultKind<Quota> = {
     return {
       members: context.cluster.members.map(({ name }) => name),
       description: `the store is filled up to its quota of ${megabytes} MB: writes are refused until there is room again`,
-      async goOn(ended) {
+      async sustain(ended) {
         await fill(recipe, context, ended);
         await compareHashes(context);
         await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
       },
-      lasted: async () => ((await recipe.isFull()) ? null : "no member says that its store is full"),
+      verifyAtEnd: async () => ((await recipe.isFull()) ? null : "no member says that its store is full"),
     };
   },
 };
@@ -60,7 +59,7 @@ export const QUOTA: FaultKind<Quota> = {
 /** Resolves when a member has raised the alarm, or nothing is owed any more. */
 async function fill(
   recipe: Recipe,
-  { putLarge, interrupted, figure }: FaultContext,
+  { putLarge, interrupted, metric: figure }: FaultContext,
   ended: AbortSignal,
 ): Promise<void> {
   const startMs = performance.now();
@@ -109,7 +108,7 @@ class Recipe {
 
   /** Rejects when members do not do what it takes, or raise the alarm anew. */
   async follow(): Promise<void> {
-    const { cluster, figure } = this.#context;
+    const { cluster, metric: figure } = this.#context;
     if (!(await this.isFull())) return;
     const startMs = performance.now();
     const [first = ""] = this.#running();

@@ -19,12 +19,11 @@ const settings: z.ZodType<ReplaceMember> = z.strictObject({
 
 export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   name: "replace-member",
-  about: "Removes a member from the cluster and adds another in its place, with an empty disk.",
+  description: "Removes a member from the cluster and adds another in its place, with an empty disk.",
   settings,
-  needs: ["own-cluster"],
-  fewestMembers: () => 3,
+  minMembers: () => 3,
   async inject({ member: choice, learner }, context) {
-    const { cluster, chance, interrupted, figure } = context;
+    const { cluster, prng: chance, interrupted, metric: figure } = context;
     const names = founderNames(cluster);
     const members = choice === "all" ? inAnyOrder(names, chance) : [await chooseMember(choice, context, names)];
     const membership = new Membership(context);
@@ -35,7 +34,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
     return {
       members,
       description: `${replaced} by a new member with an empty disk${learner ? ", a learner at first" : ""}`,
-      async goOn() {
+      async sustain() {
         let longestMs = 0;
         for (const member of members) {
           if (interrupted.aborted) return;

@@ -9,13 +9,12 @@ const settings: z.ZodType<Separation> = z.strictObject({ as: cutWay, every }).tr
 
 export const RING: FaultKind<Separation> = {
   name: "ring",
-  about: "Each member reaches only its neighbours in a ring: everybody has a majority, and no two have the same.",
+  description: "Each member reaches only its neighbours in a ring: everybody has a majority, and no two have the same.",
   settings,
-  needs: ["own-cluster"],
   // Of three, everybody is everybody's neighbour.
-  fewestMembers: () => 4,
+  minMembers: () => 4,
   async inject(how, context) {
-    const { cluster, chance } = context;
+    const { cluster, prng: chance } = context;
     const isolation = ring(
       cluster.members.map(({ name }) => name),
       chance,

@@ -5,12 +5,12 @@ import { restartInTurn } from "../members/rolling.ts";
 
 export const ROLLING_RESTART: FaultKind<object> = {
   name: "rolling-restart",
-  about: "Restarts all members one by one, evenly over its time; the next one's turn comes when the one before serves.",
+  description:
+    "Restarts all members one by one, evenly over its time; the next one's turn comes when the one before serves.",
   settings: z.strictObject({}),
-  needs: ["own-cluster"],
-  fewestMembers: () => 1,
+  minMembers: () => 1,
   async inject(_, context) {
-    const { cluster, chance, figure } = context;
+    const { cluster, prng: chance, metric: figure } = context;
     const members = inAnyOrder(
       cluster.members.map(({ name }) => name),
       chance,
@@ -18,7 +18,7 @@ export const ROLLING_RESTART: FaultKind<object> = {
     return {
       members,
       description: `members restarted one by one: ${members.join(", ")}`,
-      async goOn(ended) {
+      async sustain(ended) {
         const turns = members.map((member) => ({ member }));
         figure({ name: "longest restart", value: await restartInTurn(turns, context, ended), unit: "ns" });
       },

@@ -6,17 +6,16 @@ const SUM_BYTES = 32;
 
 export const SAVE_SNAPSHOTS: FaultKind<Repeated> = {
   name: "save-snapshots",
-  about: "Reads a snapshot of the whole store again and again, as backups do, from one member after the other.",
+  description: "Reads a snapshot of the whole store again and again, as backups do, from one member after the other.",
   settings: repeated,
-  needs: ["own-cluster"],
-  fewestMembers: () => 1,
+  minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);
     let readBytes = 0;
     const description = `a snapshot is saved every ${everyMs} ms, from each member in its turn`;
     return operator.keepDoing("snapshot", everyMs, description, async (member) => {
       readBytes += await readSnapshot(operator, member);
-      context.figure({ name: "saved", value: readBytes, unit: "bytes" });
+      context.metric({ name: "saved", value: readBytes, unit: "bytes" });
     });
   },
 };

@@ -8,7 +8,7 @@ import { Membership } from "../members/membership.ts";
 /** From five members to three and back to five: quorums change while clients write. */
 export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
   name: "shrink",
-  about: "Removes members one by one, and adds as many new ones with empty disks when its time is over.",
+  description: "Removes members one by one, and adds as many new ones with empty disks when its time is over.",
   settings: z.strictObject({
     to: z
       .int()
@@ -18,10 +18,9 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
       .meta({ examples: [2, 3], description: "So many members are left; by itself as many as have a quorum now." })
       .optional(),
   }),
-  needs: ["own-cluster"],
-  fewestMembers: ({ to = 2 }) => to + 1,
+  minMembers: ({ to = 2 }) => to + 1,
   async inject({ to: wanted }, context) {
-    const { cluster, chance, figure } = context;
+    const { cluster, prng: chance, metric: figure } = context;
     const all = founderNames(cluster);
     const to = wanted ?? Math.floor(all.length / 2) + 1;
     const leaving = inAnyOrder(all, chance).slice(to);
@@ -29,7 +28,7 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
     return {
       members: leaving,
       description: `the cluster shrinks from ${all.length} members to ${to}, and grows again: without ${leaving.join(", ")}`,
-      async goOn(ended) {
+      async sustain(ended) {
         for (const member of leaving) await membership.takeOut(member);
         if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
         const startMs = performance.now();

@@ -7,13 +7,12 @@ import { keepDown } from "../members/down.ts";
 /** SIGTERM: a leader may hand over before it ends, and everything it has is written. */
 export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
   name: "stop",
-  about:
+  description:
     "Tells a member to end, as for maintenance of its machine, and starts it on its data again when the fault is over.",
   settings: z.strictObject({ member: z.enum(MEMBER_CHOICES) }),
-  needs: ["own-cluster"],
-  fewestMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   async inject({ member: choice }, context) {
-    const { cluster, undo, figure } = context;
+    const { cluster, undo, metric: figure } = context;
     const member = await chooseMember(choice, context);
     const startMs = performance.now();
     undo(await keepDown(cluster, [member]));
@@ -22,7 +21,7 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
     return {
       members: [member],
       description: `${choice} ${member} stopped`,
-      lasted: async () =>
+      verifyAtEnd: async () =>
         cluster.members.some(({ name, pid }) => name === member && pid !== null) ? `${member} runs` : null,
     };
   },

@@ -32,14 +32,13 @@ const settings: z.ZodType<Upgrade> = z.strictObject({
 /** Members of both builds work together from the first restart to the last; older ones also lead newer ones. */
 export const UPGRADE: FaultKind<Upgrade> = {
   name: "upgrade",
-  about: "Restarts the members one by one on their data with another program, evenly over its time.",
+  description: "Restarts the members one by one on their data with another program, evenly over its time.",
   settings,
-  needs: ["own-cluster"],
-  fewestMembers: () => 1,
+  minMembers: () => 1,
   programs: ({ to }) => [to],
   refuse: ({ to, back }, { own, others }) => upgradeRefusal(own, others.get(to) as Build, back),
   async inject({ to, back }, context) {
-    const { cluster, chance, figure } = context;
+    const { cluster, prng: chance, metric: figure } = context;
     // Spares come first, also those that are not there: none may join with a build that all others have left behind.
     const members = [...cluster.spares.map(({ name }) => name), ...inAnyOrder(founderNames(cluster), chance)];
     const { own, others } = cluster.builds;
@@ -47,7 +46,7 @@ export const UPGRADE: FaultKind<Upgrade> = {
     return {
       members,
       description: `members restarted one by one with ${to}${back ? ", and back" : ""}: ${members.join(", ")}`,
-      async goOn(ended) {
+      async sustain(ended) {
         const durationMs = back ? context.durationMs / 2 : context.durationMs;
         const startMs = performance.now();
         let downNs = await goOver(members, own, other, to, { ...context, durationMs }, ended);
@@ -68,7 +67,7 @@ async function goOver(
   context: FaultContext,
   ended: AbortSignal,
 ): Promise<number> {
-  const { cluster, say } = context;
+  const { cluster, log: say } = context;
   let late = 0;
   const older = announcedDowngrade(from, into);
   if (older !== null) await announceDowngrade(older, context);
@@ -95,7 +94,7 @@ async function goOver(
 }
 
 /** By its own word, past the proxies. */
-async function versionOf(member: string, { cluster, chance }: FaultContext): Promise<string | null> {
+async function versionOf(member: string, { cluster, prng: chance }: FaultContext): Promise<string | null> {
   const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
   const probe = new MemberProbe(directClientEndpoint, chance.fork(), { login: cluster.logins?.operator });
   const status = await probe.status().finally(() => probe.close());

@@ -10,7 +10,7 @@ import { soonLeader } from "./leaders.ts";
  */
 export async function chooseMember(
   choice: MemberChoice,
-  { cluster, chance, interrupted }: Pick<FaultContext, "cluster" | "chance" | "interrupted">,
+  { cluster, prng: chance, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
   preferred: readonly string[] = [],
 ): Promise<string> {
   const order = inAnyOrder(

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { OwnCluster } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
-import type { Effect, FaultContext } from "../fault.ts";
+import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { chooseMember } from "./choose.ts";
 
@@ -18,7 +18,7 @@ export async function takeDown(
   how: string,
   context: FaultContext,
   end: (members: readonly string[]) => Promise<unknown>,
-): Promise<Effect> {
+): Promise<ActiveFault> {
   const { cluster, undo } = context;
   const members = choice === "all" ? cluster.members.map(({ name }) => name) : [await chooseMember(choice, context)];
   undo(await keepDown(cluster, members));
@@ -28,7 +28,7 @@ export async function takeDown(
     return found === undefined ? null : `${found.name} runs`;
   };
   const who = choice === "all" ? "all members" : `${choice} ${members[0]}`;
-  return { members, description: `${who} ${how}`, prove: running, lasted: running };
+  return { members, description: `${who} ${how}`, verify: running, verifyAtEnd: running };
 }
 
 /** Keeps other faults from starting members that the caller is about to end. Whoever lets go of one last starts it. */

@@ -15,7 +15,7 @@ const POLL_MS = 250;
  */
 export async function announceDowngrade(
   version: string,
-  { cluster, chance, interrupted }: Pick<FaultContext, "cluster" | "chance" | "interrupted">,
+  { cluster, prng: chance, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
 ): Promise<void> {
   const clients = cluster.members.map(
     ({ directClientEndpoint }) =>

@@ -2,7 +2,7 @@ import { holdDifferentData } from "../../model/hashes.ts";
 import type { FaultContext } from "../fault.ts";
 
 /** Compares the data of all members at one revision while the load goes on. What differs is kept for the check of hashes, and told. */
-export async function compareHashes({ cluster, differ }: FaultContext): Promise<void> {
+export async function compareHashes({ cluster, recordDivergence: differ }: FaultContext): Promise<void> {
   const revisions = Object.values(await cluster.revisions()).filter((revision) => revision !== null);
   if (revisions.length < 2) return;
   const revision = Math.min(...revisions);

@@ -4,7 +4,7 @@ import { EtcdClient } from "../../../client/client.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { nodeStreams } from "../../../env/node/streams.ts";
 import { duration } from "../../plan/duration.ts";
-import type { Effect, FaultContext } from "../fault.ts";
+import type { ActiveFault, FaultContext } from "../fault.ts";
 
 /** For one piece of work: a large store takes its time. */
 const WORK_LIMIT_MS = 120_000;
@@ -29,7 +29,7 @@ export class Operator {
   }
 
   at(member: string): EtcdClient {
-    const { cluster, chance } = this.#context;
+    const { cluster, prng: chance } = this.#context;
     const { directClientEndpoint } = cluster.members.find(({ name }) => name === member) ?? {};
     if (directClientEndpoint === undefined) throw new Error(`the cluster has no member ${member}`);
     const known = this.#clients.get(member);
@@ -46,9 +46,9 @@ export class Operator {
    * A fault that is a piece of work: done every `everyMs` until its time is over, but once at least, at each running member in turn, and counted.
    * Other faults may well keep some of it from being done; it goes wrong when none was.
    */
-  keepDoing(what: string, everyMs: number, description: string, work: (member: string) => Promise<void>): Effect {
+  keepDoing(what: string, everyMs: number, description: string, work: (member: string) => Promise<void>): ActiveFault {
     const members = this.#context.cluster.members.map(({ name }) => name);
-    return { members, description, goOn: (ended) => this.#goOn(what, everyMs, ended, work) };
+    return { members, description, sustain: (ended) => this.#goOn(what, everyMs, ended, work) };
   }
 
   async #goOn(
@@ -57,7 +57,7 @@ export class Operator {
     ended: AbortSignal,
     work: (member: string) => Promise<void>,
   ): Promise<void> {
-    const { cluster, figure } = this.#context;
+    const { cluster, metric: figure } = this.#context;
     let [done, failed, slowestMs, reason] = [0, 0, 0, ""];
     for (let turn = 0; turn === 0 || !ended.aborted; turn++) {
       const running = cluster.members.filter(({ pid }) => pid !== null);

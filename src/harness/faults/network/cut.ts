@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import type { TrafficJson } from "../../../toxiproxy/traffic.ts";
-import type { Effect, FaultContext } from "../fault.ts";
+import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { comeAndGo } from "./flap.ts";
 import { type Line, proxiesOf } from "./links.ts";
@@ -54,7 +54,7 @@ export class Cut {
     this.#lines = lines;
     this.#open = open;
     const { least, most } = BREAK_BYTES;
-    const bytes = as === "break" ? least + context.chance.below(most - least) : 0;
+    const bytes = as === "break" ? least + context.prng.below(most - least) : 0;
     this.#toxic = toxicOf(as, bytes);
   }
 
@@ -84,7 +84,7 @@ export class Cut {
       if (!(await this.#isFelt())) await knock(proxiesOf(this.#lines), this.#context.toxiproxy);
       await this.#count();
     }
-    const { figure } = this.#context;
+    const { metric: figure } = this.#context;
     if (this.#heldBytes > 0) figure({ name: "held back", value: this.#heldBytes, unit: "bytes" });
     figure({ name: "connections cut", value: this.#connections, unit: "count" });
     const between = [...new Set(this.#lines.map(({ from, to }) => `${from} to ${to}`))].join(", ");
@@ -96,11 +96,11 @@ export class Cut {
   }
 
   /** What it does while it lasts, and what it says at its end. */
-  effect(everyMs: number | undefined): Pick<Effect, "lasted" | "goOn"> {
+  effect(everyMs: number | undefined): Pick<ActiveFault, "sustain" | "verifyAtEnd"> {
     const lasted = (): ReturnType<Cut["prove"]> => this.prove();
-    if (everyMs === undefined) return { lasted };
+    if (everyMs === undefined) return { verifyAtEnd: lasted };
     const steps = { lift: () => this.lift(), place: () => this.place() };
-    return { lasted, goOn: (ended) => comeAndGo(everyMs, steps, ended) };
+    return { verifyAtEnd: lasted, sustain: (ended) => comeAndGo(everyMs, steps, ended) };
   }
 
   /** The real server counts nothing while connections are open, but says what stands on its lines. Whether a break came about it does not. */

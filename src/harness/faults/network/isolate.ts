@@ -23,13 +23,13 @@ export interface Isolation {
 export async function isolate(
   choice: GroupChoice,
   way: "in" | "out" | null,
-  context: Pick<FaultContext, "cluster" | "chance" | "interrupted">,
+  context: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
 ): Promise<Isolation> {
   const all = context.cluster.members.map(({ name }) => name);
   const quorum = Math.floor(all.length / 2) + 1;
   const members = isOne(choice)
     ? [await chooseMember(choice, context)]
-    : inAnyOrder(all, context.chance).slice(0, choice === "minority" ? all.length - quorum : quorum);
+    : inAnyOrder(all, context.prng).slice(0, choice === "minority" ? all.length - quorum : quorum);
   const apart = choice === "majority";
   // Who joins during the cut must not reach across it.
   const pairs = members.flatMap((inside) =>

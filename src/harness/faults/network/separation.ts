@@ -1,4 +1,4 @@
-import type { Effect, FaultContext } from "../fault.ts";
+import type { ActiveFault, FaultContext } from "../fault.ts";
 import { Cut, type CutWay } from "./cut.ts";
 import { everyText } from "./flap.ts";
 import { type Isolation, linesOf } from "./isolate.ts";
@@ -18,7 +18,7 @@ export async function keepApart(
   { as = "silence", way, everyMs }: Separation,
   description: string,
   context: FaultContext,
-): Promise<Effect> {
+): Promise<ActiveFault> {
   const open = way === undefined ? [] : linesOf(pairs.map(([from, to]) => [to, from] as const));
   const cut = new Cut(context, as, linesOf(pairs), open);
   await cut.place();

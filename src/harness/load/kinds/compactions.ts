@@ -3,7 +3,7 @@ import { CompactionRequest } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
 import type { CompactionRecord } from "../../model/history.ts";
 import { duration } from "../../plan/duration.ts";
-import type { LoadContext, LoadKind, LoadMember } from "../kind.ts";
+import type { LoadMember, WorkloadContext, WorkloadKind } from "../kind.ts";
 import { Link } from "../link.ts";
 import { outcomeOf, reasonOf } from "../outcomes.ts";
 import { Pauses } from "../pause.ts";
@@ -26,15 +26,14 @@ const settings: z.ZodType<Compactions> = z
  * Unlike the fault `compact` it waits for nothing: neither until the data is gone, nor for hashes. So reads, watches and crashes come
  * while members are still at it.
  */
-export const COMPACTIONS: LoadKind<Compactions> = {
+export const COMPACTIONS: WorkloadKind<Compactions> = {
   name: "compactions",
-  about:
+  description:
     "A client that compacts again and again up to the newest change that anybody was told of, through each member in turn.",
   settings,
   // It takes the history of everybody's keys.
-  needs: ["own-cluster"],
-  ownKeys: 0,
-  mistakes: () => [],
+  requires: ["own-cluster"],
+  recordsAllWrites: true,
   async open({ everyMs }, context) {
     const compactor = new Compactor(everyMs, context);
     return { during: (_, ended) => compactor.run(ended), close: () => compactor.close() };
@@ -43,11 +42,11 @@ export const COMPACTIONS: LoadKind<Compactions> = {
 
 class Compactor {
   readonly #everyMs: number;
-  readonly #context: LoadContext;
+  readonly #context: WorkloadContext;
   readonly #links: readonly Link[];
   #compacted = 0;
 
-  constructor(everyMs: number, context: LoadContext) {
+  constructor(everyMs: number, context: WorkloadContext) {
     this.#everyMs = everyMs;
     this.#context = context;
     this.#links = context.members.map(({ address, scheme = "http" }) => {
@@ -60,7 +59,7 @@ class Compactor {
     for (let turn = 0; !ended.aborted; turn++) {
       await pauses.wait(this.#context.prng.exponential(this.#everyMs));
       const place = turn % this.#links.length;
-      const { newestChange } = this.#context.workload;
+      const { newestChange } = this.#context.kv;
       if (!ended.aborted && newestChange > this.#compacted) await this.#compact(place, newestChange);
     }
   }

@@ -3,7 +3,7 @@ import { MEMBERS_MAX } from "../../model/plan.ts";
 import { asksFor } from "../../plan/checks.ts";
 import { duration } from "../../plan/duration.ts";
 import { ApiServer, type KubernetesPlan } from "../api-server.ts";
-import type { LoadKind, LoadMember } from "../kind.ts";
+import type { LoadMember, WorkloadKind } from "../kind.ts";
 
 /** Of one list every time: what an API server lists is kept whole. */
 const LISTED_KEYS_MAX = 5000;
@@ -23,15 +23,16 @@ const settings: z.ZodType<KubernetesPlan> = z
     return { ...rest, listEveryMs: listEvery, compactEveryMs: compactEvery };
   });
 
-export const KUBERNETES: LoadKind<KubernetesPlan> = {
+export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   name: "kubernetes",
-  about: "API servers of Kubernetes, which list, count, ask for progress and compact while the phases run.",
+  description: "API servers of Kubernetes, which list, count, ask for progress and compact while the phases run.",
   settings,
   // It compacts, and that takes the history of everybody's keys.
-  needs: ["own-cluster"],
+  requires: ["own-cluster"],
   // What they agree on compaction by: Kubernetes' `compact_rev_key`.
-  ownKeys: 1,
-  mistakes(_, plan) {
+  recordsAllWrites: true,
+  reservedKeys: 1,
+  validate(_, plan) {
     const { count } = plan.keys;
     const message = `API servers list all keys, and agree by the last one: 2 to ${LISTED_KEYS_MAX} of them`;
     return [

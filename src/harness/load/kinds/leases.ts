@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { duration } from "../../plan/duration.ts";
-import type { LoadKind } from "../kind.ts";
+import type { WorkloadKind } from "../kind.ts";
 import { countedBetween, readLeaseCounters } from "../lease-counters.ts";
 import { type LeasePlan, Leases } from "../leases.ts";
 
@@ -33,13 +33,12 @@ const settings: z.ZodType<LeasePlan> = z
   });
 
 /** Granted before the first phase, and kept alive until the last has ended, or replaced all the time. */
-export const LEASES: LoadKind<LeasePlan> = {
+export const LEASES: WorkloadKind<LeasePlan> = {
   name: "leases",
-  about: "Leases that clients hold and keep alive while the phases run.",
+  description: "Leases that clients hold and keep alive while the phases run.",
   settings,
-  needs: [],
-  ownKeys: 0,
-  mistakes({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, { members, phases }) {
+  recordsAllWrites: true,
+  validate({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, { members, phases }) {
     const durationMs = phases.reduce((sum, phase) => sum + phase.durationMs, 0);
     const keepalives = count * (through === "every" ? members : 1) * (durationMs / keepAliveEveryMs);
     const replacements = count * (durationMs / replaceEveryMs);
@@ -70,7 +69,7 @@ export const LEASES: LoadKind<LeasePlan> = {
         const counts = countedBetween(revokedBefore, await readLeaseCounters(metrics));
         onEvent({ atNs: nowNs(), kind: "leases-revoked", counts });
       },
-      async withdraw() {
+      async cleanUp() {
         const left = await leases.revoke();
         const text =
           left === 0

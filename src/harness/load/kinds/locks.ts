@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { asksFor } from "../../plan/checks.ts";
 import { duration } from "../../plan/duration.ts";
-import type { LoadKind } from "../kind.ts";
+import type { WorkloadKind } from "../kind.ts";
 import { type LockPlan, Locks, lockName } from "../locks.ts";
 
 const CLIENTS_MAX = 1000;
@@ -24,15 +24,12 @@ const settings: z.ZodType<LockPlan> = z
   })
   .transform(({ clients, names, ttl, hold }) => ({ clients, names, ttlSeconds: ttl / 1000, holdMs: hold }));
 
-export const LOCKS: LoadKind<LockPlan> = {
+export const LOCKS: WorkloadKind<LockPlan> = {
   name: "locks",
-  about:
+  description:
     "Clients that ask etcd's Lock service for a lock, hold it and give it back, again and again; every fourth time one lets its lease run out meanwhile.",
   settings,
-  needs: [],
-  ownKeys: 0,
-  writesBeside: true,
-  mistakes(_, plan) {
+  validate(_, plan) {
     const { prefix } = plan.keys;
     const message = `locks have keys such as ${lockName(prefix, 0)}: take another`;
     return [

@@ -28,6 +28,8 @@ ${[...texts].map(
 
 export function checksTable(pair: Pair): Html {
   const names = new Set(pair.flatMap(({ verdict }) => verdict.checks.map(({ check }) => check)));
+  const storedLabel = (name: string): string | undefined =>
+    pair.flatMap(({ verdict }) => verdict.checks).find(({ check }) => check === name)?.label;
   const cell = ({ verdict }: PairedRun, name: string): Html => {
     const result = verdict.checks.find(({ check }) => check === name);
     return result === undefined
@@ -38,7 +40,7 @@ export function checksTable(pair: Pair): Html {
 ${[...names].map(
   (
     name,
-  ) => html`<tr><td>${CHECK_KINDS.find((kind) => kind.name === name)?.label ?? name}</td>${pair.map((run) => cell(run, name))}</tr>
+  ) => html`<tr><td>${CHECK_KINDS.find((kind) => kind.name === name)?.label ?? storedLabel(name) ?? name}</td>${pair.map((run) => cell(run, name))}</tr>
 `,
 )}</tbody></table></div>`;
 }

@@ -1,4 +1,5 @@
 /** Runs that are measured and watched for crashes and liveness, without a history or consistency checks. */
+
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../../base/assert.ts";
@@ -15,6 +16,7 @@ import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import { RUN_SUBJECT } from "../../model/verdict.ts";
+import { BUILT_IN } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { livenessOptionsOf } from "../../run/evaluate.ts";
 import type { Interruption, Progress } from "../../run/hooks.ts";
@@ -78,6 +80,7 @@ export class Bench {
       journal,
       signal: this.#interruption.signal,
       progress: silent(show),
+      registry: BUILT_IN,
       diskFolder: this.folder,
     };
     let load: LoadResult;
@@ -108,9 +111,10 @@ export class Bench {
     const open = samplesOf({ ...measured, phases: phasesOf("open") }, operations, watchEvents);
     const closed = samplesOf({ ...measured, phases: phasesOf("closed") }, operations, watchEvents);
     const capacityPerSecond = capacityIn(closed);
-    const run = { header: headerOf("", plan, load.driver, subject), operations, events };
+    const run = { header: headerOf("", plan, BUILT_IN, load.driver, subject), operations, events };
     const options = livenessOptionsOf(
       plan,
+      BUILT_IN,
       measuredStretches(plan.phases, events, measured.durationNs),
       load.starvation,
     );

@@ -17,7 +17,7 @@ import { type Found, findBuild, soloOf } from "./qualify.ts";
 export interface CalibrateOptions
   extends Pick<
     CompareOptions,
-    "plan" | "phase" | "durationMs" | "seed" | "reportsDir" | "environment" | "progress" | "interruption"
+    "plan" | "registry" | "phase" | "durationMs" | "seed" | "reportsDir" | "environment" | "progress" | "interruption"
   > {
   readonly budgetMs: number;
 }

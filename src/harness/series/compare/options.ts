@@ -1,6 +1,8 @@
 /** What a comparison is asked to do. */
+
 import type { LaunchedTarget, Phase, Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
+import type { Registry } from "../../registry.ts";
 import type { Interruption, Progress } from "../../run/hooks.ts";
 import type { Limit } from "./comparison.ts";
 
@@ -29,8 +31,7 @@ export interface CompareOptions {
   /** Repeats the comparison; repeats the safety run in `folder`. */
   readonly command: string;
   readonly runCommand: (folder: string, target: string) => string;
-  /** A plan as people write it. */
-  readonly planText: (plan: Plan) => string;
+  readonly registry: Registry;
   readonly version: string;
   readonly environment: NodeJS.ProcessEnv;
   readonly progress: Progress;

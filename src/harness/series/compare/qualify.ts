@@ -28,11 +28,11 @@ export interface Candidate extends Found {
 /** Rejects as `findRuntime` does. */
 export async function findBuild(
   asked: AskedTarget,
-  options: Pick<CompareOptions, "plan" | "environment" | "reportsDir" | "progress" | "interruption">,
+  options: Pick<CompareOptions, "registry" | "plan" | "environment" | "reportsDir" | "progress" | "interruption">,
 ): Promise<Found> {
   const { plan, environment, reportsDir, progress, interruption } = options;
   const say = (text: string): void => progress.say(text);
-  const made = { ...plan, target: asked.target, flags: memberFlags(plan), keep: false };
+  const made = { ...plan, target: asked.target, flags: memberFlags(plan, options.registry), keep: false };
   const wanted = { ...made, environment, say, signal: interruption.signal };
   return { ...asked, runtime: await findRuntime(wanted, reportsDir) };
 }
@@ -44,7 +44,7 @@ export async function knowBuild(
   options: CompareOptions,
 ): Promise<{ readonly build: Build; readonly evidence: readonly Evidence[] }> {
   const { name, text, label, target, runtime, seed } = candidate;
-  const { plan, phase, durationMs = MEASURED_MS, progress, reportsDir, version, environment, interruption } = options;
+  const { plan, phase, durationMs = MEASURED_MS, progress, reportsDir, environment, interruption } = options;
   const show = (state: string): void => progress.show(`${name}: ${state}`);
   progress.say(`${name} is ${runtime.label}: measuring its capacity, and whether it syncs`);
   const solo = await soloOf(bench, runtime, { ...capacityPlan(plan, phase, durationMs), target, seed }, show);
@@ -68,9 +68,8 @@ export async function knowBuild(
     const plan = { ...safety, target, seed: seed + attempt };
     return runPlan({
       plan,
-      planText: options.planText(plan),
+      registry: options.registry,
       command: (folder) => options.runCommand(folder, text),
-      version,
       label,
       reportsDir,
       keep: false,

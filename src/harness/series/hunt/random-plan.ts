@@ -153,7 +153,7 @@ function drawFaults(prng: Prng, members: number, { builds, faults = [] }: Avoide
   const drawn = Array.from({ length: 1 + prng.below(2) }, () => {
     const kind = prng.pick(DRAWN_FAULTS);
     const written = drawSettings(prng, kind);
-    if (members < kind.fewestMembers(kind.settings.parse(written))) return [];
+    if (members < (kind.minMembers?.(kind.settings.parse(written)) ?? 1)) return [];
     const [at, duration] = [prng.below(FAULT_MS.latestStart), prng.below(FAULT_MS.most - FAULT_MS.least)];
     const times = { at: `${at}ms`, duration: `${FAULT_MS.least + duration}ms` };
     // Only now: what else is drawn is the same on every machine.

@@ -1,4 +1,4 @@
-import { type Mistake, readPlanText } from "../../plan/text.ts";
+import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { withFigures } from "./metrics.ts";
 import { type EntrySettings, LISTS, readSettings, type SuiteSettings } from "./schema.ts";
 import type { Part, Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
@@ -27,7 +27,7 @@ export async function parseSuite(
   const written = readPlanText(text, file, "suite");
   const data = readSettings(written);
   const against = overrides.against ?? data.against ?? null;
-  const missing: Mistake[] = [];
+  const missing: ValidationError[] = [];
   const entries: SuitePlan[] = [];
   for (const { part, path, entry, targets } of entriesOf(data, overrides.targets)) {
     const found = await planOf(part, entry, targets, against, find);
@@ -60,7 +60,7 @@ export async function parseSuite(
 
 interface EntryFound {
   readonly part: Part;
-  readonly path: Mistake["path"];
+  readonly path: ValidationError["path"];
   readonly entry: EntrySettings;
   readonly targets: readonly string[];
 }

@@ -1,6 +1,6 @@
 import { nearest as nearestWord } from "../../../base/nearest.ts";
 import { knownFigures } from "../../metrics/known.ts";
-import type { Mistake } from "../../plan/text.ts";
+import type { ValidationError } from "../../plan/text.ts";
 import { readLimits } from "../compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../compare/load.ts";
 import { rulesOfCheck } from "./known.ts";
@@ -9,14 +9,18 @@ import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { thresholdMistake, trackedMetrics } from "./thresholds.ts";
 
 /** What a suite says of plans that are not so. */
-export function mistakesInSuite(data: SuiteSettings, suite: Suite, overrides: SuiteOverrides): readonly Mistake[] {
+export function mistakesInSuite(
+  data: SuiteSettings,
+  suite: Suite,
+  overrides: SuiteOverrides,
+): readonly ValidationError[] {
   const listed = LISTS.map((part) => ({ part, entries: suite.entries.filter((entry) => entry.part === part) }));
   const all = listed.flatMap(({ entries }) => entries);
   if (all.length === 0) return [{ path: [], message: "nothing to run: name plans under `plans` or `search`" }];
   const names = new Set<string>();
   return [
     ...listed.flatMap(({ part, entries }) =>
-      entries.flatMap((entry, i): readonly Mistake[] => {
+      entries.flatMap((entry, i): readonly ValidationError[] => {
         const { name, thresholds } = entry;
         const twice = names.has(name);
         names.add(name);
@@ -40,7 +44,7 @@ export function mistakesInSuite(data: SuiteSettings, suite: Suite, overrides: Su
   ];
 }
 
-function comparisonMistakes({ plan, limits }: SuitePlan, i: number): readonly Mistake[] {
+function comparisonMistakes({ plan, limits }: SuitePlan, i: number): readonly ValidationError[] {
   const phase = comparedPhase(plan);
   if (phase === null) return [{ path: ["compare", i], message: NO_COMPARED_PHASE }];
   return readLimits(limits, plan, phase).mistakes.map(({ place, message }) => ({
@@ -49,7 +53,11 @@ function comparisonMistakes({ plan, limits }: SuitePlan, i: number): readonly Mi
   }));
 }
 
-function againstMistakes(all: readonly SuitePlan[], against: string | null, isAsked: boolean): readonly Mistake[] {
+function againstMistakes(
+  all: readonly SuitePlan[],
+  against: string | null,
+  isAsked: boolean,
+): readonly ValidationError[] {
   const first = all.find(({ part }) => part === "upgrades" || part === "compare");
   if (first !== undefined && against === null)
     return [{ path: [first.part], message: "needs the build before: name it with --against, or as `against`" }];
@@ -57,7 +65,7 @@ function againstMistakes(all: readonly SuitePlan[], against: string | null, isAs
   return [{ path: [], message: "has no `upgrades` and no `compare`, so there is nothing to do with --against" }];
 }
 
-function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): readonly Mistake[] {
+function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {
   const known = plans.map(({ plan }) => [...knownFigures(plan).keys()]);
   const count = plans.reduce((sum, { figures }) => sum + figures.length, 0);
   const isIdleGate = data.regressions === "fail" && plans.every((entry) => trackedMetrics(entry).length === 0);
@@ -77,7 +85,7 @@ function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): reado
 }
 
 /** A failure that can never happen here is a slip, and would hide nothing that it is meant to hide. */
-function knownMistakes(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly Mistake[] {
+function knownMistakes(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly ValidationError[] {
   const names = all.map(({ name }) => name);
   return known.flatMap(({ target, plan, check, rules, crash }, i) => {
     const entry = all.find(({ name }) => name === plan);
@@ -94,7 +102,11 @@ function knownMistakes(all: readonly SuitePlan[], { known }: Suite, otherTargets
 }
 
 /** An entry that matches no metric would accept nothing, without saying so. */
-function acceptedMistakes(all: readonly SuitePlan[], { accepted }: Suite, otherTargets: boolean): readonly Mistake[] {
+function acceptedMistakes(
+  all: readonly SuitePlan[],
+  { accepted }: Suite,
+  otherTargets: boolean,
+): readonly ValidationError[] {
   return accepted.flatMap(({ plan, target, metric }, i) => {
     const entries = all.filter(({ name }) => name === (plan ?? name));
     const oneOf = (key: string, what: string, word: string | undefined, words: readonly string[]) =>
@@ -118,7 +130,12 @@ function acceptedMistakes(all: readonly SuitePlan[], { accepted }: Suite, otherT
   });
 }
 
-function notOneOf(path: Mistake["path"], what: string, word: string, words: readonly string[]): readonly Mistake[] {
+function notOneOf(
+  path: ValidationError["path"],
+  what: string,
+  word: string,
+  words: readonly string[],
+): readonly ValidationError[] {
   if (words.includes(word)) return [];
   const close = nearestWord(word, words);
   return [{ path, message: `"${word}" is no ${what}${close === null ? "" : `; did you mean ${close}?`}` }];

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkConverged } from "../../../../src/harness/checks/converged.ts";
 import { checkLiveness, type LivenessOptions } from "../../../../src/harness/checks/liveness/liveness.ts";
-import { judge } from "../../../../src/harness/checks/run-checks.ts";
+import { runChecks } from "../../../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
 import { measuredStretches } from "../../../../src/harness/metrics/intervals.ts";
 import { readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
@@ -114,7 +114,7 @@ const refused = (member: string, second: number): RunEvent => ({ atNs: second * 
 
 test("a failure is exit code 1 and names class, interval, rate, count and the most frequent error", () => {
   const { records, events, liveness } = runOf({ put: (_, __, i) => i % 20 > 0 && (i < 100 ? NO_LEADER : INTERNAL) });
-  const { exitCode, headline } = judge(
+  const { exitCode, headline } = runChecks(
     { header: HEADER, operations: records, events, watchEvents: [], watchers: [], leases: [] },
     { checks: [], windows: [], interruptedBy: null, nowMs: () => 0, liveness },
   );

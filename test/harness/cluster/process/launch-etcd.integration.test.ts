@@ -77,7 +77,7 @@ for (const { title, binary, hint } of TARGETS) {
     if (program === null) return t.skip(hint);
     const { cluster } = await launch(t, program);
     const partition = begin({ kind: "partition", isolate: "leader" }, cluster);
-    const { members, lasted } = await partition.effect;
+    const { members, verifyAtEnd: lasted } = await partition.effect;
     const [cut = ""] = members;
     let other = cut;
     await eventually(async () => {
@@ -99,7 +99,7 @@ test("cutting only what a member dials does not isolate it, and the proof says s
   const { cluster } = await launch(t, program);
   const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
   const partition = begin({ kind: "partition", isolate: "follower" }, cluster);
-  const { members, lasted } = await partition.effect;
+  const { members, verifyAtEnd: lasted } = await partition.effect;
   const [cut = ""] = members;
   for (const { name } of cluster.members)
     if (name !== cut)

@@ -85,7 +85,7 @@ test("an isolated leader is proven isolated, the others elect another, and heali
   const partition = begin({ kind: "partition", isolate: "leader" }, cluster);
   const first = await cluster.leader();
   assert.ok(first);
-  const { members, lasted } = await partition.effect;
+  const { members, verifyAtEnd: lasted } = await partition.effect;
   assert.deepEqual(members, [first.member]);
   assert.equal(await cluster.servesLinearizable(first.member, 1000), false);
   const endpointOf = (name: string): string => cluster.members.find((m) => m.name === name)?.clientEndpoint ?? "";

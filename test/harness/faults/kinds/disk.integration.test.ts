@@ -46,7 +46,7 @@ test("a member whose disk is full ends, which is no crash, and comes back when t
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   await kv.put({ key: bytes("full"), value: bytes("before") }, PATIENT);
   const { effect, figures, heal } = begin({ kind: "disk", is: "full", member: "leader" }, cluster);
-  const { goOn, lasted } = await effect;
+  const { sustain: goOn, verifyAtEnd: lasted } = await effect;
   const over = new AbortController();
   const going = goOn?.(over.signal);
   // Until its log wants its next piece of the disk.
@@ -70,7 +70,7 @@ test("a slow disk is proven by how long the member's own syncs took", { timeout 
   await serves();
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   const { effect, figures, heal } = begin({ kind: "disk", is: "slow", member: "all", syncMs: 60 }, cluster);
-  const { lasted } = await effect;
+  const { verifyAtEnd: lasted } = await effect;
   assert.equal(await lasted?.(), "n1 synced nothing");
   await kv.put({ key: bytes("slow"), value: bytes("x") }, PATIENT);
   assert.equal(await lasted?.(), null);
@@ -82,7 +82,7 @@ test("a forgetful disk takes nothing from a member that syncs what it acknowledg
   await serves();
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   const { effect, figures, heal } = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
-  const { goOn, lasted } = await effect;
+  const { sustain: goOn, verifyAtEnd: lasted } = await effect;
   assert.equal(await lasted?.(), "n1 wrote nothing that could be forgotten");
   await kv.put({ key: bytes("kept"), value: bytes("x") }, PATIENT);
   await goOn?.(AbortSignal.abort());

@@ -38,7 +38,7 @@ const at = (t: TestContext, member: string) =>
 async function grown(learner: boolean) {
   const fault = begin({ kind: "grow", by: 2, learner }, cluster);
   const ended = new AbortController();
-  const going = (await fault.effect).goOn?.(ended.signal);
+  const going = (await fault.effect).sustain?.(ended.signal);
   await Promise.race([going, eventually(() => fault.figures.has("grown after"))]);
   const end = async (): Promise<void> => {
     ended.abort();
@@ -99,7 +99,7 @@ test("a learner that was added and could not be started is removed when the faul
 }, async (t) => {
   t.mock.method(cluster, "emptyDisk", () => Promise.reject(new Error("no disk")));
   const { effect, heal } = begin({ kind: "grow", by: 1, learner: true }, cluster);
-  await assert.rejects(async () => await (await effect).goOn?.(AbortSignal.abort()), /no disk/);
+  await assert.rejects(async () => await (await effect).sustain?.(AbortSignal.abort()), /no disk/);
   await heal();
   await isAlone(t);
 });

@@ -12,7 +12,7 @@ test("the leader, a follower or everybody is killed, stays down, and is started 
     const fault = begin({ kind: "kill", member }, cluster);
     const effect = await fault.effect;
     assert.deepEqual(up(), left);
-    assert.deepEqual([await effect.prove(), await effect.lasted?.()], [null, null]);
+    assert.deepEqual([await effect.prove(), await effect.verifyAtEnd?.()], [null, null]);
     await fault.heal();
     assert.deepEqual(up(), ["n1", "n2", "n3"]);
   }
@@ -25,5 +25,5 @@ test("one that somebody else has started meanwhile was not down all the time", a
   const cluster = mortal(await fakeCluster(t));
   const effect = await begin({ kind: "kill", member: "leader" }, cluster).effect;
   await cluster.restart("n2");
-  assert.deepEqual([await effect.prove(), await effect.lasted?.()], ["n2 runs", "n2 runs"]);
+  assert.deepEqual([await effect.prove(), await effect.verifyAtEnd?.()], ["n2 runs", "n2 runs"]);
 });

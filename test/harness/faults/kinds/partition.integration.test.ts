@@ -27,7 +27,7 @@ test("an isolated leader hears and reaches no peer, its clients and the others g
   const fake = await fakeCluster(t);
   const before = await dialAll(t, fake);
   const { effect, heal } = partition(fake, "leader");
-  const { members, lasted } = await effect;
+  const { members, verifyAtEnd: lasted } = await effect;
   assert.deepEqual(members, ["n2"]);
   assert.equal(await lasted?.(), null);
   const isCut = (name: string): boolean => name.startsWith("peer-") && name.includes("n2");
@@ -60,7 +60,7 @@ test("a follower is drawn from the seed and is never the leader", { timeout }, a
 test("a partition that leaks is told, in words", { timeout }, async (t) => {
   const fake = await fakeCluster(t);
   const { effect, heal } = partition(fake, "leader");
-  const { lasted } = await effect;
+  const { verifyAtEnd: lasted } = await effect;
   // Only what the leader dials stays cut.
   for (const stream of ["upstream", "downstream"]) await fake.toxiproxy.removeToxic("peer-n1-n2", `test-1-${stream}`);
   const peer = await dial(t, fake.listen.get("peer-n1-n2") ?? "");
@@ -75,7 +75,7 @@ test("a cut member that says it has a quorum, and goes on, takes nothing from th
 }, async (t) => {
   const fake = await fakeCluster(t);
   const { effect, heal } = partition(fake, "leader");
-  const { lasted } = await effect;
+  const { verifyAtEnd: lasted } = await effect;
   fake.claims.servesLinearizable = true;
   let revision = 10;
   Object.defineProperty(fake.claims, "revision", { get: () => revision++ });

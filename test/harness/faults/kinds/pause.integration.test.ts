@@ -79,7 +79,7 @@ test("a member that is down cannot be paused, and one that ends while it is paus
   const { cluster } = await scene(t);
   const pid = cluster.members[1]?.pid as number;
   const { effect, heal } = pause(cluster, "leader");
-  const { lasted } = await effect;
+  const { verifyAtEnd: lasted } = await effect;
   await eventually(async () => (await lasted?.()) === null);
   process.kill(pid, "SIGKILL");
   await eventually(() => cluster.members[1]?.pid === null);
@@ -100,7 +100,7 @@ test("a pause that does not take is told", { timeout }, async (t) => {
   const { cluster } = await scene(t);
   const revisions = async (): Promise<Record<string, number>> => ({ n1: 7, n2: 9, n3: 7 });
   const { effect, heal } = pause({ ...cluster, revisions, pause: async () => {} }, "leader");
-  const { prove, lasted } = await effect;
+  const { prove, verifyAtEnd: lasted } = await effect;
   assert.equal(await prove(), "n2 still answers, with revision 9");
   assert.equal(await lasted?.(), "the system does not say that it stopped n2");
   await heal();

@@ -44,7 +44,7 @@ describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") 
       writeFileSync(join(folder, "note"), "new", { flag: "r+" });
     });
     const { effect, figures, heal } = begin({ kind: "power-loss", member: "all" }, cluster);
-    assert.equal(await (await effect).lasted?.(), null);
+    assert.equal(await (await effect).verifyAtEnd?.(), null);
     assert.equal(await onDisk((folder) => readFileSync(join(folder, "note"), "utf8")), "old");
     assert.notEqual(figures.get("lost"), 0);
     await heal();

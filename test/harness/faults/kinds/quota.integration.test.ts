@@ -1,11 +1,12 @@
 /** A store that reaches its quota and gets room again by etcd's recipe: a real member, filled by a client. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
 import type { MemberFlags } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { memberFlags } from "../../../../src/harness/run/extra-targets.ts";
 import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
@@ -22,7 +23,10 @@ function flagsFor(...faults: readonly object[]): MemberFlags {
     faults: faults.map((each) => ({ ...each, phase: "p" })),
     checks: ["converged"],
   };
-  return memberFlags(parsePlan(JSON.stringify(written), "q.yaml", () => 1, PLAN_KINDS));
+  return memberFlags(
+    parsePlan(JSON.stringify(written), "q.yaml", () => 1, BUILT_IN),
+    BUILT_IN,
+  );
 }
 
 test("members get a small quota where a fault is to reach it, and only there", () => {
@@ -50,7 +54,7 @@ test("a store is filled until writes are refused, and has room again afterwards"
     return true;
   };
   const fault = begin({ kind: "quota", megabytes: 4 }, cluster, 1, undefined, putLarge);
-  const { goOn, lasted } = await fault.effect;
+  const { sustain: goOn, verifyAtEnd: lasted } = await fault.effect;
   assert.equal(await lasted?.(), "no member says that its store is full");
   await goOn?.(AbortSignal.abort());
   assert.equal(await lasted?.(), null);
@@ -65,7 +69,7 @@ test("a store that nobody fills does not get full, and that is said", async () =
   const nobody = { members: [], proxyUrl: "http://127.0.0.1:1" } as unknown as Parameters<typeof begin>[1];
   const { effect, heal } = begin({ kind: "quota", megabytes: 4 }, nobody);
   await assert.rejects(
-    (await effect).goOn?.(AbortSignal.abort()) ?? Promise.resolve(),
+    (await effect).sustain?.(AbortSignal.abort()) ?? Promise.resolve(),
     /did not get full by 0 large values/,
   );
   await heal();

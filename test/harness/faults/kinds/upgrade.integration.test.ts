@@ -1,14 +1,15 @@
 /** Members that go on with another build: which builds that can be done between, and that real members do it with what they store. */
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
 import type { Build, OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import type { Program } from "../../../../src/harness/cluster/targets/command-line.ts";
 import { announcedDowngrade, upgradeRefusal } from "../../../../src/harness/faults/members/upgrades.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { buildOf, otherTargets, refuseBuilds } from "../../../../src/harness/run/extra-targets.ts";
 import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
@@ -48,11 +49,11 @@ phases: [{ name: steady, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1
 faults: [{ upgrade: { to: etcd@3.7.3 }, phase: steady }]
 checks: [converged]
 `;
-  const plan = parsePlan(text, "up.yaml", () => 7, PLAN_KINDS);
-  const others = otherTargets(plan);
+  const plan = parsePlan(text, "up.yaml", () => 7, BUILT_IN);
+  const others = otherTargets(plan, BUILT_IN);
   const builds = new Map([...others].map(([name, target]) => [name, buildOf(target)]));
   assert.deepEqual(builds, new Map([["etcd@3.7.3", etcd("3.7.3")]]));
-  const refused = (own: Build): void => refuseBuilds(plan, { own, others: builds });
+  const refused = (own: Build): void => refuseBuilds(plan, BUILT_IN, { own, others: builds });
   assert.throws(() => refused(etcd("3.5.9")), /^RunError: fault upgrade-etcd-3-7-3: etcd moves by one minor version/);
   refused(etcd("3.6.17"));
 });
@@ -80,7 +81,7 @@ test("every member is replaced in its turn, the others serve meanwhile, and noth
     mostDown = Math.max(mostDown, cluster.members.filter(({ pid }) => pid === null).length);
   });
   const { effect, figures, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
-  const { members, goOn } = await effect;
+  const { members, sustain: goOn } = await effect;
   assert.deepEqual([...members].sort(), ["n1", "n2", "n3"]);
   await goOn?.(AbortSignal.abort());
   assert.equal(mostDown, 1);
@@ -95,7 +96,7 @@ test("a member that comes back as something else than it should be is told", { t
   const program = { kind: "ts", version: "9.9.9" } as const;
   const cluster = await launch(t, new Map([["other", program]]));
   const { effect, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
-  const { goOn } = await effect;
+  const { sustain: goOn } = await effect;
   await assert.rejects(goOn?.(AbortSignal.abort()) ?? Promise.resolve(), /says that it is 3\.\d+\.\d+$/);
   await heal();
   assert.ok(cluster.members.every(({ pid }) => pid !== null));

@@ -8,7 +8,7 @@ test("a follower that is down is chosen only when no other runs", async (t) => {
   const { cluster: whole } = await fakeCluster(t);
   const chosenWithout = async (...down: string[]) => {
     const members = whole.members.map((member) => (down.includes(member.name) ? { ...member, pid: null } : member));
-    const context = { cluster: { ...whole, members }, chance: new Prng(1), interrupted: t.signal };
+    const context = { cluster: { ...whole, members }, prng: new Prng(1), interrupted: t.signal };
     return new Set(await Promise.all(Array.from({ length: 20 }, () => chooseMember("follower", context))));
   };
   assert.deepEqual(await chosenWithout(), new Set(["n1", "n3"]));

@@ -28,7 +28,7 @@ test("a member is replaced and promoted though the first who is asked hears of n
   const at = (member: string) => ({ cluster: member === "n1" ? cutOff : current }) as unknown as EtcdClient;
   t.mock.method(Operator.prototype, "at", at);
   const { effect } = begin({ kind: "replace-member", member: "leader", learner: true }, cluster);
-  await (await effect).goOn?.(AbortSignal.abort());
+  await (await effect).sustain?.(AbortSignal.abort());
   assert.deepEqual(emptied, ["n2"]);
   assert.deepEqual(members.at(-1), { id: 4n, name: "", peerUrls: ["http://n2"], isLearner: false });
 });

@@ -62,7 +62,7 @@ for (const [fault, figure] of WORK)
   }, async () => {
     await eventually(async () => (await cluster.leader()) !== null);
     const { effect, figures, differences, heal } = begin(fault, cluster);
-    const { goOn, lasted } = await effect;
+    const { sustain: goOn, verifyAtEnd: lasted } = await effect;
     // Its time is over at once: what it does it does once.
     await goOn?.(AbortSignal.abort());
     assert.equal((await lasted?.()) ?? null, null);
@@ -82,7 +82,7 @@ test("who takes members out waits until all are back that another fault took out
   const faults = [1, 2].map((seed) =>
     begin({ kind: "replace-member", member: "follower", learner: true }, cluster, seed),
   );
-  await Promise.all(faults.map(async ({ effect }) => (await effect).goOn?.(AbortSignal.abort())));
+  await Promise.all(faults.map(async ({ effect }) => (await effect).sustain?.(AbortSignal.abort())));
   for (const { figures } of faults) assert.ok((figures.get("replaced after") ?? 0) > 0);
   await Promise.all(faults.map(({ heal }) => heal()));
 });
@@ -94,7 +94,7 @@ test("who falls behind waits until a cluster that has shrunk has grown again", {
     begin({ kind: "fall-behind", member: "leader", transferMs: 50 }, cluster),
   ];
   const effects = await Promise.all(faults.map(({ effect }) => effect));
-  await Promise.all(effects.map(({ goOn }) => goOn?.(AbortSignal.abort())));
+  await Promise.all(effects.map(({ sustain: goOn }) => goOn?.(AbortSignal.abort())));
   assert.deepEqual([faults[0]?.figures.has("grown again after"), faults[1]?.figures.has("back after")], [true, true]);
   await Promise.all(faults.map(({ heal }) => heal()));
 });
@@ -104,7 +104,7 @@ test("all members can be replaced, one after the other", { timeout }, async () =
   const ids = async () => (await client.cluster.memberList()).members.map(({ id }) => id);
   const before = await ids();
   const { effect, heal } = begin({ kind: "replace-member", member: "all", learner: true }, cluster);
-  const { goOn, members } = await effect;
+  const { sustain: goOn, members } = await effect;
   assert.deepEqual(members.toSorted(), ["n1", "n2", "n3"]);
   await goOn?.(AbortSignal.abort());
   await heal();
@@ -135,7 +135,7 @@ test("a member that stopped and could not be removed comes back with what it sto
   });
   const fault: Fault = { kind: "replace-member", member: "follower", learner: false };
   const { effect, heal } = begin(fault, deserted, 1, interrupted.signal);
-  const { goOn } = await effect;
+  const { sustain: goOn } = await effect;
   await assert.rejects(goOn?.(interrupted.signal) ?? Promise.resolve(), /could not be removed: nobody runs/);
   assert.ok(cluster.members.some(({ pid }) => pid === null));
   isDeserted = false;
@@ -155,7 +155,7 @@ test("a snapshot that never ends does not outlive an interrupted run", { timeout
   const interrupted = new AbortController();
   const deaf = { members, proxyUrl: cluster.proxyUrl } as unknown as OwnCluster;
   const { effect, heal } = begin({ kind: "save-snapshots", everyMs: 1 }, deaf, 1, interrupted.signal);
-  const { goOn } = await effect;
+  const { sustain: goOn } = await effect;
   const going = assert.rejects(goOn?.(interrupted.signal) ?? Promise.resolve(), /no snapshot was done: /);
   await eventually(() => asked);
   interrupted.abort();
@@ -180,6 +180,6 @@ test("who fell behind comes back, though more is written meanwhile than its narr
   );
   const { effect, figures, heal } = begin({ kind: "fall-behind", member: "follower", transferMs: 2000 }, cluster);
   t.after(heal);
-  await (await effect).goOn?.(AbortSignal.abort());
+  await (await effect).sustain?.(AbortSignal.abort());
   assert.ok(figures.has("back after"));
 });

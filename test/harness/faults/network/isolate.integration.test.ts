@@ -36,7 +36,7 @@ test("a minority goes as a group and leaves a quorum; of a majority everybody is
     const of = (choice: GroupChoice, way: "in" | "out" | null = null): Promise<Isolation> =>
       isolate(choice, way, {
         cluster: cluster as never,
-        chance: new Prng(count),
+        prng: new Prng(count),
         interrupted: new AbortController().signal,
       });
     const minority = await of("minority");
@@ -73,7 +73,7 @@ test("the halves of a bridge meet in a follower, and nobody in a ring lacks a qu
 test("one way alone is silent, the other is seen to be open", { timeout }, async (t) => {
   const { cluster } = await fakeCluster(t);
   const { effect, figures, heal } = begin({ kind: "partition", isolate: "leader", way: "in" }, cluster);
-  const { lasted } = await effect;
+  const { verifyAtEnd: lasted } = await effect;
   assert.equal(await lasted?.(), null);
   assert.ok((figures.get("held back") ?? 0) > 0);
   await heal();
@@ -85,7 +85,7 @@ for (const as of CUT_WAYS)
     const address = listen.get(clientProxy("n2")) ?? "";
     const peer = await dial(t, address);
     const { effect, figures, heal } = begin({ kind: "cut-clients", member: "leader", as }, cluster);
-    const { lasted } = await effect;
+    const { verifyAtEnd: lasted } = await effect;
     // What has been refused is closed already.
     if (!peer.closed) peer.socket.write(Buffer.alloc(5000));
     if (as !== "silence") await eventually(() => peer.closed);
@@ -98,7 +98,7 @@ for (const as of CUT_WAYS)
 test("a cut that somebody else has lifted is told", { timeout }, async (t) => {
   const { cluster, toxiproxy, listen } = await fakeCluster(t);
   const { effect, heal } = begin({ kind: "cut-clients", member: "leader", as: "silence" }, cluster);
-  const { lasted } = await effect;
+  const { verifyAtEnd: lasted } = await effect;
   await toxiproxy.reset();
   const peer = await dial(t, listen.get(clientProxy("n2")) ?? "");
   peer.socket.write("1");
@@ -110,7 +110,7 @@ test("a cut that somebody else has lifted is told", { timeout }, async (t) => {
 test("what comes and goes is there, is not, and is there again", { timeout }, async (t) => {
   const { cluster, toxiproxy } = await fakeCluster(t);
   const { effect, figures, heal } = begin({ kind: "partition", isolate: "leader", everyMs: 5 }, cluster);
-  const { goOn, lasted } = await effect;
+  const { sustain: goOn, verifyAtEnd: lasted } = await effect;
   const ended = new AbortController();
   const going = goOn?.(ended.signal);
   let changes = 0;
@@ -130,7 +130,7 @@ test("what comes and goes is there, is not, and is there again", { timeout }, as
 test("who joins during a cut does not reach across it", async (t) => {
   const { cluster } = await fakeCluster(t);
   const spares = [{ name: "n4", clientEndpoint: "", directClientEndpoint: "", peerUrl: "" }];
-  const context = { cluster: { ...cluster, spares }, chance: new Prng(1), interrupted: t.signal };
+  const context = { cluster: { ...cluster, spares }, prng: new Prng(1), interrupted: t.signal };
   assert.deepEqual((await isolate("leader", "out", context)).pairs.map(String), ["n2,n1", "n2,n3", "n2,n4"]);
   const { pairs } = bridge(["n1", "n2", "n3"], "n2", new Prng(1), ["n4"]);
   assert.equal(pairs.filter((pair) => pair.includes("n4")).length, 2);

@@ -1,15 +1,15 @@
 /** Simulated pairs of runs of the shipped plan `steady`, for tests of a comparison's decisions. */
 import type { Prng } from "../../../../src/base/prng.ts";
-import { loadPlan } from "../../../../src/commands/shared/plan-file.ts";
 import type { FigureUnit } from "../../../../src/harness/model/metric.ts";
 import type { Phase, Plan } from "../../../../src/harness/model/plan.ts";
+import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import type { Pair } from "../../../../src/harness/series/compare/comparison.ts";
 import type { Findings } from "../../../../src/harness/series/compare/conclude.ts";
 import { readLimits, withDefaultLimits } from "../../../../src/harness/series/compare/limits.ts";
 import { comparedPhase } from "../../../../src/harness/series/compare/load.ts";
 import { safetySubject } from "../../../../src/harness/series/compare/safety.ts";
 
-export const PLAN: Plan = await loadPlan("steady", { target: { kind: "ts" }, seed: 7 });
+export const PLAN: Plan = (await loadPlanFile("steady", { target: { kind: "ts" }, seed: 7 })).plan;
 export const PHASE = comparedPhase(PLAN) as Phase;
 
 export const CPU = "request.steady.cpu";

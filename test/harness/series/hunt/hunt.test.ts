@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type Catch, type Hunted, hunt } from "../../../../src/harness/series/hunt/hunt.ts";
 import { outcomeOfHunt } from "../../../../src/harness/series/hunt/outcome.ts";
 import { odditiesOf } from "../../../../src/harness/series/trials/failure.ts";
@@ -11,7 +11,7 @@ const plan = parsePlan(
   "{ name: p, phases: [{ name: p, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }], checks: [watch] }",
   "p",
   () => 1,
-  PLAN_KINDS,
+  BUILT_IN,
 );
 
 type Ends = Readonly<Record<number, Partial<Catch>>>;

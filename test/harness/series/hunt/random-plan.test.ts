@@ -1,22 +1,23 @@
 /** Drawn plans are plans, and between them they have everything that a plan can ask for. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stringify } from "yaml";
 import { Prng } from "../../../../src/base/prng.ts";
-import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
 import { CHECK_NAMES } from "../../../../src/harness/checks/catalogue.ts";
-import { LOAD_KINDS } from "../../../../src/harness/load/catalogue.ts";
+import { WORKLOAD_KINDS } from "../../../../src/harness/load/catalogue.ts";
 import { LEASES } from "../../../../src/harness/load/kinds/leases.ts";
 import { LOCKS } from "../../../../src/harness/load/kinds/locks.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
-import { askedOf } from "../../../../src/harness/plan/load.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type Avoided, DRAWN_FAULTS, drawPlan } from "../../../../src/harness/series/hunt/random-plan.ts";
 
 function draw(seed: number, avoided: Avoided = { progress: false, starts: false, locks: false, operations: [] }): Plan {
   const written = stringify(drawPlan(new Prng(seed), `drawn-${seed}`, avoided));
-  return parsePlan(written, "drawn.yaml", () => 1, PLAN_KINDS);
+  return parsePlan(written, "drawn.yaml", () => 1, BUILT_IN);
 }
 
 test("every drawn plan is taken, and the same seed draws the same", () => {
@@ -28,8 +29,8 @@ test("every drawn plan is taken, and the same seed draws the same", () => {
   for (const one of OPERATION_CLASSES) some(one, ({ phases }) => phases.some(({ mix }) => (mix[one] ?? 0) > 0));
   for (const kind of DRAWN_FAULTS)
     some(kind.name, ({ faults }) => faults.some(({ fault }) => fault.kind === kind.name));
-  for (const kind of LOAD_KINDS) some(kind.name, (plan) => askedOf(plan, kind) !== null);
-  some("leases that are replaced", (plan) => askedOf(plan, LEASES)?.replaceEveryMs !== undefined);
+  for (const kind of WORKLOAD_KINDS) some(kind.name, (plan) => settingsOf(plan, kind) !== null);
+  some("leases that are replaced", (plan) => settingsOf(plan, LEASES)?.replaceEveryMs !== undefined);
   some("values of several sizes", ({ keys }) => typeof keys.valueBytes !== "number");
   for (const ask of ["leader", "follower"]) some(ask, ({ phases }) => phases.some((phase) => phase.ask === ask));
   some("steps", ({ phases }) => phases.some(({ loop }) => loop.kind === "open" && loop.steps !== undefined));
@@ -42,7 +43,7 @@ test("what a store is known to do wrong is not asked for", () => {
   for (let seed = 0; seed < 50; seed++) {
     const plan = draw(seed, { progress: true, starts: true, locks: true, operations: ["look-back"] });
     const { clients, phases } = plan;
-    assert.equal(askedOf(plan, LOCKS), null);
+    assert.equal(settingsOf(plan, LOCKS), null);
     assert.equal(clients.progressEveryMs ?? null, null);
     assert.equal(clients.watchFrom ?? "next", "next");
     for (const { mix } of phases) assert.equal(mix["look-back"], undefined);

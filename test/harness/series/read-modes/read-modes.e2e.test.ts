@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
 import { EXIT } from "../../../../src/harness/model/exit.ts";
 import { decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
 import type { ClassSummary, Samples, StretchSummary } from "../../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
 import type { RunResult } from "../../../../src/harness/run/run.ts";
 import { answers } from "../../../../src/harness/series/read-modes/conclusions.ts";
@@ -26,7 +26,7 @@ const QUESTION: Question = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], del
 test("every plan can be read, whatever is asked", () => {
   const widest: Question = { targets: ["ts"], members: [1, 2, 3, 7], delaysMs: [0, 1, 5, 20, 50, 100], pace: 3.3 };
   for (const setting of settingsOf(widest)) {
-    const plan = parsePlan(JSON.stringify(planOf(setting)), "p", () => 1, PLAN_KINDS);
+    const plan = parsePlan(JSON.stringify(planOf(setting)), "p", () => 1, BUILT_IN);
     const cuts = plan.faults.filter(({ fault }) => fault.kind === "partition");
     assert.equal(cuts.length, setting.members < 3 ? 0 : 2 * setting.delaysMs.length);
     const asksFollowers = JSON.stringify(plan.phases).includes("follower");
@@ -47,7 +47,7 @@ const BUCKET_NS = 500e6;
 
 /** A run of the plan in which everything is answered but linearizable reads of who is cut off, and those only until it is healed. */
 function runOf(words: PlanWords, exitCode: number): RunResult {
-  const plan = parsePlan(JSON.stringify(words), "p", () => 1, PLAN_KINDS);
+  const plan = parsePlan(JSON.stringify(words), "p", () => 1, BUILT_IN);
   const stretches: StretchSummary[] = [];
   const series: Samples["series"][number][] = [];
   const stretchStaleness: NonNullable<Verdict["stretchStaleness"]>[number][] = [];

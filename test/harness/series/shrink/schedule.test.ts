@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
-import { mistakesIn, parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { repeated, withFaults } from "../../../../src/harness/series/shrink/schedule.ts";
 
 const TEXT = `
@@ -15,10 +15,10 @@ faults:
   - { compact: {}, name: mine, phase: p, after: kill-all-2, at: 1s, duration: 2s }
   - { defragment: {}, phase: p, after: mine, duration: 1s }
 `;
-const plan = parsePlan(TEXT, "chain", () => 1, PLAN_KINDS);
+const plan = parsePlan(TEXT, "chain", () => 1, BUILT_IN);
 
 function times(changed: Plan): readonly string[] {
-  assert.deepEqual(mistakesIn(changed, PLAN_KINDS), []);
+  assert.deepEqual(validatePlan(changed, BUILT_IN), []);
   return changed.faults.map(({ name, after = "start", atMs }) => `${name}: ${after} + ${atMs}`);
 }
 

@@ -1,12 +1,13 @@
 /** The search for the smallest plan, on a store that is only a rule: which plans break its promise, and how often. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
-import { PLAN_KINDS } from "../../../../src/commands/shared/plan-file.ts";
 import { shrunkText } from "../../../../src/commands/shrink.ts";
 import { KEYS_BY_DEFAULT, type Plan } from "../../../../src/harness/model/plan.ts";
 import { checksByDefault } from "../../../../src/harness/plan/checks.ts";
-import { mistakesIn, parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type Shrunk, shrinkPlan } from "../../../../src/harness/series/shrink/shrink.ts";
 
 const TEXT = `
@@ -30,7 +31,7 @@ checks: [linearizable, lease, watch]
 thresholds: ["put.steady.p99 < 50ms"]
 `;
 
-const plan = parsePlan(TEXT, "hurt", () => 1, PLAN_KINDS);
+const plan = parsePlan(TEXT, "hurt", () => 1, BUILT_IN);
 const pauses = ({ faults }: Plan): number => faults.filter(({ fault }) => fault.kind === "pause").length;
 
 async function shrunkOn(chance: (plan: Plan) => number, runsMax = 200): Promise<Shrunk | null> {
@@ -42,9 +43,9 @@ async function shrunkOn(chance: (plan: Plan) => number, runsMax = 200): Promise<
       const fails = prng.float() < chance(candidate);
       return { broken: fails ? ["lease"] : prng.below(10) === 0 ? ["watch (Ordered)"] : [], passed: !fails };
     },
-    isPlan: (candidate) => mistakesIn(candidate, PLAN_KINDS).length === 0,
+    isPlan: (candidate) => validatePlan(candidate, BUILT_IN).length === 0,
     loads: ["kubernetes", "leases"],
-    checksOf: (candidate) => checksByDefault(candidate, PLAN_KINDS.checks),
+    checksOf: (candidate) => checksByDefault(candidate, BUILT_IN.checks),
     runsMax,
     stopped: () => false,
     say: () => {},
@@ -68,7 +69,7 @@ test("what a failure needs is left, and nothing else", async () => {
   assert.ok(shrunk.runs <= 200, `${shrunk.runs} runs`);
   const text = shrunkText(shrunk, "lease");
   assert.ok(text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).length <= 10, text);
-  assert.deepEqual({ ...parsePlan(text, "small", () => 1, PLAN_KINDS), seed: 1 }, { ...small, seed: 1 });
+  assert.deepEqual({ ...parsePlan(text, "small", () => 1, BUILT_IN), seed: 1 }, { ...small, seed: 1 });
 });
 
 test("a fault that must not start at once is started half as late, not a few milliseconds in", async () => {

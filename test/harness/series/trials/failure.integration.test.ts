@@ -72,7 +72,7 @@ test("a member that never serves again is odd; faults in each other's way are no
 test("a change of members that is asked for in vain for a minute is odd", async (t) => {
   const { cluster } = await fakeCluster(t);
   const { effect, heal } = begin({ kind: "replace-member", member: "leader", learner: false }, cluster);
-  const { goOn } = await effect;
+  const { sustain: goOn } = await effect;
   let nowMs = performance.now();
   t.mock.method(performance, "now", () => (nowMs += 40_000));
   const reason = await goOn?.(t.signal).then(() => "", String);

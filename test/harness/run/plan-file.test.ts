@@ -4,18 +4,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { CommandError } from "../../../src/commands/shared/exit.ts";
-import { loadPlan } from "../../../src/commands/shared/plan-file.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import type { Scale } from "../../../src/harness/plan/scale.ts";
+import { PlanError } from "../../../src/harness/plan/text.ts";
+import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-plans-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
+const load = async (...given: Parameters<typeof loadPlanFile>): Promise<Plan> => (await loadPlanFile(...given)).plan;
 const AS_IT_IS = { target: null, seed: null };
 
 test("a plan that ships is found by its name, also one for a known bug, and the command line wins over it", async () => {
-  assert.equal((await loadPlan("quickstart", { target: null, seed: 1 })).name, "quickstart");
-  const bug = await loadPlan("bugs/etcd-15247", {
+  assert.equal((await load("quickstart", { target: null, seed: 1 })).name, "quickstart");
+  const bug = await load("bugs/etcd-15247", {
     target: { kind: "etcd", source: { kind: "version", version: "3.7.3" } },
     runtime: "docker",
     seed: 5,
@@ -25,7 +26,7 @@ test("a plan that ships is found by its name, also one for a known bug, and the 
 });
 
 test("rate and duration scale the open phases with their faults, and what does not fit any more is said", async () => {
-  const asked = (scale: Scale, plan = "quickstart"): Promise<Plan> => loadPlan(plan, { ...AS_IT_IS, scale });
+  const asked = (scale: Scale, plan = "quickstart"): Promise<Plan> => load(plan, { ...AS_IT_IS, scale });
   const { phases, faults } = await asked({ ratePerSecond: 1000, durationMs: 13_000 });
   const loop = { kind: "open", ratePerSecond: 1000, arrivals: "poisson" };
   assert.deepEqual([phases[3]?.loop, phases[3]?.durationMs, phases[1]?.durationMs], [loop, 13_000, 2000]);
@@ -39,37 +40,37 @@ test("rate and duration scale the open phases with their faults, and what does n
   assert.equal((await asked({ members: 5 })).members, 5);
   await assert.rejects(
     asked({ members: 1 }),
-    /quickstart\.yaml, as asked for: members: the fault .* at least 3 members/,
+    /quickstart\.yaml, with overrides: members: the fault .* at least 3 members/,
   );
   const closed = join(folder, "closed.yaml");
   writeFileSync(
     closed,
     "name: c\nkeys: { prefix: c/, count: 1, valueBytes: 16 }\nclients: { connectionsPerMember: 1, deadline: 1s }\nphases: [{ name: a, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }]\nchecks: [linearizable]\n",
   );
-  await assert.rejects(asked({ ratePerSecond: 5 }, closed), /--rate and --duration change open phases/);
+  await assert.rejects(asked({ ratePerSecond: 5 }, closed), /--rate and --duration apply to open-loop phases/);
 });
 
 test("a name leads nowhere but to the plans that ship", async () => {
   for (const name of ["bugs/absent", "../package", "bugs/../quickstart", "/etc/passwd", ""])
-    await assert.rejects(loadPlan(name, { target: null, seed: 1 }), CommandError, name);
+    await assert.rejects(load(name, { target: null, seed: 1 }), PlanError, name);
 });
 
 test("a run's folder, its plan.json and any copy of them are that run's plan", async () => {
   const run = join(folder, "copied run");
   cpSync("reports/example", run, { recursive: true });
-  const plan = await loadPlan(run, AS_IT_IS);
+  const plan = await load(run, AS_IT_IS);
   assert.deepEqual([plan.name, plan.seed, plan.members], ["short", 7, 3]);
-  assert.deepEqual(await loadPlan(join(run, "plan.json"), AS_IT_IS), plan);
+  assert.deepEqual(await load(join(run, "plan.json"), AS_IT_IS), plan);
   const packed = join(folder, "plan");
   writeFileSync(packed, gzipSync(readFileSync(join(run, "plan.json"))));
-  assert.deepEqual(await loadPlan(packed, AS_IT_IS), plan);
+  assert.deepEqual(await load(packed, AS_IT_IS), plan);
 });
 
 async function refusal(argument: string): Promise<readonly string[]> {
   try {
-    await loadPlan(argument, AS_IT_IS);
+    await load(argument, AS_IT_IS);
   } catch (error) {
-    assert.ok(error instanceof CommandError, String(error));
+    assert.ok(error instanceof PlanError, String(error));
     return error.message.split("\n");
   }
   return assert.fail(`${argument} was found`);

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { nearest } from "../../base/nearest.ts";
-import { readPlanText } from "../../harness/plan/text.ts";
-import { PACKAGE_FOLDER } from "./package.ts";
+import { PACKAGE_FOLDER } from "../host/package.ts";
+import { readPlanText } from "./text.ts";
 
 const FOLDER: string = join(PACKAGE_FOLDER, "workloads");
 const EXTENSION = /\.(ya?ml|json)$/i;

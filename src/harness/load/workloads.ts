@@ -1,0 +1,86 @@
+/** Opens, runs and closes the workloads that a plan enables, and owns the clients that they ask for. */
+
+import { EtcdClient } from "../../client/client.ts";
+import { settingsOf } from "../plan/workloads.ts";
+import { prefixEnd } from "./keys.ts";
+import type { Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
+
+/** The part of a workload's context that the driver supplies. */
+export type SharedContext = Omit<WorkloadContext, "client" | "keyPrefix">;
+
+/** A prefix of the workload's own that is neither inside `runPrefix` nor contains it. */
+export function workloadPrefix(workload: string, runPrefix: string): string {
+  return `${runPrefix.startsWith("~") ? "_" : "~"}${workload}/${runPrefix}`;
+}
+
+export class Workloads {
+  readonly #opened: Workload[] = [];
+  readonly #clients: EtcdClient[] = [];
+  /** The first client of each workload that asked for one, by that workload's key prefix. */
+  readonly #prefixes = new Map<string, EtcdClient>();
+
+  /** Opens each of `kinds` that `plan` enables. Rejects as their `open` does; the caller then calls `close`. */
+  async open(
+    plan: Readonly<Record<string, unknown>>,
+    kinds: readonly WorkloadKind[],
+    sharedContext: () => SharedContext,
+  ): Promise<void> {
+    for (const kind of kinds) {
+      const settings = settingsOf(plan, kind);
+      if (settings === null) continue;
+      const shared = sharedContext();
+      const keyPrefix = workloadPrefix(kind.name, shared.keys.prefix);
+      const clients = new Map<string, EtcdClient>();
+      const client = (member: string): EtcdClient => {
+        const found = clients.get(member) ?? this.#connect(member, shared);
+        clients.set(member, found);
+        if (!this.#prefixes.has(keyPrefix)) this.#prefixes.set(keyPrefix, found);
+        return found;
+      };
+      this.#opened.push(await kind.open(settings, { ...shared, keyPrefix, client }));
+    }
+  }
+
+  async during(phase: number, ended: AbortSignal): Promise<void> {
+    await Promise.all(this.#opened.map((workload) => workload.during?.(phase, ended)));
+  }
+
+  async finish(): Promise<void> {
+    for (const workload of this.#opened) await workload.finish?.();
+  }
+
+  /** Removes the workloads' keys from an external cluster. Resolves with the prefixes that could not be deleted. */
+  async cleanUp(): Promise<readonly string[]> {
+    for (const workload of this.#opened) await workload.cleanUp?.();
+    const left: string[] = [];
+    for (const [key, client] of this.#prefixes)
+      await client.kv
+        .deleteRange({ key, rangeEnd: prefixEnd(new TextEncoder().encode(key)) })
+        .catch(() => left.push(key));
+    return left;
+  }
+
+  close(): void {
+    for (const workload of this.#opened) workload.close?.();
+    for (const client of this.#clients) client.close();
+  }
+
+  #connect(name: string, { members, network, clock, prng, deadlineMs, login }: SharedContext): EtcdClient {
+    const member = members.find((each) => each.name === name);
+    if (member === undefined)
+      throw new Error(`no member is named ${name}; the members are ${members.map((each) => each.name).join(", ")}`);
+    const { host, port } = member.address;
+    const client = new EtcdClient({
+      endpoints: [`${member.scheme ?? "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`],
+      network,
+      secureNetwork: network,
+      clock,
+      prng: prng.fork(),
+      timeoutMs: deadlineMs,
+      pinned: true,
+      user: login,
+    });
+    this.#clients.push(client);
+    return client;
+  }
+}

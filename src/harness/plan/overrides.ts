@@ -1,0 +1,62 @@
+/** Applies a caller's overrides (target, seed, scale, thresholds) to a parsed plan, and validates the result. */
+import { readThresholds } from "../metrics/thresholds.ts";
+import type { Plan, ProxyChoice, Runtime, Target } from "../model/plan.ts";
+import { type PlanKinds, validatePlan } from "./plan.ts";
+import { type Scale, scaled } from "./scale.ts";
+import { PlanError } from "./text.ts";
+
+/** Settings that override the plan's own. Null or absent keeps the plan's value. */
+export interface PlanOverrides {
+  readonly target?: Target | null | undefined;
+  readonly runtime?: Runtime | undefined;
+  readonly proxy?: ProxyChoice | undefined;
+  readonly seed?: number | null | undefined;
+  /** The target that the plan's `upgrade` fault leads to, as written on the command line. */
+  readonly upgradeTo?: string | undefined;
+  readonly scale?: Scale | undefined;
+  /** Added to the plan's own thresholds. */
+  readonly thresholds?: readonly string[] | undefined;
+}
+
+/** Returns the plan with `overrides` applied. `file` is only named in errors. Throws `PlanError`. */
+export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanKinds, file: string): Plan {
+  const target = overrides.target ?? plan.target;
+  const members = target.kind === "endpoints" ? target.endpoints.length : plan.members;
+  const runtime = overrides.runtime ?? plan.runtime;
+  const proxy = overrides.proxy ?? plan.proxy;
+  const limited = Object.values(plan.resources).some((limit) => limit !== null);
+  if (limited && runtime === "process" && target.kind !== "endpoints")
+    throw new PlanError(`${file}: resources are container limits; run this plan with --runtime docker`);
+  const faults = overrides.upgradeTo === undefined ? plan.faults : upgradingTo(overrides.upgradeTo, plan, file);
+  const overridden = { ...plan, faults, target, runtime, proxy, members, seed: overrides.seed ?? plan.seed };
+  const resized = overrides.scale === undefined ? overridden : withScale(overridden, overrides.scale, kinds, file);
+  return withThresholds(resized, overrides.thresholds ?? [], "--threshold");
+}
+
+/** Adds thresholds to the plan's own. `source` is only named in errors. Throws `PlanError`. */
+export function withThresholds(plan: Plan, thresholds: readonly string[], source: string): Plan {
+  if (thresholds.length === 0) return plan;
+  const { mistakes } = readThresholds({ ...plan, thresholds });
+  if (mistakes.length > 0) throw new PlanError(mistakes.map(({ message }) => `${source}: ${message}`).join("\n"));
+  return { ...plan, thresholds: [...(plan.thresholds ?? []), ...thresholds] };
+}
+
+function upgradingTo(to: string, { faults }: Plan, file: string): Plan["faults"] {
+  const isUpgrade = ({ fault }: Plan["faults"][number]): boolean => fault.kind === "upgrade";
+  if (!faults.some(isUpgrade)) throw new PlanError(`${file}: --upgrade-to requires a plan with an upgrade fault`);
+  return faults.map((one) => (isUpgrade(one) ? { ...one, fault: { ...one.fault, to } } : one));
+}
+
+function withScale(plan: Plan, scale: Scale, kinds: PlanKinds, file: string): Plan {
+  if (scale.members !== undefined && plan.target.kind === "endpoints")
+    throw new PlanError("--members applies only to clusters that faultline launches, not to endpoints");
+  const resized = scaled(plan, scale);
+  if (resized === null)
+    throw new PlanError(`${file}: --rate and --duration apply to open-loop phases, and the plan has none`);
+  const errors = validatePlan(resized, kinds);
+  if (errors.length > 0)
+    throw new PlanError(
+      errors.map(({ path, message }) => `${file}, with overrides: ${path.join(".")}: ${message}`).join("\n"),
+    );
+  return resized;
+}

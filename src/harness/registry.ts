@@ -1,0 +1,23 @@
+/** The registry: every kind of fault, workload and check that a plan can name, built in or added by a plugin. */
+import { CHECK_KINDS } from "./checks/catalogue.ts";
+import type { CheckKind } from "./checks/kind.ts";
+import { FAULT_KINDS } from "./faults/catalogue.ts";
+import type { FaultKind } from "./faults/fault.ts";
+import { WORKLOAD_KINDS } from "./load/catalogue.ts";
+import type { WorkloadKind } from "./load/kind.ts";
+
+export interface Registry {
+  readonly faults: readonly FaultKind[];
+  readonly workloads: readonly WorkloadKind[];
+  readonly checks: readonly CheckKind[];
+  /** Absolute paths of the plugin files that were loaded into it, in order. */
+  readonly pluginFiles: readonly string[];
+}
+
+/** The registry without plugins. */
+export const BUILT_IN: Registry = {
+  faults: FAULT_KINDS,
+  workloads: WORKLOAD_KINDS,
+  checks: CHECK_KINDS,
+  pluginFiles: [],
+};

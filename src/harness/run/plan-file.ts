@@ -1,0 +1,86 @@
+/** Finds and reads plan and threshold files, and assembles the plan that a run executes. */
+import { randomInt } from "node:crypto";
+import { existsSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { nearest } from "../../base/nearest.ts";
+import { TextError } from "../../base/text.ts";
+import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { RUN_FILES } from "../history/run-files.ts";
+import type { Plan } from "../model/plan.ts";
+import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
+import { parsePlan } from "../plan/plan.ts";
+import { noSuchPlan, shippedFile } from "../plan/shipped.ts";
+import { PLAN_MAX_BYTES, PlanError, readPlanText } from "../plan/text.ts";
+import { BUILT_IN, type Registry } from "../registry.ts";
+
+/** Random seeds have at most six digits, so that they are easy to copy. */
+const SEED_BOUND = 1_000_000;
+
+export interface LoadPlanOptions extends PlanOverrides {
+  /** A file with more thresholds. */
+  readonly thresholdFile?: string | undefined;
+  /** Default: the built-in kinds. */
+  readonly registry?: Registry | undefined;
+  /** The user's consent to load the plugins that the plan names. Default: false. */
+  readonly trust?: boolean | undefined;
+  /** The file's content, if the caller has read it already. */
+  readonly text?: string | undefined;
+}
+
+/** A validated plan, and the registry that has every kind that it names. */
+export interface LoadedPlan {
+  readonly plan: Plan;
+  readonly registry: Registry;
+}
+
+export function randomSeed(): number {
+  return randomInt(SEED_BOUND);
+}
+
+/**
+ * Loads a plan from a file, from standard input ("-"), from a run folder, or by the name of a shipped plan, and applies
+ * the overrides. Rejects with `PlanError`.
+ */
+export async function loadPlanFile(argument: string, options: LoadPlanOptions = {}): Promise<LoadedPlan> {
+  const file = findPlan(argument);
+  if (file === null) throw new PlanError(noSuchPlan(argument));
+  const { registry = BUILT_IN, thresholdFile } = options;
+  const name = displayName(file);
+  const parsed = parsePlan(options.text ?? (await readInputFile(file)), name, randomSeed, registry);
+  const plan = withOverrides(parsed, options, registry, name);
+  if (thresholdFile === undefined) return { plan, registry };
+  return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
+}
+
+/** Reads a YAML list of thresholds, or a map with such a list under `thresholds`. Rejects with `PlanError`. */
+export async function readThresholdFile(file: string): Promise<readonly string[]> {
+  const written = readPlanText(await readInputFile(file), displayName(file), "list of thresholds");
+  const { thresholds = written.value } = (written.value ?? {}) as { readonly thresholds?: unknown };
+  const misspelt = Object.keys(thresholds ?? {}).find((key) => nearest(key, ["thresholds"]) !== null);
+  if (misspelt !== undefined)
+    throw written.refusal([{ path: [misspelt], message: "unknown setting; did you mean thresholds?" }]);
+  if (!Array.isArray(thresholds) || !thresholds.every((one) => typeof one === "string"))
+    throw new PlanError(`${displayName(file)}: expected a list, with lines such as "- put.steady.p99 < 50ms"`);
+  return thresholds;
+}
+
+/** The file that `loadPlanFile` reads for `argument`, or null if there is none. */
+export function findPlan(argument: string): string | null {
+  if (argument === "") return null;
+  if (argument === STANDARD_INPUT) return argument;
+  if (existsSync(argument) && !statSync(argument).isDirectory()) return argument;
+  const recorded = join(argument, RUN_FILES.plan);
+  return existsSync(recorded) ? recorded : shippedFile(argument);
+}
+
+/** Reads a plan, suite or threshold file, or standard input ("-"). Rejects with `PlanError`. */
+export async function readInputFile(file: string): Promise<string> {
+  try {
+    return await readTextFile(file, PLAN_MAX_BYTES);
+  } catch (error) {
+    if (error instanceof TextError) throw new PlanError(error.message);
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === undefined) throw error;
+    throw new PlanError(`${displayName(file)} cannot be read: ${message}`);
+  }
+}
