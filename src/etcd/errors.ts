@@ -1,6 +1,7 @@
 /**
- * Every failure the etcd API can answer with: gRPC code and text, both contract (clients recognise an error by its exact text).
- * They are values, not exceptions: rooms return them, the API turns them into a status.
+ * Every error that the etcd API can return. Both the gRPC code and the text are part of the contract, because clients
+ * recognise an error by its exact text. Errors are values, not exceptions: modules return them, and the API layer turns
+ * them into a gRPC status.
  */
 export interface EtcdError {
   /** The gRPC status code. */
@@ -8,9 +9,11 @@ export interface EtcdError {
   readonly message: string;
 }
 
-/** Grouped by what the client did or met. Codes are literals: 1 canceled, 2 unknown, 3 invalid argument, 4 deadline exceeded, 5 not
- * found, 7 permission denied, 8 resource exhausted, 9 failed precondition, 11 out of range, 12 unimplemented, 14 unavailable,
- * 15 data loss, 16 unauthenticated. */
+/**
+ * The errors, grouped by cause. gRPC codes: 1 canceled, 2 unknown, 3 invalid argument, 4 deadline exceeded, 5 not
+ * found, 7 permission denied, 8 resource exhausted, 9 failed precondition, 11 out of range, 12 unimplemented, 14
+ * unavailable, 15 data loss, 16 unauthenticated.
+ */
 export const ETCD_ERRORS = {
   // The request is malformed.
   keyNotProvided: { code: 3, message: "etcdserver: key is not provided" },
@@ -30,8 +33,9 @@ export const ETCD_ERRORS = {
   futureRevision: { code: 11, message: "etcdserver: mvcc: required revision is a future revision" },
   noSpace: { code: 8, message: "etcdserver: mvcc: database space exceeded" },
 
-  // Not etcd's, which has no such limit. The first had no effect. The second had, so its code must not be one that
-  // clients, or HTTP proxies in front of the gateway, take for a rejection that is safe to retry.
+  // Limits that etcd does not have. The first error means that the request had no effect. The other two mean that it
+  // was applied, so their code must not be one that clients, or HTTP proxies in front of the gateway, consider safe to
+  // retry.
   readLimitExceeded: { code: 8, message: "etcdserver: txn would read more than --max-txn-read-bytes" },
   appliedWithoutResponse: {
     code: 2,
@@ -82,7 +86,7 @@ export const ETCD_ERRORS = {
   passwordTooLong: { code: 2, message: "bcrypt: password length exceeds 72 bytes" },
   noPasswordUser: { code: 2, message: "auth: authentication failed, password was given for no password user" },
 
-  // The cluster cannot answer now.
+  // The cluster cannot serve the request right now.
   noLeader: { code: 14, message: "etcdserver: no leader" },
   notLeader: { code: 9, message: "etcdserver: not leader" },
   leaderChanged: { code: 14, message: "etcdserver: leader changed" },
@@ -113,14 +117,14 @@ export const ETCD_ERRORS = {
   electionLeaderMissing: { code: 2, message: '"leader" field must be provided' },
 } as const;
 
-/** Why a watch was refused: not a status but the `cancel_reason` of a response. */
+/** Why a watch was rejected or cancelled. Sent as `cancel_reason` in a watch response, not as a gRPC status. */
 export const WATCH_CANCEL_REASONS = {
   duplicateId: "mvcc: duplicate watch ID provided on the WatchStream",
   emptyRange: "mvcc: watcher range is empty",
   compacted: "etcdserver: mvcc: required revision has been compacted",
 } as const;
 
-/** A result that may be a failure: responses have no `code`. */
+/** Tells an error from a response: no response has a `code` field. */
 export function isEtcdError(value: object): value is EtcdError {
   return "code" in value;
 }

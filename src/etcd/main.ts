@@ -1,8 +1,9 @@
 #!/usr/bin/env node
-/** etcd-ts: a server, or what can be done with its backups. */
+/** Entry point of `etcd-ts`: runs the server, or a `snapshot` subcommand. */
 import { serve } from "./server/process.ts";
 
-const words = process.argv.slice(2);
-// About backups, by the commands that etcdctl and etcdutl have: these need not be loaded otherwise.
-if (words[0] === "snapshot") void import("../etcdctl/node.ts").then(({ runHere }) => runHere("etcd-ts", words));
-else serve(words, process.env);
+const args = process.argv.slice(2);
+// The `snapshot` subcommands are those of etcdctl and etcdutl. They are imported lazily, since the server does not need
+// them.
+if (args[0] === "snapshot") void import("../etcdctl/node.ts").then(({ runHere }) => runHere("etcd-ts", args));
+else serve(args, process.env);

@@ -1,86 +1,90 @@
 /**
- * READ FIRST. The words the server's rooms share, and how one write travels through them:
+ * READ FIRST. The types shared by the server's modules, and the path of one write:
  *
- *   client -> grpc -> api decodes and validates -> member.propose(command)
- *     -> the member's loop takes everything that arrived since its last turn as one batch (D2) and steps the raft core with it
- *     -> core.takeReady() says what must happen next, in order of obligation:
- *          messages               go to peers at once: a leader's appends and heartbeats promise nothing about its own disk
- *          hardState, entries     go to the WAL in one write and one sync; the loop does not wait for it
- *          messagesAfterPersist   votes, vote requests, append acknowledgements: leave when that sync has returned (D3)
- *          entriesToApply         committed on a quorum *and* synced here: applied now, in order
- *     -> the sync's completion is one more input: `persisted`
- *     -> apply runs each command against the store, its result answers the waiting client, its events go to the watch hub
+ *   client -> grpc -> api decodes and validates -> member.write(command)
+ *     -> the member's loop steps the Raft core with all inputs since its last turn, as one batch (D2)
+ *     -> core.takeReady() says what to do next, in this order:
+ *          messages               sent at once: appends and heartbeats do not depend on the leader's own disk
+ *          hardState, entries     appended to the WAL in one write and one sync; the loop does not wait for it
+ *          messagesAfterPersist   votes, vote requests and append responses: sent once that sync completes (D3)
+ *          entriesToApply         committed by a quorum *and* synced locally: applied now, in order
+ *     -> the completed sync is one more input: `persisted`
+ *     -> apply runs each command on the store; the result goes to the waiting client, the events to the watch hub
  */
 import type { ClusterId, LogIndex, MemberId, Revision, Term } from "../base/ids.ts";
 import type { AlarmMember, RequestHeader } from "../proto/gen/etcdserverpb.ts";
 
 // ---------------------------------------------------------------------------------------------------------------- raft
 
-/** One place in the raft log. A leader's first entry of its term is normal and empty (Raft, section 8). */
+/** A Raft log entry. A leader's first entry in its term is a no-op: normal and empty (Raft, section 8). */
 export interface Entry {
   readonly term: Term;
   readonly index: LogIndex;
   readonly kind: "normal" | "config";
-  /** An encoded command; empty for a no-op. Never changed after it was handed over. */
+  /** An encoded command, or empty for a no-op. Must not be modified once it is proposed. */
   readonly data: Uint8Array;
 }
 
 /**
- * The largest command or membership change, whatever --max-request-bytes says. Members of every release hold 64 MiB of an
- * incomplete peer message at most: a larger entry could never be replicated, and would block the log behind it.
+ * The largest command or membership change, regardless of --max-request-bytes. Every release buffers at most 64 MiB of
+ * a peer message, so a larger entry could never be replicated and would block the log.
  */
 export const ENTRY_MAX_BYTES: number = 63 * 1024 ** 2;
 
 /**
- * Who decides: `voters` elect, commit and confirm reads by majority; `learners` only receive the log. Both ascending, nobody twice.
- * In effect as soon as its entry is in the log, committed or not (Raft dissertation, section 4.1).
+ * The Raft configuration. A majority of `voters` elects, commits and confirms reads; `learners` only receive the log.
+ * Both lists are sorted and hold no id twice. It takes effect as soon as its entry is appended, committed or not (Raft
+ * dissertation, section 4.1).
  */
 export interface Configuration {
   readonly voters: readonly MemberId[];
   readonly learners: readonly MemberId[];
 }
 
-/** Where a log begins: behind this entry, whose effects and those of all before it are in a snapshot (or, at 0, are none). */
+/**
+ * The entry just before the log's first. It and all earlier entries are covered by a snapshot; index 0 means there are
+ * none.
+ */
 export interface LogBase {
   readonly index: LogIndex;
   readonly term: Term;
-  /** As of `index`. */
+  /** The configuration in effect at `index`. */
   readonly configuration: Configuration;
 }
 
 /**
- * One step from one configuration to the next. A change of at most one voter at a time needs no joint phase. "update" leaves the
- * configuration as it is: what is new of the member is in the entry's context.
+ * A single-server membership change, which needs no joint consensus. "update" leaves the configuration unchanged; the
+ * member's new URLs are in the entry's context.
  */
 export interface Change {
   readonly kind: "add-voter" | "add-learner" | "promote" | "remove" | "update";
   readonly member: MemberId;
 }
 
-/** Why a leader did not append a change. The last three pass by themselves. */
+/** Why a leader did not append a membership change. The last three reasons are transient. */
 export type ChangeRefusal =
   | "member-exists"
   | "member-unknown"
   | "not-a-learner"
   | "last-voter"
   | "too-many-members"
-  /** What the state says that all changes before it have led to: they may have come through other members. */
+  /** This reason and the next come from the applied state, which includes changes proposed through other members. */
   | "peer-url-exists"
   | "too-many-learners"
   /** A learner is promoted only when it has caught up with the leader. */
   | "learner-behind"
   /**
-   * The change before is not committed yet, or no entry of the leader's term is (dissertation 4.1, with its author's correction of
-   * 2015), or the leader is handing over.
+   * The previous change is not committed yet, or no entry of the leader's term is (dissertation, section 4.1, with the
+   * author's 2015 correction), or a leadership transfer is in progress.
    */
   | "change-pending"
   | "no-leader";
 
-/** What a member must not forget (Raft, figure 2: "persistent state"), the log aside. `vote` is 0 when none was cast. */
+/** Raft's persistent state (figure 2), apart from the log. `vote` is 0 if no vote was cast in this term. */
 export interface HardState {
   readonly term: Term;
   readonly vote: MemberId;
-  /** Saved as a hint, never synced for its own sake; covers only entries that are already synced here. */
+  /** The commit index. Only a hint, which never triggers a sync. It covers only entries already synced locally. */
   readonly commit: LogIndex;
 }
 
@@ -91,7 +95,7 @@ interface Addressed {
   readonly term: Term;
 }
 
-/** Promises nothing about the sender's disk, so it may leave before a sync. */
+/** A message that does not depend on the sender's disk, so it may be sent before the WAL sync. */
 export type ImmediateMessage =
   | (Addressed & {
       readonly kind: "append";
@@ -103,19 +107,25 @@ export type ImmediateMessage =
   | (Addressed & {
       readonly kind: "heartbeat";
       readonly commit: LogIndex;
-      /** The newest read round this heartbeat confirms; 0 when none waits. */
+      /** The newest ReadIndex round that this heartbeat confirms, or 0 if none is in flight. */
       readonly readRound: number;
     })
   | (Addressed & { readonly kind: "heartbeat-response"; readonly readRound: number })
   /**
-   * Proposals forwarded to the leader of `term` only; a leader of another term drops them. `sequence` grows with each message of a
-   * sender, over its restarts too, and the leader takes each once. Never repeated (at most once); what was not appended for certain
-   * is told apart by `propose-refused`, and may be proposed anew.
+   * Proposals forwarded to the leader of `term`; the leader of any other term drops them. `sequence` increases with
+   * each message from a sender, across restarts, so the leader can ignore duplicates. The message is never resent.
+   * Proposals that were definitely not appended are reported by `propose-refused` and may be proposed again.
    */
   | (Addressed & { readonly kind: "propose"; readonly sequence: number; readonly data: readonly Uint8Array[] })
-  /** Of that message the leader appended only the first `taken`, and never will append the others: it is full, or hands over. */
+  /**
+   * The leader appended only the first `taken` proposals of that message, and never will the rest: it is full or
+   * stepping down.
+   */
   | (Addressed & { readonly kind: "propose-refused"; readonly sequence: number; readonly taken: number })
-  /** A change of the configuration, under the same rule and out of the same sequence. Answered only when it is refused. */
+  /**
+   * A forwarded membership change. It shares the rules and sequence of `propose`, and gets a response only if it is
+   * rejected.
+   */
   | (Addressed & {
       readonly kind: "propose-change";
       readonly sequence: number;
@@ -123,69 +133,87 @@ export type ImmediateMessage =
       readonly context: Uint8Array;
     })
   | (Addressed & { readonly kind: "change-refused"; readonly sequence: number; readonly reason: ChangeRefusal })
-  /** Reads of a follower, as many as `id` stands for there; repeated until answered, so `id` is unique over restarts too. */
+  /**
+   * A follower's ReadIndex request for a batch of reads. It is resent until answered, so `id` must be unique across
+   * restarts.
+   */
   | (Addressed & { readonly kind: "read-index"; readonly id: number })
-  /** `index` null: the leader could not confirm the read; the follower drops it. */
+  /** A null `index` means that the leader could not confirm the read, and the follower drops it. */
   | (Addressed & { readonly kind: "read-index-response"; readonly id: number; readonly index: LogIndex | null })
-  /** The leader asks a voter whose log is complete to campaign at once (dissertation, section 3.10). */
+  /** TimeoutNow: the leader tells an up-to-date voter to campaign immediately (dissertation, section 3.10). */
   | (Addressed & { readonly kind: "timeout-now" });
 
-/** A promise: leaves only after the sync of the term, vote and entries it rests on (D3). */
+/** A message that may be sent only after the term, vote and entries that it depends on are synced (D3). */
 export type AfterSyncMessage =
   | (Addressed & {
       readonly kind: "pre-vote" | "vote";
       readonly lastIndex: LogIndex;
       readonly lastTerm: Term;
-      /** The leader wants this campaign: those who still hear it vote all the same (dissertation, sections 3.10 and 4.2.3). */
+      /**
+       * Set in a leadership transfer: voters grant it even if they have a live leader (dissertation, sections 3.10 and
+       * 4.2.3).
+       */
       readonly transfer: boolean;
     })
   | (Addressed & { readonly kind: "pre-vote-response" | "vote-response"; readonly granted: boolean })
   | (Addressed & {
       readonly kind: "append-response";
-      /** Accepted: the last index known to match. Rejected: the `previousIndex` that did not. */
+      /** If accepted, the last index known to match. If rejected, the `previousIndex` that did not match. */
       readonly index: LogIndex;
-      /** Null when accepted; otherwise where the leader should look next (Raft, section 5.3, by term). */
+      /** Null if accepted. Otherwise a hint for where the leader should probe next (Raft, section 5.3). */
       readonly rejected: { readonly hintIndex: LogIndex; readonly hintTerm: Term } | null;
     });
 
 export type Message = ImmediateMessage | AfterSyncMessage;
 
 export type RaftInput =
-  /** One step of logical time; election and heartbeat time-outs are counted in these. */
+  /** One unit of logical time. Election and heartbeat timeouts are counted in ticks. */
   | { readonly kind: "tick" }
   | { readonly kind: "message"; readonly message: Message }
-  /** `id` comes back in `Ready.droppedProposals` when it is known that nobody takes it; what is appended stays silent, and what is lost. */
+  /**
+   * `id` is returned in `Ready.droppedProposals` if the proposal is definitely not appended. Success and message loss
+   * are not reported.
+   */
   | {
       readonly kind: "propose";
       readonly id: number;
       readonly data: Uint8Array;
-      /** Into this member's own log, as leader of this very term, or nowhere; absent: into the leader's, whoever leads. */
+      /** If set, append only as the leader of this term, and never forward. Otherwise any leader may append it. */
       readonly term?: Term | null;
     }
   /** `id` comes back in `Ready.readStates` or `Ready.droppedReads`. */
   | { readonly kind: "read-index"; readonly id: number }
-  /** The sync of everything handed out up to the Ready of this number has returned. In order; numbers may be left out. */
+  /** All Readys up to this number are synced. Numbers must increase, but may skip. */
   | { readonly kind: "persisted"; readonly number: number }
-  /** The connection to a peer broke: what was in flight to it may be lost. */
+  /** The connection to a peer broke, so messages in flight to it may be lost. */
   | { readonly kind: "unreachable"; readonly peer: MemberId }
   /**
-   * A change of the configuration. Its entry carries `context` for whoever applies it (`decodeConfigEntry`). `id` comes back in
-   * `Ready.refusedChanges` when it is known not to be appended; what is appended stays silent, and so does what is lost on its way.
+   * A membership change. Its entry carries `context` to the applier (`decodeConfigEntry`). `id` is returned in
+   * `Ready.refusedChanges` if the change is definitely not appended. Success and message loss are not reported.
    */
   | { readonly kind: "change"; readonly id: number; readonly change: Change; readonly context: Uint8Array }
-  /** To a leader: hand leadership to this voter. Given up after an election time; nothing on any other member. */
+  /** Transfers leadership to this voter; aborted after an election timeout. Ignored on a non-leader. */
   | { readonly kind: "transfer"; readonly target: MemberId }
-  /** Forget the entries up to `index`, which must be applied and be in a durable snapshot or backend. Keep some: whom they lack gets a snapshot. */
+  /**
+   * Discards entries up to `index`, which must be applied and durable in the store. Followers that need them get a
+   * snapshot.
+   */
   | { readonly kind: "compact"; readonly index: LogIndex }
   /**
-   * The file of a leader's snapshot has arrived and is synced. It comes back in the next Ready's `snapshot` if it is to be installed;
-   * otherwise this member is as far already, says so to its leader, and the file is of no use.
+   * A leader's snapshot file has arrived and is synced. If it must be installed, it appears in the next Ready's
+   * `snapshot`. Otherwise this member already has those entries and tells the leader so, and the file can be deleted.
    */
   | { readonly kind: "snapshot-received"; readonly snapshot: LogBase }
-  /** What came of a request in `Ready.snapshotsToSend`, exactly once each: the index of the file that the peer has taken, or null. */
+  /**
+   * The result of a request in `Ready.snapshotsToSend`, exactly one each: the index that the peer accepted, or null on
+   * failure.
+   */
   | { readonly kind: "snapshot-sent"; readonly peer: MemberId; readonly index: LogIndex | null };
 
-/** Reads with this id may be answered from local state once `index` is applied (ReadIndex, Raft dissertation 6.4). */
+/**
+ * Reads with this id may be served from local state once `index` is applied (ReadIndex, Raft dissertation, section
+ * 6.4).
+ */
 export interface ReadState {
   readonly id: number;
   readonly index: LogIndex;
@@ -196,40 +224,47 @@ export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
 export interface Leadership {
   readonly role: Role;
   readonly term: Term;
-  /** 0 when unknown. */
+  /** The current leader, or 0 if unknown. */
   readonly leader: MemberId;
 }
 
-/** What must happen before the core's next Ready. Field order is obligation order. */
+/** The work that the driver must do before taking the next Ready, in the order of the fields. */
 export interface Ready {
-  /** Counts Readys from 1; comes back as `persisted` when `mustSync`. */
+  /** Sequence number, from 1. If `mustSync` is set, the driver passes it back in a `persisted` input. */
   readonly number: number;
   readonly messages: readonly ImmediateMessage[];
-  /** Stream each of these peers a snapshot of the present state: the entries they need are gone. Comes back as `snapshot-sent`. */
+  /**
+   * Peers that need a snapshot because their next entries are compacted. The driver reports each result as
+   * `snapshot-sent`.
+   */
   readonly snapshotsToSend: readonly MemberId[];
   /**
-   * Not null: the log begins anew behind this snapshot, all entries written so far are void. Recorded before hardState and entries,
-   * under the same sync; when that has returned the snapshot's state replaces the present one, before any later entry is applied.
+   * A snapshot that replaces the whole log, or null. It is recorded before `hardState` and the entries, in the same
+   * sync. After that sync it replaces the state, before any later entry is applied.
    */
   readonly snapshot: LogBase | null;
-  /** Null when unchanged since the last Ready. Written before the entries, so that a torn write leaves no entry above the saved term. */
+  /**
+   * Null when unchanged since the last Ready. Written before the entries, so that a torn write leaves no entry above
+   * the saved term.
+   */
   readonly hardState: HardState | null;
-  /** Whether snapshot, hardState or entries must be synced: false for a commit index alone. */
+  /** Whether the snapshot, hard state or entries must be synced. False if only the commit index changed. */
   readonly mustSync: boolean;
-  /** Contiguous; overwrites what the log held from its first index on. */
+  /** Contiguous entries, which overwrite the log from their first index on. */
   readonly entriesToPersist: readonly Entry[];
-  /** Also wait for every sync that an earlier Ready asked for and that has not returned. */
+  /** Messages to send once this Ready and all earlier ones are synced. */
   readonly messagesAfterPersist: readonly AfterSyncMessage[];
   readonly entriesToApply: readonly Entry[];
   readonly readStates: readonly ReadState[];
   readonly droppedProposals: readonly number[];
   readonly droppedReads: readonly number[];
   readonly refusedChanges: readonly { readonly id: number; readonly reason: ChangeRefusal }[];
-  /** Null when unchanged since the last Ready. */
+  /** The new role, term and leader, or null if unchanged since the last Ready. */
   readonly leadership: Leadership | null;
 }
 
-// -------------------------------------------------------------------------------------------------------------- cluster
+// --------------------------------------------------------------------------------------------------------------
+// cluster
 
 /** One member as the cluster knows it; `name` and `clientUrls` are empty until it has published itself. */
 export interface ClusterMember {
@@ -240,18 +275,21 @@ export interface ClusterMember {
   readonly isLearner: boolean;
 }
 
-/** Written once, first in a WAL: whose log this is. A restart under another identity is refused. */
+/**
+ * The cluster and member that a WAL belongs to, stored as its first record. A restart under another identity is
+ * rejected.
+ */
 export interface Identity {
   readonly cluster: ClusterId;
   readonly member: MemberId;
 }
 
-/** A look at the member from outside, as of now. */
+/** A point-in-time view of the member, for the Status RPC and metrics. */
 export interface MemberStatus {
   readonly identity: Identity;
   readonly role: Role;
   readonly term: Term;
-  /** 0 when unknown. */
+  /** The current leader, or 0 if unknown. */
   readonly leader: MemberId;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
@@ -260,18 +298,24 @@ export interface MemberStatus {
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;
   readonly alarms: readonly AlarmMember[];
-  /** The version that the cluster is to have instead of this server's; null: none. */
+  /** The target version of the downgrade in progress, or null. */
   readonly downgradeTarget: string | null;
   readonly leaderChangesTotal: number;
   readonly proposalsPending: number;
   readonly proposalsFailedTotal: number;
 }
 
-// -------------------------------------------------------------------------------------------------------------- callers
+// --------------------------------------------------------------------------------------------------------------
+// callers
 
-/** Who asks, and as of which revision of users and roles that was found out. It goes through the log with what is asked. */
+/**
+ * The user behind a request, and the auth revision at which it was authenticated. Replicated in the request's header.
+ */
 export interface Caller extends Pick<RequestHeader, "username" | "authRevision"> {
-  /** Becomes true when the caller's token ends, which may happen while its request waits. The caller is anonymous from then on. */
+  /**
+   * Becomes true when the caller's token ends, which may happen while its request waits. The caller is anonymous from
+   * then on.
+   */
   readonly isRevoked?: boolean;
 }
 
@@ -282,18 +326,19 @@ export interface Cancellable {
   whenCancelled(action: () => void): () => void;
 }
 
-/** Has said nothing of itself, or need not. */
+/** The caller of a request without credentials, and of every request while authentication is disabled. */
 export const ANONYMOUS: Caller = { username: "", authRevision: 0 };
-/** The name of the user, and of the role, that may do everything. */
+/** The name of the superuser and of its role. */
 export const ROOT = "root";
-/** For what a member does unasked: never out of date. */
+/** The caller for requests that the server makes itself, such as lease expiry. Its auth revision is never stale. */
 export const SERVER_CALLER: Caller = { username: ROOT, authRevision: Number.MAX_SAFE_INTEGER };
 
-// ---------------------------------------------------------------------------------------------------------------- store
+// ----------------------------------------------------------------------------------------------------------------
+// store
 
 /**
- * One version of one key, in the shape of the API's KeyValue, so that answers hold it as it is. A deletion is a version whose
- * `version`, `createRevision` and `lease` are 0 and whose value is empty. Never changed, and its bytes are the store's own.
+ * One version of one key, shaped like the API's KeyValue so that responses can include it without copying. A tombstone
+ * has `version`, `createRevision` and `lease` 0 and an empty value. Immutable; its bytes belong to the store.
  */
 export interface StoredKeyValue {
   readonly key: Uint8Array;
@@ -305,23 +350,29 @@ export interface StoredKeyValue {
   readonly lease: bigint;
 }
 
-/** One change as watchers see it; all changes of one revision travel together. */
+/** One key change, as delivered to watchers. All events of a revision are delivered together. */
 export interface StoreEvent {
   readonly kind: "put" | "delete";
   readonly kv: StoredKeyValue;
-  /** The version before; null when the key was absent. In a large revision it is read on access, so before the next entry. */
+  /**
+   * The previous version, or null if the key was absent. Lazy in a large revision, so read it before the next entry is
+   * applied.
+   */
   readonly previous: StoredKeyValue | null;
 }
 
-/** What a cluster that compacts by itself keeps of its history: the changes of so long, or so many revisions. */
+/** How much history auto-compaction retains: a duration or a number of revisions. */
 export type Retention =
   | { readonly kind: "time"; readonly ms: number }
   | { readonly kind: "revisions"; readonly count: number };
 
-/** What is read in one turn of the event loop where there is much to read: a few milliseconds also for code that is not compiled yet. */
+/**
+ * Keys and bytes that a large read may process per event-loop turn: a few milliseconds, even before the JIT has warmed
+ * up.
+ */
 export const READ_SLICE: { readonly limit: number; readonly maxBytes: number } = { limit: 250, maxBytes: 128 * 1024 };
-/** The same where keys are only counted: two or three milliseconds at most. */
+/** Keys per event-loop turn for a read that only counts them: at most two or three milliseconds. */
 export const COUNT_SLICE_KEYS = 10_000;
 
-/** Charged for each key-value that is held for a response, beside its key and value: roughly what it takes on the heap. */
+/** Approximate heap overhead of each key-value held for a response, charged on top of its key and value. */
 export const KV_OVERHEAD_BYTES = 512;

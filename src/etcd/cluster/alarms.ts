@@ -1,40 +1,40 @@
 /**
- * Alarms: what a member found that the whole cluster must heed until somebody disarms it. State like any other, changed by commands
- * of the log alone, so that every member refuses the same.
+ * Cluster-wide alarms, which stay raised until an operator disarms them. They are replicated state, changed only by log
+ * entries, so every member rejects the same requests.
  *
- *   NOSPACE    a member's store is at its quota: nothing may be written that takes space; deletions and compaction go on
- *   CORRUPT    a member's contents differ: nothing may be written at all
+ *   NOSPACE    a member's store reached its quota: writes that take space fail; deletes and compaction still work
+ *   CORRUPT    a member's data differs from its peers': all writes fail
  */
 import { AlarmAction, AlarmMember, type AlarmRequest, AlarmType } from "../../proto/gen/etcdserverpb.ts";
 import type { Bucket, BucketReader } from "../backend/backend.ts";
 
-/** The alarm bucket of the store: the alarm, encoded, is its key, as in etcd. */
+/** Access to the store's `alarm` bucket. As in etcd, the encoded alarm is the key. */
 export type AlarmStorage = Pick<BucketReader, "range"> & {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: Bucket, key: Uint8Array): void;
 };
 
-/** Reads the state without changing it. */
+/** Read-only view of the alarms. */
 export interface AlarmsView {
-  /** By type and member. */
+  /** Active alarms, sorted by type and then by member. */
   readonly raised: readonly AlarmMember[];
   of(type: AlarmType): readonly AlarmMember[];
 }
 
 const BUCKET: Bucket = "alarm";
-/** Requests name members freely: more alarms than this are not taken. */
+/** Maximum number of active alarms. A limit is needed because a request can name any member id. */
 const ALARMS_MAX = 1_000;
 
 export class Alarms implements AlarmsView {
   #storage: AlarmStorage | null;
   #raised: readonly AlarmMember[] = [];
 
-  /** Null: kept nowhere, whoever owns it applies the whole log again after a restart. */
+  /** With a null `storage` nothing is persisted, and the owner must replay the whole log after a restart. */
   constructor(storage: AlarmStorage | null) {
     this.#storage = storage;
   }
 
-  /** Forgets everything and takes what `storage` holds. */
+  /** Replaces the in-memory alarms with those in `storage`. */
   load(storage: AlarmStorage): void {
     this.#storage = storage;
     this.#raised = [];
@@ -45,12 +45,12 @@ export class Alarms implements AlarmsView {
     return this.#raised;
   }
 
-  /** What the request changed, or asks for. */
+  /** Applies an alarm request. Returns the alarms that it listed, activated or deactivated. */
   apply({ action, memberId, alarm }: AlarmRequest): readonly AlarmMember[] {
     if (action === AlarmAction.GET) return alarm === AlarmType.NONE ? this.#raised : this.of(alarm);
     const known = this.#raised.find((raised) => raised.alarm === alarm && raised.memberId === memberId);
     if (action === AlarmAction.DEACTIVATE) return known === undefined ? [] : [this.#remove(known)];
-    // etcd 3.4 ends itself over an alarm of no type.
+    // An alarm of type NONE is ignored (etcd 3.4 panics on it).
     if (action !== AlarmAction.ACTIVATE || alarm === AlarmType.NONE) return [];
     if (known !== undefined) return [known];
     if (this.#raised.length >= ALARMS_MAX) return [];

@@ -1,4 +1,6 @@
-/** Who a member with an empty data directory is, by what the flags say and what the cluster's members answered: etcd's rules. */
+/**
+ * Decides, by etcd's rules, how a member with an empty data directory starts, from its flags and its peers' responses.
+ */
 
 import type { ClusterId } from "../../base/ids.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
@@ -16,8 +18,9 @@ export type JoinResult =
   | { readonly kind: "refused"; readonly reason: string };
 
 /**
- * `named`: everybody's peer URLs by name, this member's under `name`, as the flags give them. They must be just the cluster's, and
- * this member one that has never run: who has lost its data must not vote again under its old id.
+ * Finds this member's identity in an existing cluster. `initialCluster` maps member names to peer URLs, as in the
+ * flags, and must match the cluster's members exactly. This member must never have started: one that lost its data must
+ * not vote again under its old id.
  */
 export function joinCluster(
   name: string,
@@ -40,15 +43,18 @@ export function joinCluster(
   return { kind: "joins", identity: { cluster, member: own.id }, members };
 }
 
-/** A founder without data that the cluster knows to have run; null when it may begin. */
+/**
+ * Returns why an initial member without data must not bootstrap (the cluster knows that it has run before), or null.
+ */
 export function whyNotBootstrap(member: MemberId, { members }: ClusterDescription): string | null {
   const own = members.find(({ id }) => id === member);
   return own === undefined ? null : whyBootstrapped(own);
 }
 
 /**
- * The answer that keeps an initial member without data from creating an empty store; null: none does. The cluster was restored
- * from a backup, or it is running and no member can tell. The member then joins, and gets the state as a snapshot.
+ * Returns the description of a cluster that an initial member without data must join instead of creating an empty
+ * store, or null. That is the case if the cluster was restored from a backup, or if it is running and no member knows
+ * its initial state. The joining member then receives the state as a snapshot.
  */
 export function clusterToJoin<Description extends ClusterDescription & { readonly initialState: string }>(
   descriptions: readonly Description[],
@@ -61,8 +67,8 @@ export function clusterToJoin<Description extends ClusterDescription & { readonl
 function whyBootstrapped({ id, name }: ClusterMember): string | null {
   if (name === "") return null;
   return (
-    `member ${hex(id)} has already been bootstrapped, and its data is not here: ` +
-    "give it its --data-dir, or remove the member and add it anew"
+    `member ${hex(id)} has already been bootstrapped, but its data is missing: ` +
+    "start it with its --data-dir, or remove the member and add it again"
   );
 }
 

@@ -1,4 +1,6 @@
-/** A member as the `members` bucket keeps it: under its id, 8 bytes big-endian, as membershippb.Member. */
+/**
+ * Encoding of the `members` bucket: the key is the member id (8 bytes, big-endian), the value a membershippb.Member.
+ */
 import type { MemberId } from "../../base/ids.ts";
 import { Attributes, Member, RaftAttributes } from "../../proto/gen/membershippb.ts";
 import type { ClusterMember } from "../model.ts";
@@ -17,7 +19,7 @@ export function encodeMember({ id, name, peerUrls, clientUrls, isLearner }: Clus
   return Member.encode(Member.create({ id, raftAttributes, memberAttributes }));
 }
 
-/** Throws `CodecError` when the bytes are no member. */
+/** Throws `CodecError` if the bytes are not an encoded member. */
 export function decodeMember(bytes: Uint8Array): ClusterMember {
   const { id, raftAttributes, memberAttributes } = Member.decode(bytes);
   return {

@@ -1,9 +1,10 @@
 /**
- * Who belongs to the cluster, as its log says: written by apply alone, the same on every member at the same index. Kept in the
- * bucket `members`: an id (8 bytes, big-endian) with the encoded member, or with nothing when it was removed. No id comes back.
+ * Cluster membership as replicated state. Only apply writes it, so it is identical on all members at the same index.
+ * The `members` bucket maps each id (8 bytes, big-endian) to the encoded member, or to an empty value once the member
+ * is removed. Ids are never reused.
  *
- * Raft's configuration says who votes and who learns; here is what else there is to know about them. A config entry changes the
- * one in raft as soon as it is appended, and the other, to the same, when it is applied.
+ * Raft's configuration only lists voters and learners; names and URLs are kept here. A config entry changes Raft's
+ * configuration when it is appended, and this state when it is applied.
  */
 import { assert } from "../../base/assert.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
@@ -11,48 +12,50 @@ import type { BucketReader } from "../backend/backend.ts";
 import type { Change, ClusterMember, Configuration, Identity } from "../model.ts";
 import { decodeMember, encodeMember, memberKey } from "./member-codec.ts";
 
-/** What readers may do. */
+/** Read-only view of the membership. */
 export interface MembersView {
   readonly identity: Identity;
-  /** Sorted by id; another list after every change. */
+  /** The members, sorted by id. Returns the same array until the membership changes. */
   list(): readonly ClusterMember[];
   get(id: MemberId): ClusterMember | null;
-  /** Those that belonged to it once. */
+  /** Ids of removed members. */
   readonly removed: ReadonlySet<MemberId>;
   readonly downgradeTarget: string | null;
 }
 
-/** `WriteBuffer` is one. */
+/** The storage that the membership needs. Implemented by `WriteBuffer`. */
 export interface MembersStorage extends Pick<BucketReader, "range"> {
   put(bucket: "members" | "meta", key: Uint8Array, value: Uint8Array): void;
 }
 
-/** A founder before it has published itself. */
+/** An initial member that has not yet published its name and client URLs. */
 export function initialMember(id: MemberId, peerUrls: readonly string[]): ClusterMember {
   return { id, name: "", peerUrls, clientUrls: [], isLearner: false };
 }
 
 const EMPTY = new Uint8Array(0);
-/** Its row in `meta`: the target, or nothing. */
+/** Key in the `meta` bucket that holds the downgrade target version (empty if there is none). */
 const DOWNGRADE_KEY = Buffer.from("downgrade");
 
 export class ClusterMembers implements MembersView {
   readonly identity: Identity;
-  /** The version that the cluster is to have instead of this server's, by etcd's `downgrade enable`; null: nobody has said so. */
+  /** The target version set by `downgrade enable`, or null if no downgrade is in progress. */
   downgradeTarget: string | null = null;
   #members: Map<MemberId, ClusterMember>;
   #removed = new Set<MemberId>();
   #storage: MembersStorage | null = null;
   #sorted: readonly ClusterMember[] | null = null;
 
-  /** `told`: whom the flags or the cluster name, for as long as the log has said nothing. Never written. */
+  /** `initial` (from the flags or from a peer) is used until members are loaded from storage. It is never persisted. */
   constructor(identity: Identity, initial: readonly ClusterMember[]) {
     this.identity = identity;
     this.#members = new Map(initial.map((member) => [member.id, member]));
     assert(this.#members.size === initial.length, "members have different ids", { count: initial.length });
   }
 
-  /** What is kept there is the state from now on, unless nothing is; changes are written to it. Also after an installed snapshot. */
+  /**
+   * Loads the members from `storage`, if it has any, and persists later changes there. Also called after a snapshot.
+   */
   load(storage: MembersStorage): void {
     const members = new Map<MemberId, ClusterMember>();
     const removed = new Set<MemberId>();
@@ -87,8 +90,8 @@ export class ClusterMembers implements MembersView {
   }
 
   /**
-   * A config entry is applied: what it changed, null when nothing. `context` is the encoded membershippb.Member of the one that
-   * it adds, or, when it leaves the configuration as it is, whose peer URLs it updates; otherwise of no meaning.
+   * Applies a config entry and returns what it changed, or null. `context` is the encoded membershippb.Member that the
+   * entry adds or, if the configuration is unchanged, whose peer URLs it updates. Other entries ignore it.
    */
   applyConfigEntry({ voters, learners }: Configuration, context: Uint8Array): Change | null {
     const changes: Change[] = [];
@@ -114,7 +117,7 @@ export class ClusterMembers implements MembersView {
     return changes[0] ?? this.#updatePeerUrls(context);
   }
 
-  /** What a member said of itself through the log. False, and no change: there is no such member. */
+  /** Records the name and client URLs that a member published. Returns false if there is no such member. */
   setAttributes(id: MemberId, name: string, clientUrls: readonly string[]): boolean {
     const member = this.#members.get(id);
     if (member !== undefined) this.#put({ ...member, name, clientUrls });
@@ -136,7 +139,7 @@ export class ClusterMembers implements MembersView {
   }
 
   #put(member: ClusterMember): void {
-    assert(!this.#removed.has(member.id), "who was removed never comes back", { member: hex(member.id) });
+    assert(!this.#removed.has(member.id), "a removed member id is never reused", { member: hex(member.id) });
     this.#members.set(member.id, member);
     this.#sorted = null;
     this.#storage?.put("members", memberKey(member.id), encodeMember(member));
@@ -152,6 +155,9 @@ export class ClusterMembers implements MembersView {
 
 function joiningMember(id: MemberId, context: Uint8Array): ClusterMember {
   const member = decodeMember(context);
-  assert(member.id === id, "an entry that adds a member says which", { added: hex(id), named: hex(member.id) });
+  assert(member.id === id, "an entry that adds a member carries that member", {
+    added: hex(id),
+    named: hex(member.id),
+  });
   return member;
 }

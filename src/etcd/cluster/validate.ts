@@ -1,6 +1,6 @@
 /**
- * Whether a change of the membership may be proposed, and whether it may be carried out, by etcd's rules: pure, each with the error
- * that clients know.
+ * Validates membership changes by etcd's rules. Each check is pure and returns etcd's error, or null if the change is
+ * allowed.
  */
 import type { MemberId } from "../../base/ids.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
@@ -8,13 +8,15 @@ import type { Change, ChangeRefusal, ClusterMember } from "../model.ts";
 import { decodeMember } from "./member-codec.ts";
 import type { MembersView } from "./members.ts";
 
-/** How a member sees the others: whether a connection to it is up, and how long ago it came up. Itself among them, always up. */
+/**
+ * Returns the monotonic time since which a member has been connected, or null. The local member is always connected.
+ */
 export type ConnectedSinceMs = (id: MemberId) => number | null;
 
-/** For so long the members that a change relies on must have been connected. */
+/** How long a member must have been connected to count as healthy in the strict reconfiguration check. */
 export const HEALTH_INTERVAL_MS = 5_000;
 
-/** etcd's types.NewURLs: sorted; null when one is not of the form http://HOST:PORT. */
+/** Like etcd's types.NewURLs: returns the URLs sorted, or null if one is not of the form http://HOST:PORT. */
 export function parsePeerUrls(texts: readonly string[]): readonly string[] | null {
   if (texts.length === 0) return null;
   const urls = texts.map((text) => text.trim());
@@ -27,7 +29,9 @@ function isPeerUrl(text: string): boolean {
   return PEER_URL.test(text);
 }
 
-/** Adding would clash with what is there, or be a learner too many: they cost the leader like voters do, and promise nothing. */
+/**
+ * Rejects a duplicate id or URL, and too many learners: they load the leader like voters but add no fault tolerance.
+ */
 export function validateAdd(view: MembersView, member: ClusterMember, learnersMax: number): EtcdError | null {
   const members = view.list();
   if (view.removed.has(member.id)) return ETCD_ERRORS.memberNotFound;
@@ -52,8 +56,9 @@ export function validateUpdate(view: MembersView, id: MemberId, peerUrls: readon
 }
 
 /**
- * What was allowed where it was asked for may clash with what came through other members meanwhile. etcd finds out when it applies a
- * change; here raft heeds it as soon as it is appended, so the leader looks once more before that. `context`: the entry's.
+ * Finds a conflict with changes that other members proposed after this one was validated. etcd checks this at apply
+ * time. Here a change takes effect in Raft as soon as it is appended, so the leader checks before appending. `context`
+ * is the config entry's context.
  */
 export function findConflict(
   view: MembersView,
@@ -75,9 +80,13 @@ function sharesUrl(members: readonly ClusterMember[], id: MemberId, peerUrls: re
   return members.some((other) => other.id !== id && other.peerUrls.some((url) => urls.has(url)));
 }
 
-// ---------------------------------------------------------------------------------------- etcd's --strict-reconfig-check
+// ---------------------------------------------------------------------------------------- etcd's
+// --strict-reconfig-check
 
-/** An addition must not endanger the quorum: enough have started, and enough are connected with the new one down. */
+/**
+ * Rejects an addition that would endanger quorum: enough voters must be started and connected even if the new one is
+ * down.
+ */
 export function strictCheckAdd(
   view: MembersView,
   isLearner: boolean,
@@ -87,10 +96,10 @@ export function strictCheckAdd(
   const voters = votersOf(view);
   const started = voters.filter(isStarted).length;
   const size = voters.length + 1;
-  // From one member to two is how a single one is repaired.
+  // Growing from one member to two is allowed: that is how a single-member cluster is restored.
   if (!isLearner && started < quorumOf(size) && !(started === 1 && size === 2)) return ETCD_ERRORS.notEnoughStarted;
   const connected = countHealthy(voters, nowMs, connectedSince);
-  // A single member has a quorum by itself, but it will not have one together with the new.
+  // A single member is exempt from the health check: it can never be a quorum of two.
   return voters.length > 1 && connected < quorumOf(size) ? ETCD_ERRORS.unhealthy : null;
 }
 
@@ -104,12 +113,12 @@ export function strictCheckRemove(
   const voters = votersOf(view);
   const rest = voters.filter((member) => member.id !== id);
   if (rest.length === 0 || rest.filter(isStarted).length < quorumOf(rest.length)) return ETCD_ERRORS.notEnoughStarted;
-  // Who is down is no part of the quorum that works.
+  // Removing a disconnected member cannot break the active quorum.
   if (connectedSince(id) === null) return null;
   return countHealthy(voters, nowMs, connectedSince) - 1 < quorumOf(voters.length - 1) ? ETCD_ERRORS.unhealthy : null;
 }
 
-/** The learner counts as started: it has caught up. */
+/** Rejects a promotion that leaves too few started voters. The learner counts as started, since it has caught up. */
 export function strictCheckPromote(view: MembersView): EtcdError | null {
   const voters = votersOf(view);
   const started = voters.filter(isStarted).length + 1;

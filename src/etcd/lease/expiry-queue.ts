@@ -1,4 +1,6 @@
-/** Ids, each with the moment it is due, the earliest first: a binary heap that knows where each id is, so that a moment can change. */
+/**
+ * A priority queue of lease ids by due time: a binary min-heap that tracks each id's position, so times can be updated.
+ */
 import { assert } from "../../base/assert.ts";
 
 export class ExpiryQueue {
@@ -10,7 +12,7 @@ export class ExpiryQueue {
     return this.#ids.length;
   }
 
-  /** Puts an id in, or changes when it is due. */
+  /** Inserts an id, or updates its due time. */
   set(id: bigint, atMs: number): void {
     const position = this.#positionOf.get(id) ?? this.#ids.length;
     const before = this.#atMs[position] ?? Number.POSITIVE_INFINITY;
@@ -32,7 +34,7 @@ export class ExpiryQueue {
     this.#siftDown(this.#positionOf.get(lastId) as number);
   }
 
-  /** Takes out those that are due, at most `limit`, the earliest first. */
+  /** Removes and returns up to `limit` ids that are due at `nowMs`, earliest first. */
   take(nowMs: number, limit: number): readonly bigint[] {
     const taken: bigint[] = [];
     while (taken.length < limit && this.#ids.length > 0 && (this.#atMs[0] as number) <= nowMs) {
@@ -71,7 +73,7 @@ export class ExpiryQueue {
 
   #swap(a: number, b: number): void {
     const [id, atMs] = [this.#ids[a], this.#atMs[a]];
-    assert(id !== undefined && atMs !== undefined, "both places are taken", { a, b });
+    assert(id !== undefined && atMs !== undefined, "both heap positions are occupied", { a, b });
     this.#put(a, this.#ids[b] as bigint, this.#atMs[b] as number);
     this.#put(b, id, atMs);
   }

@@ -1,16 +1,20 @@
 /**
- * The time that one leader counts for the leases, from its first committed entry to the end of its term. Nobody else counts: what
- * it knows ends with it, and the next leader begins anew from the leases' state. Time is an argument, monotonic milliseconds.
+ * Lease deadlines as tracked by one leader, from its first committed entry to the end of its term. Only the leader
+ * tracks deadlines, and they are not replicated: the next leader starts over from the leases' stored TTLs. All times
+ * are passed in, as monotonic milliseconds.
  */
 import type { Term } from "../../base/ids.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
 import type { Lease, LeasesView } from "./leases.ts";
 
-/** A revocation that was not applied by then is tried again. */
+/** Delay before retrying a revocation that has not been applied. */
 const RETRY_MS = 3_000;
-/** etcd's. A lease for longer than this gets what is left of it recorded each time so much of it has passed without a renewal. */
+/**
+ * etcd's checkpoint interval. A longer lease has its remaining TTL persisted each time this long passes without a
+ * renewal.
+ */
 export const CHECKPOINT_SECONDS = 300;
-/** A new leader of more leases than that lets them run out one after the other, so many a second. */
+/** A new leader with more leases than this staggers their expiry, at `SPREAD_PER_SECOND`. */
 const SPREAD_ABOVE = 1_000;
 const SPREAD_PER_SECOND = 750;
 
@@ -22,14 +26,14 @@ export class LeaseExpiry {
   readonly #electionMs: number;
   readonly #checkpointSeconds: number;
   readonly #deadlines = new Map<bigint, number>();
-  /** When to look at a lease whose time may be up. */
+  /** When to check each lease for expiry: its deadline, or the next retry of its revocation. */
   readonly #expiries = new ExpiryQueue();
   readonly #checkpoints = new ExpiryQueue();
-  /** Number of the last checkpoint proposed for a lease that was not taken back since. */
+  /** For each lease, the sequence number of its last proposed checkpoint, until that checkpoint is cleared. */
   readonly #proposed = new Map<bigint, number>();
   #proposals = 0;
   #hasBegun = false;
-  /** What the leader before acknowledged, it did by then. */
+  /** The latest time at which the previous leader can still have acknowledged a renewal. */
   #inheritedMs = Number.NEGATIVE_INFINITY;
 
   constructor(term: Term, leases: LeasesView, electionMs: number, checkpointSeconds: number = CHECKPOINT_SECONDS) {
@@ -44,8 +48,9 @@ export class LeaseExpiry {
   }
 
   /**
-   * Gives every lease its whole time, or what the last checkpoint left of it, and one election time-out: whatever the leader before
-   * acknowledged, it did so within an election time-out of proof that it led, so before `nowMs` and that time-out.
+   * Gives every lease its full TTL (or its checkpointed remainder) plus one election timeout. The extra time covers the
+   * previous leader, which may acknowledge renewals for up to one election timeout after it last confirmed its
+   * leadership, which was before `nowMs`.
    */
   begin(nowMs: number): void {
     this.#hasBegun = true;
@@ -59,7 +64,8 @@ export class LeaseExpiry {
     }
   }
 
-  // ------------------------------------------------------------------------------------------- as the leases' state changes
+  // ------------------------------------------------------------------------------------------------ lease state
+  // changes
 
   granted(lease: Lease, nowMs: number): void {
     if (this.#hasBegun) this.#setDeadline(lease, nowMs + lease.ttlSeconds * 1000);
@@ -77,9 +83,13 @@ export class LeaseExpiry {
     this.#proposed.delete(id);
   }
 
-  // ------------------------------------------------------------------------------------------------------ as time passes
+  // ------------------------------------------------------------------------------------------------------------
+  // deadlines
 
-  /** Below zero: it has run out and is not revoked yet. Only once begun, of a lease that exists. */
+  /**
+   * Time until the lease expires; negative if it has expired but is not yet revoked. Valid for an existing lease after
+   * `begin`.
+   */
   remainingMs(id: bigint, nowMs: number): number {
     return (this.#deadlines.get(id) ?? nowMs) - nowMs;
   }
@@ -89,38 +99,41 @@ export class LeaseExpiry {
     return deadlineMs !== undefined && deadlineMs <= nowMs;
   }
 
-  /** The leader before may still acknowledge a renewal of its own: the first ones here do not cut that short. */
+  /** Extends a lease by its TTL, but never cuts short a renewal that the previous leader may still acknowledge. */
   renew(lease: Lease, nowMs: number): void {
     const ttlMs = lease.ttlSeconds * 1000;
     const inheritedMs = Math.min(this.#inheritedMs + ttlMs, this.#deadlines.get(lease.id) ?? nowMs);
     this.#setDeadline(lease, Math.max(nowMs + ttlMs, inheritedMs));
   }
 
-  /** Leases whose time is up. They come again after a while, unless they were renewed or revoked. */
+  /** Returns up to `limit` expired leases. Each is returned again after `RETRY_MS` unless it is renewed or revoked. */
   takeExpired(nowMs: number, limit: number): readonly bigint[] {
     const expired = this.#expiries.take(nowMs, limit);
     for (const id of expired) this.#expiries.set(id, nowMs + RETRY_MS);
     return expired;
   }
 
-  /** What is left of the leases for which that is to be recorded now. */
+  /** Returns up to `limit` leases that are due for a checkpoint, with their remaining TTL. */
   takeCheckpoints(nowMs: number, limit: number): readonly { readonly id: bigint; readonly remainingSeconds: number }[] {
     this.#proposals++;
     const due = this.#checkpoints.take(nowMs, limit).filter((id) => !this.isExpired(id, nowMs));
     return due.map((id) => {
       this.#proposed.set(id, this.#proposals);
-      // If it is lost, the next takes as long as if it were not.
+      // Schedule the next checkpoint now, so that a lost proposal does not delay it.
       this.#checkpoints.set(id, nowMs + this.#checkpointSeconds * 1000);
       return { id, remainingSeconds: Math.ceil(this.remainingMs(id, nowMs) / 1000) };
     });
   }
 
-  /** Whether the next leader might give the lease less than its whole time: a renewal must take that back first. */
+  /** Whether the next leader might grant less than the full TTL. If so, a renewal must clear the checkpoint first. */
   isCheckpointed(lease: Lease): boolean {
     return lease.remainingSeconds !== null || this.#proposed.has(lease.id);
   }
 
-  /** Taking checkpoints back is proposed after those proposed so far. What this returns goes to `takenBack` when it is applied. */
+  /**
+   * Sequence number of the last checkpoint proposal. Read it before proposing to clear, then pass it to
+   * `checkpointCleared`.
+   */
   get checkpointsProposed(): number {
     return this.#proposals;
   }
@@ -129,7 +142,7 @@ export class LeaseExpiry {
     if ((this.#proposed.get(id) ?? 0) <= checkpointsProposed) this.#proposed.delete(id);
   }
 
-  /** The next to run out first. */
+  /** Lease ids, earliest deadline first. */
   byDeadline(): readonly bigint[] {
     return [...this.#deadlines].sort(([, a], [, b]) => a - b).map(([id]) => id);
   }
@@ -148,7 +161,7 @@ export class LeaseExpiry {
   }
 }
 
-/** What a new leader would give it. */
+/** The TTL that a new leader would give the lease: its checkpointed remainder, or else its full TTL. */
 function persistedTtlSeconds({ ttlSeconds, remainingSeconds }: Lease): number {
   return remainingSeconds ?? ttlSeconds;
 }

@@ -1,7 +1,7 @@
 /**
- * Questions about leases (renew this one, how long has that one left), from clients of any member to the one member that counts
- * their time: this one or the leader elsewhere. What gathers while one batch is under way goes with the next; what finds no leader, or
- * one that cannot tell yet, is asked again with the next tick until its time is up, as etcd does.
+ * Routes lease requests (keep-alive, time-to-live) to the leader's lessor, local or remote. Requests that arrive while
+ * a batch is in flight go with the next batch. If there is no leader, or it cannot respond yet, a request is retried
+ * every tick until it times out, as in etcd.
  */
 import { assert } from "../../base/assert.ts";
 import { CodecError } from "../../base/codec.ts";
@@ -14,26 +14,26 @@ import type { Lessor } from "./lessor.ts";
 export interface ForwarderHost {
   readonly self: MemberId;
   nowMs(): number;
-  /** 0 when unknown. */
+  /** The current leader, or 0 if unknown. */
   leader(): MemberId;
-  /** A question to a peer; null when there is no answer in time. Never rejects. */
+  /** Sends a request to a peer. Resolves with null on timeout; never rejects. */
   request(to: MemberId, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null>;
 }
 
 export interface ForwarderLimits {
-  /** How long a client's question may take. */
+  /** Timeout for a client's request, retries included. */
   readonly timeoutMs: number;
-  /** How long a peer may take to answer one batch. */
+  /** Timeout for one batch sent to a peer. */
   readonly peerTimeoutMs: number;
 }
 
-/** What is left of a lease, in whole seconds, and the keys attached if they were asked for. */
+/** A lease's remaining and granted TTL in whole seconds, and its keys if they were requested. */
 export type TimeLeft = Pick<Answer, "ttl" | "grantedTtl" | "keys">;
 
 interface PendingRequest {
   readonly question: Question;
   readonly deadlineMs: number;
-  /** Null once it is over. */
+  /** Resolves the client's request. Null once the request has completed. */
   settle: ((answer: Answer | EtcdError) => void) | null;
 }
 
@@ -44,7 +44,7 @@ interface Batch {
 
 /** Requests that go to the leader one batch at a time. */
 class Lane {
-  /** To be asked, and to be asked again with the next tick. */
+  /** Requests for the next batch. Those in `retries` rejoin them at the next tick. */
   queued: PendingRequest[] = [];
   retries: PendingRequest[] = [];
   batch: Batch | null = null;
@@ -52,16 +52,16 @@ class Lane {
 
 const WAITING_MAX = 50_000;
 const BATCH_MAX = 1_000;
-/** Fields per question that are decoded: twice what one has today. */
+/** Decoding limit on fields per request in a peer's batch: twice the number a request has today. */
 const QUESTION_FIELDS = 8;
 
 export class LeaseForwarder {
   readonly #lessor: Lessor;
   readonly #host: ForwarderHost;
   readonly #limits: ForwarderLimits;
-  /** All that are not over, in order of deadline. */
+  /** All incomplete requests, in deadline order. */
   readonly #pending = new Set<PendingRequest>();
-  /** Requests for a lease's keys take the second lane: their answers may be large, and must not delay renewals. */
+  /** Requests for a lease's keys use the second lane: their responses may be large, and must not delay renewals. */
   readonly #lanes: readonly [Lane, Lane] = [new Lane(), new Lane()];
   #isStopped = false;
 
@@ -71,20 +71,23 @@ export class LeaseForwarder {
     this.#limits = limits;
   }
 
-  /** Keeps a lease alive: the seconds it was granted for, from a moment after this call on; 0: there is no such lease. */
+  /**
+   * Renews a lease. Resolves with its granted TTL in seconds, which runs from some time after this call, or 0 if it
+   * does not exist.
+   */
   async renew(id: bigint): Promise<number | EtcdError> {
     const answer = await this.#enqueue({ id, renew: true, keys: false });
     if ("code" in answer) return answer;
     return answer.kind === AnswerKind.ALIVE ? answer.grantedTtl : 0;
   }
 
-  /** Null: there is no such lease. */
+  /** Resolves with null if the lease does not exist. */
   async timeLeft(id: bigint, keys: boolean): Promise<TimeLeft | EtcdError | null> {
     const answer = await this.#enqueue({ id, renew: false, keys });
     return "code" in answer || answer.kind === AnswerKind.ALIVE ? answer : null;
   }
 
-  /** A peer's batch: its answers, or null for what is none. */
+  /** Handles a batch forwarded by a peer. Resolves with the encoded responses, or null if the batch is malformed. */
   async handlePeerRequest(request: Uint8Array): Promise<Uint8Array | null> {
     const questions = tryDecode(Questions, request, QUESTION_FIELDS * BATCH_MAX)?.questions ?? null;
     if (questions === null || questions.length > BATCH_MAX) return null;
@@ -92,9 +95,9 @@ export class LeaseForwarder {
   }
 
   tick(nowMs: number): void {
-    for (const ask of this.#pending) {
-      if (ask.deadlineMs > nowMs) break;
-      this.#end(ask, this.#host.leader() === NO_MEMBER ? ETCD_ERRORS.noLeader : ETCD_ERRORS.timeout);
+    for (const pending of this.#pending) {
+      if (pending.deadlineMs > nowMs) break;
+      this.#end(pending, this.#host.leader() === NO_MEMBER ? ETCD_ERRORS.noLeader : ETCD_ERRORS.timeout);
     }
     for (const lane of this.#lanes) this.#retry(lane);
   }
@@ -102,20 +105,20 @@ export class LeaseForwarder {
   #retry(lane: Lane): void {
     const { batch } = lane;
     if (batch !== null && batch.leader !== this.#host.leader()) {
-      // It may never answer; if it does, what it says holds all the same.
+      // The old leader may never respond, so retry with the new one. A late response is still valid.
       lane.batch = null;
       lane.retries.push(...batch.requests);
     }
-    // Whose time was up is asked no more: a renewal that nobody waits for would still keep its lease.
+    // Drop requests that timed out: an abandoned renewal would still keep its lease alive.
     lane.queued = [...lane.retries, ...lane.queued].filter(({ settle }) => settle !== null);
     lane.retries = [];
     this.#startBatch(lane);
   }
 
-  /** Answers all there are and all that come with "server stopped". */
+  /** Fails all pending and future requests with "server stopped". */
   stop(): void {
     this.#isStopped = true;
-    for (const ask of this.#pending) this.#end(ask, ETCD_ERRORS.stopped);
+    for (const pending of this.#pending) this.#end(pending, ETCD_ERRORS.stopped);
     for (const lane of this.#lanes) {
       lane.queued = [];
       lane.retries = [];
@@ -126,10 +129,10 @@ export class LeaseForwarder {
     if (this.#isStopped) return Promise.resolve(ETCD_ERRORS.stopped);
     if (this.#pending.size >= WAITING_MAX) return Promise.resolve(ETCD_ERRORS.tooManyRequests);
     return new Promise((settle) => {
-      const ask: PendingRequest = { question, deadlineMs: this.#host.nowMs() + this.#limits.timeoutMs, settle };
-      this.#pending.add(ask);
+      const pending: PendingRequest = { question, deadlineMs: this.#host.nowMs() + this.#limits.timeoutMs, settle };
+      this.#pending.add(pending);
       const lane = this.#lanes[question.keys ? 1 : 0];
-      lane.queued.push(ask);
+      lane.queued.push(pending);
       this.#startBatch(lane);
     });
   }
@@ -146,10 +149,10 @@ export class LeaseForwarder {
     const answers = await this.#sendTo(batch.leader, questions);
     const isCurrent = lane.batch === batch;
     if (isCurrent) lane.batch = null;
-    for (const [i, ask] of batch.requests.entries()) {
+    for (const [i, pending] of batch.requests.entries()) {
       const answer = answers?.[positions[i] as number];
-      if (answer !== undefined && answer.kind !== AnswerKind.AGAIN) this.#end(ask, answer);
-      else if (isCurrent && ask.settle !== null) lane.retries.push(ask);
+      if (answer !== undefined && answer.kind !== AnswerKind.AGAIN) this.#end(pending, answer);
+      else if (isCurrent && pending.settle !== null) lane.retries.push(pending);
     }
     if (isCurrent) this.#startBatch(lane);
   }
@@ -161,26 +164,26 @@ export class LeaseForwarder {
     return answers?.length === questions.length ? answers : null;
   }
 
-  #end(ask: PendingRequest, answer: Answer | EtcdError): void {
-    if (ask.settle === null) return;
-    const { settle } = ask;
-    ask.settle = null;
-    assert(this.#pending.delete(ask), "a question that is not over is among those that wait");
+  #end(pending: PendingRequest, answer: Answer | EtcdError): void {
+    if (pending.settle === null) return;
+    const { settle } = pending;
+    pending.settle = null;
+    assert(this.#pending.delete(pending), "an incomplete lease request is pending");
     settle(answer);
   }
 }
 
 /**
- * A batch's questions, and for each ask the position of its own. Asks for the keys of one lease share a question, so a
- * batch's answers hold no key twice.
+ * Returns a batch's wire requests, and each pending request's position among them. Requests for the keys of the same
+ * lease are merged, so that the response holds no key twice.
  */
-function questionsOf(asks: readonly PendingRequest[]): {
+function questionsOf(requests: readonly PendingRequest[]): {
   questions: readonly Question[];
   positions: readonly number[];
 } {
   const questions: Question[] = [];
   const listed = new Map<bigint, number>();
-  const positions = asks.map(({ question }) => {
+  const positions = requests.map(({ question }) => {
     if (!question.keys) return questions.push(question) - 1;
     const position = listed.get(question.id) ?? questions.push(question) - 1;
     listed.set(question.id, position);
@@ -189,7 +192,7 @@ function questionsOf(asks: readonly PendingRequest[]): {
   return { questions, positions };
 }
 
-/** Null for bytes that are no such message. */
+/** Returns null if the bytes are malformed. */
 function tryDecode<Message>(codec: MessageCodec<Message>, bytes: Uint8Array, fieldsMax: number): Message | null {
   try {
     return codec.decodeBounded(bytes, fieldsMax);

@@ -1,11 +1,12 @@
-/** Proof that this member leads: those who want it while one quorum round is under way share the next. */
+/** Confirms with a quorum that this member is the leader. Callers that arrive during one round share the next. */
 import type { Term } from "../../base/ids.ts";
 
 export interface LeaderConfirmerOptions {
   readonly nowMs: () => number;
   /**
-   * Comes to the term in which this member led at some moment after the call, as a quorum said, once it has applied everything
-   * committed by then, an entry of that term included; null: it does not lead, or nobody says so. Never rejects.
+   * Runs one quorum round. Resolves with the term in which this member was leader at some time after the call, once it
+   * has applied everything committed by then, including an entry of that term. Resolves with null if it is not the
+   * leader or no quorum responds. Never rejects.
    */
   readonly confirm: () => Promise<Term | null>;
   readonly electionMs: number;
@@ -13,7 +14,7 @@ export interface LeaderConfirmerOptions {
 
 export interface LeadershipProof {
   readonly term: Term;
-  /** The member led after this moment, so nobody else can have led before it in a later term. */
+  /** When the round began. This member was still leader afterwards, so no later term had a leader before this time. */
   readonly sinceMs: number;
 }
 
@@ -32,7 +33,10 @@ export class LeaderConfirmer {
     return this.#isRunning;
   }
 
-  /** Of a round begun after the call, and not older than an election time-out: this process may have stood still meanwhile. */
+  /**
+   * Resolves with proof from a round that began after the call, or null. A round that took an election timeout or
+   * longer is repeated, since this process may have been paused.
+   */
   prove(): Promise<LeadershipProof | null> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);

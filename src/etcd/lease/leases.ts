@@ -1,11 +1,10 @@
 /**
- * Leases as the log made them: which exist, for how long they were granted, and which keys hang on them. State and nothing else:
- * no time passes here (D1), so every member that applied the same entries holds the same leases. The leader's part, which counts
- * time and proposes the end of those whose time is up, is in lessor.ts.
+ * Leases as replicated state: which exist, their TTLs, and their attached keys. No clock is read here (D1), so all
+ * members that applied the same entries hold the same leases. Expiry is the leader's job (lessor.ts).
  *
- *   grant, revoke, checkpoint    written by apply alone; kept in the `lease` bucket under the id, 8 bytes big-endian
- *   attach                       follows every change of a key; kept nowhere, because the keys' versions say it too
- *   load                         at start and after an installed snapshot, before the keys' versions are told to `attach`
+ *   grant, revoke, checkpoint   called only by apply; persisted in the `lease` bucket by id (8 bytes, big-endian)
+ *   attach                      called on every key change; not persisted, since each key's version names its lease
+ *   load                        called at startup and after a snapshot, before the keys are replayed into `attach`
  */
 import { assert } from "../../base/assert.ts";
 import { hex } from "../../base/ids.ts";
@@ -14,41 +13,41 @@ import type { Bucket, BucketReader } from "../backend/backend.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 
 export interface Lease {
-  /** Any 64 bits but 0, which means "no lease"; signed, as the API has it. */
+  /** A signed 64-bit id, as in the API. Never 0, which means "no lease". */
   readonly id: bigint;
-  /** As granted. */
+  /** The TTL that the lease was granted with. */
   readonly ttlSeconds: number;
-  /** What was left of it at the last checkpoint since it was renewed; null: no checkpoint was. */
+  /** The remaining TTL at the last checkpoint, or null if there was none since the last renewal. */
   readonly remainingSeconds: number | null;
 }
 
-/** The lease bucket of the store. */
+/** Access to the store's `lease` bucket. */
 export type LeaseStorage = Pick<BucketReader, "range"> & {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: Bucket, key: Uint8Array): void;
 };
 
-/** Told of every change, in order, while it is applied. */
+/** Notified of every lease change, in order, as it is applied. */
 export interface LeaseWatcher {
   granted(lease: Lease): void;
   checkpointed(lease: Lease): void;
   revoked(id: bigint): void;
 }
 
-/** Reads the state without changing it. */
+/** Read-only view of the leases. */
 export interface LeasesView {
   readonly size: number;
   get(id: bigint): Lease | null;
   list(): Iterable<Lease>;
-  /** The names (`keyName`) of the keys attached, in order of bytes. */
+  /** The keys attached to a lease (as `keyName` strings), in byte order. */
   keysOf(id: bigint): readonly string[];
 }
 
 export const NO_LEASE = 0n;
-/** etcd's: 285 years. */
+/** etcd's maximum TTL, about 285 years. */
 export const TTL_MAX_SECONDS = 9_000_000_000;
 const BUCKET: Bucket = "lease";
-/** Read at a time while loading. */
+/** Number of leases to load before yielding to the event loop. */
 const LOAD_BATCH = 1_000;
 
 interface LeaseRecord {
@@ -59,11 +58,11 @@ interface LeaseRecord {
 export class Leases implements LeasesView {
   #storage: LeaseStorage | null;
   readonly #records = new Map<bigint, LeaseRecord>();
-  /** Which lease each attached key hangs on. */
+  /** Maps each attached key to its lease. */
   readonly #leaseOf = new Map<string, bigint>();
   #watcher: LeaseWatcher | null = null;
 
-  /** Null: kept nowhere, whoever owns it applies the whole log again after a restart. */
+  /** With a null `storage` nothing is persisted, and the owner must replay the whole log after a restart. */
   constructor(storage: LeaseStorage | null) {
     this.#storage = storage;
   }
@@ -73,7 +72,7 @@ export class Leases implements LeasesView {
     this.#watcher = watcher;
   }
 
-  /** Forgets everything and takes what `storage` holds, without the attachments. */
+  /** Replaces the in-memory leases with those in `storage`. Keys must be attached again afterwards. */
   async load(storage: LeaseStorage, pause: () => Promise<void>): Promise<void> {
     this.#storage = storage;
     this.#records.clear();
@@ -111,7 +110,10 @@ export class Leases implements LeasesView {
     return [...(this.#records.get(id)?.keys ?? [])].sort();
   }
 
-  /** Null when it was granted. Whoever proposes has chosen the id and raised the time to the minimum: no flag of this member counts. */
+  /**
+   * Creates a lease; returns null on success. The proposer chose the id and enforced the minimum TTL, so local flags
+   * play no part.
+   */
   grant(id: bigint, ttlSeconds: number): EtcdError | null {
     if (id === NO_LEASE) return ETCD_ERRORS.leaseNotFound;
     if (ttlSeconds > TTL_MAX_SECONDS) return ETCD_ERRORS.leaseTtlTooLarge;
@@ -123,7 +125,7 @@ export class Leases implements LeasesView {
     return null;
   }
 
-  /** Ends a lease; its keys are the caller's to delete, in the same revision. */
+  /** Deletes a lease. The caller must delete its keys, all in one revision. */
   revoke(id: bigint): void {
     const record = this.#records.get(id);
     assert(record !== undefined, "a lease that is revoked exists", { id: hex(id) });
@@ -133,7 +135,10 @@ export class Leases implements LeasesView {
     this.#watcher?.revoked(id);
   }
 
-  /** What is left of a lease, for the next leader; 0: all of it again. A lease that is gone is none of its business. */
+  /**
+   * Persists a lease's remaining TTL for the next leader; 0 restores the full TTL. Ignores a lease that no longer
+   * exists.
+   */
   checkpoint(id: bigint, remainingSeconds: number): void {
     const record = this.#records.get(id);
     if (record === undefined) return;
@@ -142,7 +147,10 @@ export class Leases implements LeasesView {
     this.#watcher?.checkpointed(record.lease);
   }
 
-  /** A key's newest version hangs on this lease, or on none: 0, also for a deletion. Versions of the past may name leases that ended. */
+  /**
+   * Attaches a key to a lease, or detaches it if `id` is 0 (as on a delete). Old versions may name revoked leases,
+   * which are ignored.
+   */
   attach(key: string, id: bigint): void {
     const before = this.#leaseOf.get(key);
     if (before === id || (before === undefined && id === NO_LEASE)) return;
@@ -168,7 +176,7 @@ function bucketKey(id: bigint): Uint8Array {
   return key;
 }
 
-/** The first key that can follow. */
+/** The smallest key greater than `key`. */
 function successorKey(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);

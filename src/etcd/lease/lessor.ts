@@ -1,17 +1,19 @@
 /**
- * The leader's part of leases: it counts their time, answers for them, and proposes the end of those whose time is up.
+ * The lessor: on the leader it tracks lease deadlines, serves keep-alive and time-to-live requests, and proposes the
+ * revocation of expired leases.
  *
- * A leader that stood still may have been replaced and not know it (etcd issues 12528 and 15247), so nothing is said or done on its
- * clock alone. Let s be the moment a quorum round began, and P the moment a later leader gave every lease its time anew:
+ * A paused leader may have been replaced without knowing it (etcd issues 12528 and 15247), so the lessor never acts on
+ * its own clock alone: it first confirms leadership with a quorum. Let s be the time at which that round began, and P
+ * the time at which a later leader reset all deadlines.
  *
- *   a renewal is acknowledged at A < s + election time-out. If there is a later leader, s < P, and it keeps the lease until
- *   P + time to live + election time-out, which is after A + time to live: the promise holds, whoever leads, and whatever was
- *   renewed there meanwhile.
- *   a revocation is proposed only if the lease had run out before s. Until then nobody else had led, so nobody else renewed it. The
- *   proposal goes into this leader's own log in this term, or nowhere: if it is committed at all, then before the later leader's
- *   first entry, and that leader renews nothing before it has applied its own.
+ * - A renewal is acknowledged at A < s + election timeout. If there is a later leader, then s < P, and it keeps the
+ *   lease until P + TTL + election timeout, which is after A + TTL. So the TTL guarantee holds under any leader,
+ *   whatever that leader renewed in the meantime.
+ * - A revocation is proposed only if the lease expired before s. No later leader existed by then, so none renewed it.
+ *   The proposal is appended to this leader's own log in this term, or dropped. If it commits, it precedes the later
+ *   leader's first entry, and that leader renews nothing until it has applied that entry.
  *
- * The member tells `leaderSince` and `follower` when they begin, and `due` often. Nothing here sets a timer.
+ * The member calls `promote` and `demote` on role changes, and `tick` regularly. The lessor sets no timers.
  */
 import type { Term } from "../../base/ids.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
@@ -22,27 +24,29 @@ import type { Leases } from "./leases.ts";
 
 export type LeaseCommand = Partial<Pick<InternalRaftRequest, "leaseRevoke" | "leaseCheckpoint">>;
 
-/** Since this process began. */
+/** Lease counters since this process started. */
 export interface LeaseCounts {
-  /** As applied here. */
+  /** Grants applied on this member. */
   readonly granted: number;
   readonly revoked: number;
-  /** As acknowledged here, as leader. */
+  /** Renewals that this member acknowledged as leader. */
   readonly renewed: number;
-  /** Revoked because their time was up, as proposed here. */
+  /** Expired leases that this member revoked as leader. */
   readonly expired: number;
 }
 
-/** What the leader's part needs of the member. Neither promise rejects. */
+/** What the lessor needs from the member. Neither method rejects. */
 export interface LessorHost {
   nowMs(): number;
-  /** As `RoundsOptions.confirm`. */
+  /** See `LeaderConfirmerOptions.confirm`. */
   confirmLeadership(): Promise<Term | null>;
-  /** Appends to this member's own log, as leader of this very term, or to none. True when it was applied here. */
+  /**
+   * Appends to the local log if this member is the leader of `term`; never forwards. Resolves with true once applied.
+   */
   proposeAsLeader(command: LeaseCommand, term: Term): Promise<boolean>;
 }
 
-/** etcd's rhythm: 1,000 revocations a second. */
+/** Interval between expiry scans. With `EXPIRED_MAX` this gives etcd's rate of 1,000 revocations per second. */
 const SCAN_MS = 500;
 const EXPIRED_MAX = 500;
 const REVOKING_MAX = 1_000;
@@ -56,12 +60,12 @@ export class Lessor {
   readonly #electionMs: number;
   readonly #checkpointSeconds: number;
   readonly #confirmer: LeaderConfirmer;
-  /** Null while another member leads, or none. */
+  /** The deadlines of the current term. Null unless this member is the leader. */
   #expiry: LeaseExpiry | null = null;
   #nextScanMs = Number.NEGATIVE_INFINITY;
   readonly #counts = { granted: 0, revoked: 0, renewed: 0, expired: 0 };
 
-  /** `checkpointSeconds`: how often what is left of long leases is recorded. */
+  /** `checkpointSeconds` is the interval at which the remaining TTL of long leases is persisted. */
   constructor(leases: Leases, host: LessorHost, electionMs: number, checkpointSeconds: number = CHECKPOINT_SECONDS) {
     this.#leases = leases;
     this.#host = host;
@@ -89,14 +93,17 @@ export class Lessor {
     return this.#counts;
   }
 
-  /** This member leads. Time counts from the first proof of it, which comes after all entries of earlier terms were applied. */
+  /**
+   * Called on becoming leader. Deadlines start at the first leadership confirmation, when all earlier terms are
+   * applied.
+   */
   promote(term: Term): void {
     if (this.#expiry?.term === term) return;
     this.#expiry = new LeaseExpiry(term, this.#leases, this.#electionMs, this.#checkpointSeconds);
     void this.#prove(this.#expiry);
   }
 
-  /** This member does not lead any more. */
+  /** Called when this member stops being the leader. */
   demote(): void {
     this.#expiry = null;
   }
@@ -119,13 +126,15 @@ export class Lessor {
     if (checkpoints.length > 0) void this.#host.proposeAsLeader({ leaseCheckpoint: { checkpoints } }, expiry.term);
   }
 
-  /** Ids of all leases: the next to run out first where this member counts their time. */
+  /** Ids of all leases. On the leader they are sorted by deadline. */
   list(): readonly bigint[] {
     if (this.#expiry?.hasBegun) return this.#expiry.byDeadline();
     return [...this.#leases.list()].map(({ id }) => id);
   }
 
-  /** One answer for each question, in order; `AGAIN` for all while this member cannot prove that it leads. */
+  /**
+   * Returns one response per request, in order. All are `AGAIN` (retry) if this member cannot confirm its leadership.
+   */
   async handle(questions: readonly Question[]): Promise<readonly Answer[]> {
     const receivedMs = this.#host.nowMs();
     const expiry = this.#expiry;
@@ -137,7 +146,8 @@ export class Lessor {
       const lease = this.#leases.get(question.id);
       if (lease === null) return UNKNOWN;
       if (!question.renew) return this.#timeToLive(expiry, question, nowMs);
-      // Only when the revocation is applied is it certain that the lease is gone. One asked for in time is saved until it is proposed.
+      // An expired lease is only certain to be gone once its revocation is applied, so have the caller retry. A renewal
+      // that arrived in time succeeds unless the revocation has already been proposed.
       if (expiry.revoking.has(lease.id) || expiry.isExpired(lease.id, receivedMs)) return AGAIN;
       expiry.renew(lease, nowMs);
       this.#counts.renewed++;
@@ -151,14 +161,17 @@ export class Lessor {
   #timeToLive(expiry: LeaseExpiry, { id, keys }: Question, nowMs: number): Answer {
     return {
       kind: AnswerKind.ALIVE,
-      // Towards zero, as etcd; adding makes -0 plain.
+      // Round towards zero, as etcd does. Adding 0 turns -0 into 0.
       ttl: Math.trunc(expiry.remainingMs(id, nowMs) / 1000) + 0,
       grantedTtl: this.#leases.get(id)?.ttlSeconds ?? 0,
       keys: keys ? this.#leases.keysOf(id).map((key) => Buffer.from(key, "latin1")) : [],
     };
   }
 
-  /** The next leader must not know of a checkpoint from before a renewal that was acknowledged. False: it may, and now it is too late. */
+  /**
+   * Clears checkpoints before a renewal is acknowledged, so that the next leader grants the full TTL. Returns false if
+   * that failed or the proof of leadership has expired meanwhile.
+   */
   async #clearCheckpoints(expiry: LeaseExpiry, ids: ReadonlySet<bigint>, proof: LeadershipProof): Promise<boolean> {
     const { checkpointsProposed } = expiry;
     const checkpoints = [...ids].map((id) => ({ id, remainingTtl: 0 }));
@@ -180,7 +193,7 @@ export class Lessor {
     }
   }
 
-  /** Null: this member cannot prove that it leads in this term, or does so no more. */
+  /** Confirms leadership in `expiry`'s term. Returns null if that fails or this member has been demoted meanwhile. */
   async #prove(expiry: LeaseExpiry): Promise<LeadershipProof | null> {
     const proof = await this.#confirmer.prove();
     if (proof?.term !== expiry.term || this.#expiry !== expiry) return null;

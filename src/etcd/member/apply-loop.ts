@@ -1,10 +1,10 @@
 /**
- * Committed entries on their way into the state: one at a time, in order, each once. The state is the store, the leases and the
- * cluster's members, behind one write buffer (D5); while that is full applying waits, and entries queue up.
+ * Applies committed entries to the state machine: in order, each exactly once. The state (store, leases, members,
+ * alarms, users) sits behind one write buffer (D5). While that buffer is full, entries queue up.
  *
- *   load       at the start: the state is what the buffer holds; entries behind it are applied again
- *   hold       a snapshot is to take the place of the state: nothing is applied until it has
- *   install    it does; then what came meanwhile is applied
+ *   load       at startup: reads the state from the buffer; later entries are replayed
+ *   hold       a snapshot is about to replace the state: applying is suspended
+ *   install    replaces the state with the snapshot, then applies the entries that queued up
  */
 import { assert } from "../../base/assert.ts";
 import { CodecError } from "../../base/codec.ts";
@@ -39,36 +39,39 @@ export interface ApplyLoopOptions {
   readonly readMaxBytes?: number;
 }
 
-/** Told as it happens. */
+/** Receives the apply loop's events, synchronously. */
 export interface ApplyListener {
-  /** One new revision of the store. */
+  /** Called with the events of each new store revision. */
   published(events: readonly StoreEvent[]): void;
-  /** For now nothing more is published: before anything else is done. */
+  /** Called after each run of applied entries, before yielding, so that published events can be flushed. */
   paused(): void;
   /** Whether a client of this member waits for this entry's outcome. */
   isAwaited(requestId: bigint, data: Uint8Array): boolean;
-  /** What a command came to; `data` is its entry's. */
+  /** Called with the outcome of a command. `data` is the entry's payload. */
   outcome(requestId: bigint, data: Uint8Array, outcome: Outcome): void;
-  /** The membership is another, or there is news of a member. */
+  /** Called when a member was added, removed, promoted or updated. */
   changed(change: Change, context: Uint8Array): void;
-  /** The last entry that was applied is another, apart from `take`. */
+  /** Called when the applied index has advanced asynchronously, that is, outside `enqueue`. */
   progressed(): void;
 }
 
 const EMPTY_CONFIGURATION: Configuration = { voters: [], learners: [] };
 const NOTHING_APPLIED = 0 as LogIndex;
-/** So that requests go on while many entries are applied; their bytes, and those read for responses, tell large transactions. */
+/**
+ * Maximum entries applied before yielding to requests. `SLICE_BYTES` also caps entry and response bytes, for large
+ * transactions.
+ */
 const SLICE_ENTRIES = 1000;
 const SLICE_BYTES = 128 * 1024;
 
 export class ApplyLoop {
-  /** Nobody but apply writes it: reads that may see a revision being written have no other. */
+  /** The MVCC store. Only apply writes to it. */
   readonly store: MvccStore;
   readonly members: ClusterMembers;
   readonly leases: Leases;
   readonly alarms: Alarms;
   readonly users: Users;
-  /** The last entry that counts as applied at the start. */
+  /** The applied index at startup. Replay begins with the next entry. */
   readonly resumesAt: LogIndex;
   readonly #options: ApplyLoopOptions;
   readonly #applier: Applier;
@@ -76,7 +79,7 @@ export class ApplyLoop {
   #applied: LogIndex = NOTHING_APPLIED;
   #configuration: Configuration = EMPTY_CONFIGURATION;
   #queue: Entry[] = [];
-  /** The state is not there, or about to be replaced. */
+  /** True while the state is not loaded yet or is being replaced by a snapshot. */
   #isHeld = true;
   #isRunning = false;
   #isCompacting = false;
@@ -97,23 +100,25 @@ export class ApplyLoop {
     this.resumesAt = mutationPoints.resumeAt(storage.buffer.appliedIndex);
   }
 
-  /** The last entry whose effects can be read; 0 until the state is loaded. */
+  /** The applied index: the last entry whose effects are visible to reads. 0 until the state is loaded. */
   get applied(): LogIndex {
     return this.#applied;
   }
 
-  /** False: nothing may be read. */
+  /** True while the state is not loaded yet or is being replaced. It must not be read then. */
   get isHeld(): boolean {
     return this.#isHeld;
   }
 
-  /** Once, before anything is read. */
+  /** Loads the state from storage. Call once, before any read. */
   async load(): Promise<void> {
     await this.#loadState();
     this.#release(this.resumesAt, () => {});
   }
 
-  /** Lets what has arrived meanwhile go first: for work in slices. Never resolves once this has stopped: the storage may be closed. */
+  /**
+   * Yields to the event loop between slices of long work. Never resolves after `stop`, since the storage may be closed.
+   */
   pause(): Promise<void> {
     return new Promise((resolve) =>
       this.#options.soon(() => {
@@ -122,7 +127,7 @@ export class ApplyLoop {
     );
   }
 
-  /** etcd's Hash, of all that is stored. What is applied meanwhile may be in it. */
+  /** etcd's Hash of the whole backend. Entries applied during hashing may be included. */
   async hash(): Promise<number> {
     const { storage } = this.#options;
     for (;;) {
@@ -137,7 +142,7 @@ export class ApplyLoop {
     }
   }
 
-  /** Nothing more is applied, and nothing is read in slices. Resolves when nobody is busy with the storage. */
+  /** Stops applying and all sliced reads. Resolves once the storage is no longer in use. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#replacing.catch(() => {});
@@ -149,7 +154,10 @@ export class ApplyLoop {
     this.#queue = [];
   }
 
-  /** The log has the snapshot's record, synced. `restored` is called when its state can be read, before anything more is applied. */
+  /**
+   * Installs a snapshot whose WAL record is synced. Calls `restored` once its state is readable, before applying
+   * further entries.
+   */
   async install(record: SnapshotRecord, restored: () => void): Promise<void> {
     const { storage } = this.#options;
     this.store.detach();
@@ -157,7 +165,7 @@ export class ApplyLoop {
     await this.#replacing;
     if (this.#isStopped) return;
     await this.#loadState();
-    assert(storage.buffer.appliedIndex === record.base.index, "a snapshot holds what its record says");
+    assert(storage.buffer.appliedIndex === record.base.index, "an installed snapshot has the index in its WAL record");
     this.#release(record.base.index, restored);
   }
 
@@ -180,7 +188,10 @@ export class ApplyLoop {
     this.#options.listener.progressed();
   }
 
-  /** Entries that are committed and synced here: applied at once, unless some wait already or must. */
+  /**
+   * Takes committed, locally synced entries. Applies them synchronously unless there is a backlog or applying is
+   * suspended.
+   */
   enqueue(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     for (const entry of entries) this.#queue.push(entry);
@@ -209,7 +220,7 @@ export class ApplyLoop {
     else soon(resume);
   }
 
-  /** Returns the bytes that were read for its response. */
+  /** Applies one entry. Returns the number of bytes read for its response. */
   #apply(entry: Entry): number {
     const { index, term, data } = entry;
     assert(index === this.#applied + 1, "entries are applied in order, each once", { index, applied: this.#applied });
@@ -242,7 +253,9 @@ export class ApplyLoop {
     return reads.spentBytes;
   }
 
-  /** A response is read only where its client waits: not on the other members, and not on replay. */
+  /**
+   * Reads for a response are done only on the member whose client is waiting: not on other members, and not on replay.
+   */
   #budgetFor({ header, txn, deleteRange }: InternalRaftRequest, data: Uint8Array): ReadBudget {
     const { listener, readMaxBytes = READ_MAX_BYTES } = this.#options;
     const isWanted = (txn ?? deleteRange) !== null && header !== null && listener.isAwaited(header.id, data);
@@ -250,8 +263,9 @@ export class ApplyLoop {
   }
 
   /**
-   * Null for bytes that are no command. That depends on the bytes alone, so every member skips the same entry, and its
-   * request times out. Nothing else in apply may be caught: a storage error strikes one member only, and has to stop it.
+   * Returns null if the bytes are not a command. That depends on the bytes alone, so every member skips the same entry,
+   * and its request times out. No other error in apply may be caught: a storage error hits one member only, and must
+   * stop it.
    */
   #decode(data: Uint8Array): InternalRaftRequest | null {
     try {
@@ -266,7 +280,7 @@ export class ApplyLoop {
     }
   }
 
-  /** A slice at a time: requests go on in between, and no more is removed than the disk takes. */
+  /** Removes compacted revisions in slices, yielding to requests and waiting whenever the write buffer is full. */
   #removeCompacted(): void {
     if (this.#isCompacting) return;
     this.#isCompacting = true;

@@ -1,7 +1,8 @@
 /**
- * What a leader has to tell a peer that brings no entries: how far the log is committed. Under load the next append says so a moment
- * later, and the peer applies while it syncs that, not while this member answers its clients: so such a notice waits a little, and
- * goes by itself only if no append has taken its place. A peer that has forwarded something is told at once: its clients wait.
+ * Briefly delays a leader's empty appends, which only carry a new commit index. Under load the next real append carries
+ * it a moment later, and the follower then applies while it syncs that append rather than while the leader responds to
+ * its clients. A delayed message is sent only if no append has superseded it. A follower that forwarded a proposal gets
+ * the commit index at once, because its clients are waiting.
  */
 import type { MemberId } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
@@ -12,23 +13,26 @@ const WAIT_MS = 1;
 export class CommitCoalescer {
   readonly #clock: Clock;
   readonly #send: (messages: readonly ImmediateMessage[]) => void;
-  /** The last one for each peer: it says all that those before it said. */
+  /** The latest delayed message for each peer, which supersedes earlier ones. */
   readonly #waiting = new Map<MemberId, ImmediateMessage>();
   readonly #urgent = new Set<MemberId>();
   #timer: Timer | null = null;
 
-  /** `send` gets what has waited long enough. */
+  /** `send` receives the messages whose delay has elapsed. */
   constructor(clock: Clock, send: (messages: readonly ImmediateMessage[]) => void) {
     this.#clock = clock;
     this.#send = send;
   }
 
-  /** This peer's clients wait for what is committed next. */
+  /** Notes that `peer` forwarded a proposal, so that its next commit update is not delayed. */
   forwarded(peer: MemberId): void {
     this.#urgent.add(peer);
   }
 
-  /** Of a turn's messages those that go now, in their order. Who is a member no more may not be reached any longer a moment later. */
+  /**
+   * Returns the messages to send now, in order. Messages to removed members are never delayed: their connection is
+   * about to close.
+   */
   hold(messages: readonly ImmediateMessage[], { voters, learners }: Configuration): readonly ImmediateMessage[] {
     return messages.filter((message) => {
       if (message.kind !== "append") return true;

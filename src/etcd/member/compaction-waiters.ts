@@ -1,4 +1,6 @@
-/** Physical compactions that wait until what they remove is gone from the store's file, too. */
+/**
+ * Tracks physical compaction requests, which wait until the compacted revisions are also gone from the store's file.
+ */
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { MvccStore } from "../mvcc/store.ts";
@@ -6,7 +8,7 @@ import type { MvccStore } from "../mvcc/store.ts";
 export class CompactionWaiters {
   readonly #waiting = new Set<(error: EtcdError | null) => void>();
 
-  /** The compaction at `revision` is applied. Comes to null when a crash would not bring back what it removes. */
+  /** Call after the compaction at `revision` is applied. Resolves with null once the removal is durable. */
   wait(store: MvccStore, buffer: () => WriteBuffer, revision: number): Promise<EtcdError | null> {
     return new Promise((resolve) => {
       const end = (error: EtcdError | null): void => {
@@ -21,7 +23,7 @@ export class CompactionWaiters {
     });
   }
 
-  /** They are answered; the removal goes on after the next start. */
+  /** Fails all waiters with "server stopped". The removal resumes at the next start. */
   stop(): void {
     for (const end of this.#waiting) end(ETCD_ERRORS.stopped);
   }

@@ -1,4 +1,7 @@
-/** Requests to change the membership: each is answered once, when its entry is applied here, when it is refused, or too late. */
+/**
+ * Tracks pending membership changes. Each completes exactly once: when it is applied locally, is rejected, or times
+ * out.
+ */
 import { equalBytes } from "../../base/bytes.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { Change, ChangeRefusal } from "../model.ts";
@@ -6,20 +9,20 @@ import type { Change, ChangeRefusal } from "../model.ts";
 export interface ChangeProposal {
   readonly id: number;
   readonly change: Change;
-  /** Of the entry: the encoded member for those that add or update one. */
+  /** The config entry's context: the encoded member for an add or update, otherwise empty. */
   readonly context: Uint8Array;
 }
 
 interface Waiting extends ChangeProposal {
   readonly deadlineMs: number;
   readonly resolve: (error: EtcdError | null) => void;
-  /** False while nobody takes it: it is asked for again. */
+  /** False until the change is handed to the Raft core, and again after a transient rejection. */
   isProposed: boolean;
 }
 
 const WAITING_MAX = 64;
 
-/** What etcd says; null: it passes, ask again. */
+/** etcd's error for each reason to reject a change. Null marks a transient reason: the change is retried. */
 const ERROR_OF_REFUSAL: Readonly<Record<ChangeRefusal, EtcdError | null>> = {
   "member-exists": ETCD_ERRORS.memberExists,
   "member-unknown": ETCD_ERRORS.memberNotFound,
@@ -34,11 +37,11 @@ const ERROR_OF_REFUSAL: Readonly<Record<ChangeRefusal, EtcdError | null>> = {
 };
 
 export class ConfigChanges {
-  /** In order of deadline. */
+  /** Pending changes by id, in deadline order. */
   readonly #waiting = new Map<number, Waiting>();
   #lastId = 0;
 
-  /** Comes to null once it is applied. */
+  /** Registers a change. Resolves with null once it is applied, or with an error. */
   add(change: Change, context: Uint8Array, deadlineMs: number): Promise<EtcdError | null> {
     if (this.#waiting.size >= WAITING_MAX) return Promise.resolve(ETCD_ERRORS.tooManyRequests);
     const id = ++this.#lastId;
@@ -47,14 +50,14 @@ export class ConfigChanges {
     });
   }
 
-  /** What goes to the core, for the first time or again. */
+  /** Returns the changes to propose to the Raft core, for the first time or as a retry. */
   takeWaiting(): readonly ChangeProposal[] {
     const waiting = [...this.#waiting.values()].filter(({ isProposed }) => !isProposed);
     for (const each of waiting) each.isProposed = true;
     return waiting;
   }
 
-  /** Nobody appended it, and nobody will. */
+  /** Handles a change that was definitely not appended: fails it, or marks it for retry. */
   refused(id: number, reason: ChangeRefusal): void {
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) return;
@@ -63,7 +66,7 @@ export class ConfigChanges {
     else this.#end(waiting, error);
   }
 
-  /** An entry was applied. Whoever wanted the same has it, whosever entry it was. */
+  /** Completes every pending request for this change, whichever member proposed the applied entry. */
   applied({ kind, member }: Change, context: Uint8Array): void {
     for (const waiting of this.#waiting.values()) {
       const { change } = waiting;
@@ -72,7 +75,10 @@ export class ConfigChanges {
     }
   }
 
-  /** A change that somebody took may still come about: the text does not say no. */
+  /**
+   * Fails changes past their deadline. One that was proposed may still be applied, so it gets the indefinite timeout
+   * error.
+   */
   expire(nowMs: number): void {
     for (const waiting of this.#waiting.values()) {
       if (waiting.deadlineMs > nowMs) return;

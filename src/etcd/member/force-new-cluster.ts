@@ -1,3 +1,4 @@
+/** etcd's --force-new-cluster: turns one member's data into a single-member cluster. */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { Change, Entry } from "../model.ts";
@@ -14,9 +15,9 @@ import type { MemberStorage } from "./storage.ts";
 const NO_CONTEXT = new Uint8Array(0);
 
 /**
- * etcd's --force-new-cluster: adds to the log, as committed, that every other member was removed, so that this one decides alone when it
- * runs on it. Everything in the log counts, because it may have been acknowledged. Resolves with those who were removed once that is
- * durable; the storage is to be opened again then. Null, and no change: this member does not belong to the cluster.
+ * Appends committed config entries that remove every other member. The whole existing log is committed too, because any
+ * entry may have been acknowledged. Resolves with the removed members once that is durable; the storage must then be
+ * reopened. Resolves with null, changing nothing, if `own` is not a member.
  */
 export async function forceNewCluster(storage: MemberStorage, own: MemberId): Promise<readonly MemberId[] | null> {
   const { entries, base, hardState } = storage;
@@ -32,7 +33,7 @@ export async function forceNewCluster(storage: MemberStorage, own: MemberId): Pr
   const last = entries.at(-1)?.index ?? base?.index ?? 0;
   const added = changes.map((change, i): Entry => {
     const next = applyChange(configuration, change);
-    assert(typeof next !== "string", "a member that belongs to the cluster can be left alone in it", { change });
+    assert(typeof next !== "string", "every change towards a single-member cluster is valid", { change });
     configuration = next;
     return { index: (last + i + 1) as LogIndex, term, kind: "config", data: encodeConfigData(next, NO_CONTEXT) };
   });

@@ -1,18 +1,18 @@
-/** What a member does beside leading as long as it leads, and what its peers may ask of it: both belong to whoever was assigned them. */
+/** Connects a leader-only component (the lessor) to the member: it receives role changes, ticks and peers' requests. */
 import type { MemberId, Term } from "../../base/ids.ts";
 import type { Leadership } from "../model.ts";
 
-/** Told when this member's office begins and ends. */
+/** Notified when this member gains or loses leadership. */
 export interface LeaderListener {
   promote(term: Term, nowMs: number): void;
   demote(): void;
-  /** Once a tick, whoever leads. */
+  /** Called on every tick, whatever this member's role. */
   tick(nowMs: number): void;
-  /** This member has ended. */
+  /** Called when the member stops. */
   stop(): void;
 }
 
-/** Answers a peer's question; null: no answer. */
+/** Handles a peer's request. Resolves with the response, or null if there is none. */
 export type PeerRequestHandler = (from: MemberId, request: Uint8Array) => Promise<Uint8Array | null>;
 
 export class LeaderHooks {

@@ -1,4 +1,4 @@
-/** Requests to hand leadership over that wait for their end: the target leads, or the time is up. */
+/** Tracks pending leadership transfers until the target becomes leader or the request times out. */
 import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { Clock } from "../../env/clock.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
@@ -7,7 +7,10 @@ import type { Loop } from "./loop.ts";
 interface Waiting {
   readonly target: MemberId;
   readonly deadlineMs: number;
-  /** Any other leader is as good, and the target is given up as soon as it cannot be reached. */
+  /**
+   * True for a transfer before shutdown: any new leader completes it, and it fails as soon as the target is
+   * unreachable.
+   */
   readonly isShutdown: boolean;
   readonly end: (error: EtcdError | null) => void;
 }
@@ -24,7 +27,7 @@ export class LeaderTransfers {
     this.#clock = clock;
   }
 
-  /** Comes to null when `target` leads. */
+  /** Starts a transfer. Resolves with null once `target` is the leader, or with an error. */
   begin(target: MemberId, timeoutMs: number, isShutdown: boolean): Promise<EtcdError | null> {
     this.#loop.step({ kind: "transfer", target });
     const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
@@ -32,7 +35,9 @@ export class LeaderTransfers {
     return new Promise((end) => this.#waiting.push({ target, deadlineMs, isShutdown, end }));
   }
 
-  /** A leader leaves to the voter that is furthest; nothing on any other member. */
+  /**
+   * Transfers leadership to the live voter with the most complete log. Does nothing unless this member is the leader.
+   */
   async beforeShutdown(timeoutMs: number): Promise<void> {
     const { role, peers, configuration } = this.#loop.status;
     if (role !== "leader") return;
@@ -42,7 +47,7 @@ export class LeaderTransfers {
     if (target !== undefined) await this.begin(target.id, timeoutMs, true);
   }
 
-  /** Another member leads, or for the moment none that is known (0). */
+  /** Completes the transfers that this leader change satisfies. `leader` is 0 while no leader is known. */
   leaderChanged(leader: MemberId): void {
     this.#end(({ target, isShutdown }) => target === leader || (isShutdown && leader !== NO_MEMBER), null);
   }

@@ -1,13 +1,13 @@
 /**
- * Linearizable reads (D4): those of one turn share a ReadIndex round, and do not wait for the rounds before it. A read runs when this
- * member has applied up to its round's index; a round that could not be confirmed is asked for again, for a read does no harm twice.
+ * Linearizable reads (D4). Reads that arrive in one turn share a ReadIndex round, and rounds overlap. A read runs once
+ * this member has applied its round's index. A round that could not be confirmed is retried, which is safe for reads.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { MemberMutationPoints } from "./mutation-points.ts";
 
-/** Null: read now. */
+/** Called with null when the read may run, or with the error that failed it. */
 export type ReadCallback = (error: EtcdError | null) => void;
 
 interface Waiting {
@@ -26,20 +26,20 @@ interface Confirmed {
 }
 
 const WAITING_MAX = 50_000;
-/** Rounds under way. When there are as many, reads gather until one is over. */
+/** Maximum number of ReadIndex rounds in flight. Further reads queue until a round completes. */
 const ROUNDS_MAX = 16;
 
 export class LinearizableReads {
   readonly #timeoutMs: number;
   readonly #mutationPoints: MemberMutationPoints;
-  /** In order of deadline, as everywhere here. */
+  /** Reads waiting for the next round. Like all read lists here, in deadline order. */
   #queued: Waiting[] = [];
-  /** Ascending. */
+  /** Rounds in flight, by ascending id. */
   #rounds: Round[] = [];
   #newestRound = 0;
   #confirmed: Confirmed[] = [];
   #size = 0;
-  /** A round was dropped: the next begins with the next tick, not in a circle. */
+  /** Set when a round was dropped: the retry waits for the next tick, to avoid a busy loop. */
   #isBackingOff = false;
 
   constructor(timeoutMs: number, mutationPoints: MemberMutationPoints) {
@@ -60,7 +60,9 @@ export class LinearizableReads {
     this.#queued.push({ callback, deadlineMs: nowMs + this.#timeoutMs });
   }
 
-  /** The id of a round to ask the core for; null when none is due. Only while there is a leader to ask. */
+  /**
+   * Starts a round for the queued reads and returns its id, or null if none is due. Call only while a leader is known.
+   */
   begin(): number | null {
     if (this.#rounds.length >= ROUNDS_MAX || this.#queued.length === 0 || this.#isBackingOff) return null;
     this.#newestRound++;
@@ -75,7 +77,7 @@ export class LinearizableReads {
   }
 
   dropped(id: number): void {
-    // Rounds are dropped together, the oldest first.
+    // Several rounds can be dropped at once, oldest first, so restore the deadline order.
     this.#queued = [...this.#takeRound(id), ...this.#queued].sort((a, b) => a.deadlineMs - b.deadlineMs);
     this.#isBackingOff = true;
   }
@@ -86,7 +88,7 @@ export class LinearizableReads {
       this.#complete((this.#confirmed.shift() as Confirmed).reads, null);
   }
 
-  /** Once a tick, and when a leader was found: what was dropped may be asked for again. */
+  /** Lets dropped reads start a new round. Called on every tick and when a leader is elected. */
   retry(): void {
     this.#isBackingOff = false;
   }
@@ -115,7 +117,7 @@ export class LinearizableReads {
 
   #takeRound(id: number): readonly Waiting[] {
     const round = this.#rounds.find((one) => one.id === id);
-    assert(round !== undefined, "the core answers rounds that are under way", { id });
+    assert(round !== undefined, "the core only completes rounds that are in flight", { id });
     this.#rounds = this.#rounds.filter((one) => one !== round);
     return round.reads;
   }

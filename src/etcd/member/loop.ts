@@ -1,11 +1,11 @@
 /**
- * The one loop around the raft core (D2, D3):
+ * The event loop that drives the Raft core (D2, D3):
  *
- *   inputs   ticks, peers' messages, proposals, reads, returned syncs: gathered, and taken as one batch a turn
- *   turn     step the core with all of them -> one Ready -> send, hand to the log without waiting, apply
+ *   inputs   ticks, peer messages, proposals, reads and completed syncs are queued, and taken as one batch per turn
+ *   turn     step the core with the batch -> one Ready -> send, append to the WAL without waiting, apply
  *
- * What a snapshot from the leader brings is recorded in the log first; when that is synced it takes the place of the state, and
- * nothing is read or applied meanwhile. What waits for an answer hears of everything through `LoopListener`.
+ * A snapshot from the leader is recorded in the WAL first. Once that is synced it replaces the state; nothing is read
+ * or applied meanwhile. Pending requests learn of all progress through `LoopListener`.
  */
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { MakeHeader } from "../apply/header.ts";
@@ -25,18 +25,23 @@ import { Snapshots } from "./snapshots.ts";
 import { WalSync } from "./wal-sync.ts";
 
 export interface LoopListener extends ApplyListener {
-  /** The core has taken in what came: a read's round to be asked for in the same turn, null when there is none. */
+  /**
+   * Called after the turn's inputs were stepped. Returns the id of a ReadIndex round to start in this turn, or null.
+   */
   readRound(): number | null;
-  /** Leadership is another, known before anything more is applied. */
+  /** Called when the role, term or leader has changed, before further entries are applied. */
   leadershipChanged(leadership: Leadership): void;
-  /** After each turn: confirmed reads, what was dropped or refused. All that it lets apply is applied. */
+  /**
+   * Called last for each Ready, after its entries went to the apply loop, to handle confirmed reads and dropped
+   * requests.
+   */
   turnEnded(ready: Ready): void;
   unreachable(peer: MemberId): void;
-  /** The state is being replaced, and then is another: of a later moment. */
+  /** Called when a snapshot starts to replace the state. `restored` follows once the newer state is readable. */
   held(): void;
   restored(): void;
   request(from: MemberId, request: Uint8Array): Promise<Uint8Array | null>;
-  /** A peer says that the cluster has removed this member. */
+  /** Called when a peer reports that this member was removed from the cluster. */
   removed(): void;
   failed(error: Error): void;
 }
@@ -44,9 +49,9 @@ export interface LoopListener extends ApplyListener {
 const SNAPSHOT_COUNT = 10_000;
 const CATCH_UP_ENTRIES = 5_000;
 const LOG_BYTES = 64 * 1024 ** 2;
-/** A member that is to join. */
+/** The log base of a joining member, which has neither entries nor a configuration yet. */
 const EMPTY_BASE: LogBase = { index: 0 as LogIndex, term: 0 as Term, configuration: { voters: [], learners: [] } };
-/** What one peer may be sent without an answer stays below what its connection queues. */
+/** Sized so that the unacknowledged appends to one peer fit into its connection's send queue. */
 const RAFT_LIMITS = { appendBytes: 512 * 1024, windowAppends: 64, uncommittedBytes: 64 * 1024 ** 2, waitingReads: 32 };
 
 export class Loop {
@@ -62,12 +67,12 @@ export class Loop {
   #turnDue = false;
   #ended = false;
   #stopped: Promise<void> = Promise.resolve();
-  /** What takes the place of the state when the sync of that Ready has returned. */
+  /** The snapshot to install once the Ready with this number is synced. */
   #installing: { readonly number: number; readonly record: SnapshotRecord } | null = null;
-  /** Where the log begins on the disk, and how far this member was when that was looked at. */
+  /** The base of the log on disk. `#compactedAt` is the applied index at the last attempt to compact it. */
   #logBase: LogBase | null;
   #compactedAt: number;
-  /** Of data, written since then. */
+  /** Entry bytes written since the last attempt to compact the log. */
   #bytesSinceCompaction = 0;
 
   constructor(options: MemberOptions, makeHeader: MakeHeader, listener: LoopListener) {
@@ -103,12 +108,12 @@ export class Loop {
     return this.#core.committed;
   }
 
-  /** Whom this leader is handing over to; 0 when it is not. */
+  /** The target of the leadership transfer in progress, or 0. */
   get transferee(): MemberId {
     return this.#core.transferee;
   }
 
-  /** Rejects when the state cannot be loaded. Takes part in nothing before it is. */
+  /** Loads the state, then starts to receive from peers. Rejects if the state cannot be loaded. */
   async start(): Promise<void> {
     await this.applyLoop.load();
     if (this.#ended) return;
@@ -139,14 +144,14 @@ export class Loop {
     this.wake();
   }
 
-  /** There is something to do: one turn soon, however often this is called. */
+  /** Schedules a turn, unless one is already scheduled. */
   wake(): void {
     if (this.#turnDue || this.#ended) return;
     this.#turnDue = true;
     this.#options.soon(() => this.#turn());
   }
 
-  /** Nothing more happens. */
+  /** Stops the loop: no further turn runs. */
   end(): void {
     this.#ended = true;
     this.#stopped = this.applyLoop.stop();
@@ -160,7 +165,8 @@ export class Loop {
     await this.#walSync.close();
   }
 
-  // -------------------------------------------------------------------------------------------------------------- turns
+  // --------------------------------------------------------------------------------------------------------------
+  // turns
 
   #turn(): void {
     this.#turnDue = false;
@@ -175,7 +181,7 @@ export class Loop {
     if (ready !== null) this.#handleReady(ready, received);
   }
 
-  /** In the order of Ready's fields. */
+  /** Carries out a Ready, in the order of its fields. */
   #handleReady(ready: Ready, received: SnapshotRecord | null): void {
     this.#peers.appended(ready.entriesToPersist);
     for (const { data } of ready.entriesToPersist) this.#bytesSinceCompaction += data.length;
@@ -198,13 +204,13 @@ export class Loop {
       this.#listener.failed(error);
       return;
     }
-    // At once: an acknowledgement that waits for a turn keeps a client waiting.
+    // Send now rather than in the next turn: a client is waiting for this acknowledgement.
     this.#send(this.#walSync.takeSendable());
     if (this.#installing?.number === number) void this.#install(this.#installing.record);
     this.step({ kind: "persisted", number });
   }
 
-  /** One batch for each peer. */
+  /** Sends the messages as one batch per peer. */
   #send(messages: readonly Message[]): void {
     const batches = new Map<MemberId, Message[]>();
     for (const message of messages) {
@@ -215,7 +221,8 @@ export class Loop {
     for (const [to, batch] of batches) this.#options.transport.send(to, batch);
   }
 
-  // ---------------------------------------------------------------------------------------------------------- snapshots
+  // ----------------------------------------------------------------------------------------------------------
+  // snapshots
 
   #hold(number: number, record: SnapshotRecord): void {
     this.#installing = { number, record };
@@ -245,7 +252,10 @@ export class Loop {
     this.wake();
   }
 
-  /** After so many entries or bytes the log begins behind what the store holds durably (D5); in memory some more stay for who lags. */
+  /**
+   * Compacts the log up to the store's durable index (D5) once enough entries or bytes have accumulated. Some older
+   * entries stay in memory for lagging followers.
+   */
   #compactLog(): void {
     const { storage, trace, snapshotCount = SNAPSHOT_COUNT, catchUpEntries = CATCH_UP_ENTRIES } = this.#options;
     const { logBytes = LOG_BYTES } = this.#options;
@@ -279,7 +289,7 @@ function makeCore(options: MemberOptions, applyLoop: ApplyLoop): RaftCore {
     firstSequence: startNumber,
     limits: { ...RAFT_LIMITS, ...raftLimits },
     mutationPoints: raftMutationPoints,
-    // A state that lacks the change before cannot say: later it can.
+    // A change can only be validated once the previous one is applied. Until then the proposer retries.
     validateChange: (change, context, since) =>
       applyLoop.applied < since ? "change-pending" : findConflict(applyLoop.members, change, context, learnersMax),
   });

@@ -1,6 +1,6 @@
 /**
- * The member as those see it who ask something of it: every request waits here, and gets exactly one answer, a response or the error
- * that etcd's clients know. What happens meanwhile is the loop's (member-loop.ts); what a member is started with, member-options.ts.
+ * The member's interface for requests. Every request waits here and completes exactly once, with a response or with one
+ * of etcd's errors. loop.ts drives Raft and apply; options.ts lists what a member is started with.
  */
 import { hex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Outcome } from "../apply/applier.ts";
@@ -37,24 +37,26 @@ import { Ticker } from "./ticker.ts";
 
 export type Result<Response> = Response | EtcdError;
 
-/** A read that may be run. */
+/** A read that has been cleared to run. The caller invokes it when it can send the response. */
 export type DeferredRead<Response> = () => Result<Response>;
 
-/** etcd's: what a request may take, elections aside. */
+/** etcd's base request timeout, to which two election timeouts are added. */
 const REQUEST_TIMEOUT_MS = 5_000;
-/** etcd's: who is removed stays so long, that others and its own clients hear of it. */
+/** As in etcd, a removed member keeps running this long, so that its peers and clients learn of the removal. */
 const REMOVED_LINGER_MS = 1_000;
-/** etcd's: further behind what is committed nothing more is taken in. */
+/** As in etcd, proposals are rejected while the applied index trails the commit index by more than this. */
 const APPLY_LAG_MAX = 5_000;
-/** etcd's default for idle watchers that asked to be told how far they are. */
+/** etcd's default interval between progress notifications to idle watchers. */
 const WATCH_PROGRESS_MS = 600_000;
 
 export class Member {
-  /** What watch streams attach to. */
+  /** The hub that watch streams attach to. */
   readonly watches: WatchHub;
-  /** Resolves when this member has applied an entry of its own proposed since its start (D4): from then on it serves. */
+  /**
+   * Resolves once this member has applied an entry that it proposed since startup (D4). It serves clients from then on.
+   */
   readonly serving: Promise<void>;
-  /** The header of an answer at a revision. */
+  /** Builds the response header for a revision. */
   readonly makeHeader: MakeHeader;
   readonly #options: MemberOptions;
   readonly #loop: Loop;
@@ -134,7 +136,7 @@ export class Member {
     });
   }
 
-  /** Begins to take part, as soon as the state is loaded. */
+  /** Loads the state, then starts ticking and talking to peers. */
   start(): void {
     const started = this.#loop.start().then(() => {
       if (this.#ended) return;
@@ -146,26 +148,25 @@ export class Member {
     started.catch((error: unknown) => this.fail(error instanceof Error ? error : new Error(String(error))));
   }
 
-  /** Answers what waits with "server stopped", and closes storage and transport. */
+  /** Fails pending requests with "server stopped", and closes the storage and the transport. */
   async stop(): Promise<void> {
     if (this.#end()) await this.#loop.close();
   }
 
-  /** The storage failed: what was promised may be lost, so nothing more is. */
+  /** Stops the member after a storage failure. Acknowledged data may be lost, so nothing more may be acknowledged. */
   fail(error: Error): void {
     if (!this.#end()) return;
     this.#options.trace.error("the storage failed", { error: error.message });
     this.#options.failed(error);
   }
 
-  // ------------------------------------------------------------------------------------------------------------- a look
+  // ----------------------------------------------------------------------------------------------------------- state
 
   /** Whether a serializable read may run at once on `store`. */
   get isServing(): boolean {
     return this.#gate.isOpen;
   }
 
-  /** The store as it is now. */
   get store(): MvccStore {
     return this.#loop.applyLoop.store;
   }
@@ -174,47 +175,43 @@ export class Member {
     return this.#loop.applyLoop.leases;
   }
 
-  /** What the cluster must heed. */
   get alarms(): AlarmsView {
     return this.#loop.applyLoop.alarms;
   }
 
-  /** Who may do what. */
   get users(): Users {
     return this.#loop.applyLoop.users;
   }
 
-  /** The cluster as it is now. */
   get members(): MembersView {
     return this.#loop.applyLoop.members;
   }
 
-  /** A learner answers serializable ranges and questions about itself; all else is refused (`notSupportedForLearner`). */
+  /** A learner serves only serializable ranges and status requests. Others fail with `notSupportedForLearner`. */
   get isLearner(): boolean {
     return this.members.get(this.#options.identity.member)?.isLearner === true;
   }
 
-  /** 0 when unknown. */
+  /** The current leader, or 0 if unknown. */
   get leader(): MemberId {
     return this.#leadership.leader;
   }
 
-  /** What a request may take. */
   get requestTimeoutMs(): number {
     return this.#timeoutMs;
   }
 
-  /** What one transaction may read, in bytes. */
+  /** Maximum number of bytes that one transaction may read. */
   get readMaxBytes(): number {
     return this.#options.readMaxBytes ?? READ_MAX_BYTES;
   }
 
-  /** An id that no request of any member had or will have, but for members that share 16 bits of theirs. */
+  /** Returns a new request id, unique across restarts and across members whose ids differ in the low 16 bits. */
   newId(): bigint {
     return this.#proposals.newId();
   }
 
-  /** Who decides, as this member has it in its log, committed or not. */
+  /** The latest Raft configuration in this member's log, committed or not. */
   get configuration(): Configuration {
     return this.#loop.configuration;
   }
@@ -240,23 +237,24 @@ export class Member {
     };
   }
 
-  // ----------------------------------------------------------------------------------------------------------- requests
+  // -----------------------------------------------------------------------------------------------------------
+  // requests
 
-  /** Null when this member serves; waits for it, but not for ever. */
+  /** Returns null if this member is serving. Otherwise waits for that, up to the request timeout. */
   whenServing(): EtcdError | null | Promise<EtcdError | null> {
     if (this.#gate.isOpen) return null;
     return this.#ended ? ETCD_ERRORS.stopped : this.#gate.wait(this.#deadlineMs());
   }
 
   /**
-   * Comes to `run` when its state is there: serializable at once, linearizable after a quorum was asked (D4). Whoever has asked
-   * runs it when it has room for the answer: later is as good, the state only becomes newer.
+   * Resolves with `run` once it may read: at once if serializable, after a ReadIndex round if linearizable (D4). The
+   * caller may delay running it until the response can be sent, since the state only gets newer.
    */
   read<Response>(serializable: boolean, run: DeferredRead<Response>): Promise<EtcdError | DeferredRead<Response>> {
-    // No async function: under load every promise on this way costs as much as a step of the read itself.
+    // Not an async function: under load, each extra promise on this path costs as much as a step of the read itself.
     if (!this.#gate.isOpen) return this.#whenServingAsync().then((error) => error ?? this.read(serializable, run));
     if (serializable) return Promise.resolve(this.#deferRead(run));
-    // A snapshot may be taking the place of the state: now, or when it is run.
+    // A snapshot may be replacing the state, either after the barrier or when the read finally runs. Both are checked.
     const ready = (): DeferredRead<Response> | Promise<EtcdError | DeferredRead<Response>> =>
       this.#gate.isOpen ? this.#deferRead(run) : this.read(true, run);
     return this.#readBarrier().then((error) => error ?? ready());
@@ -269,7 +267,7 @@ export class Member {
     };
   }
 
-  /** Runs a command through the log: what it came to, or why it is not known. */
+  /** Proposes a command. Resolves with its outcome once it is applied locally, or with an error. */
   write(command: Command): Promise<Outcome> {
     if (this.#gate.isOpen) return this.#propose(command, null);
     return this.#whenServingAsync().then((error) =>
@@ -282,8 +280,9 @@ export class Member {
   }
 
   /**
-   * Changes the membership: null once it is applied here. `context` is the encoded membershippb.Member for "add-..." and "update".
-   * Whether the change is allowed by etcd's rules is the caller's to know; what has changed since is refused all the same.
+   * Proposes a membership change; resolves with null once it is applied locally. `context` is the encoded
+   * membershippb.Member for an add or update. The caller must validate the change first; the leader still rejects
+   * conflicts that have arisen since.
    */
   async changeMembers(change: Change, context: Uint8Array): Promise<EtcdError | null> {
     if (context.length > ENTRY_MAX_BYTES) return ETCD_ERRORS.requestTooLarge;
@@ -295,21 +294,22 @@ export class Member {
   }
 
   /**
-   * Everything applied here by now, as a file for a client: to be read, and closed. Making and reading it rejects when the state is
-   * replaced meanwhile, and when it is no longer wanted.
+   * Returns a backup of everything applied so far, which the caller must read and close. Creating or reading it rejects
+   * if a snapshot replaces the state, or once `isWanted` returns false.
    */
   async backup(isWanted: () => boolean): Promise<Backup> {
     const pause = async (): Promise<void> => {
       await this.pause();
-      if (!isWanted()) throw new Error("nobody wants this snapshot any more");
+      if (!isWanted()) throw new Error("the snapshot request was cancelled");
     };
     const view = await this.#options.storage.buffer.view();
     return backupOf(view, pause, this.members.downgradeTarget ?? undefined);
   }
 
   /**
-   * Rewrites this member's store without what is free in it, while requests go on. What the cluster compacted before is removed first,
-   * also by a follower that is yet to hear of it. Null, or why not. Rejects when it cannot be done.
+   * Rewrites the store's file without its free space, while requests continue. Earlier compactions are completed first,
+   * even those that this follower has not applied yet. Resolves with null or an etcd error; rejects if the rewrite
+   * fails.
    */
   async defragment(): Promise<EtcdError | null> {
     await this.#tryReadBarrier();
@@ -323,18 +323,21 @@ export class Member {
     return this.#loop.applyLoop.hash();
   }
 
-  /** After a compaction was applied: null when what it removes is gone from the disk, too. */
+  /** Resolves with null once the applied compaction at `revision` has also been completed on disk. */
   async whenCompactedOnDisk(revision: number): Promise<EtcdError | null> {
     if (this.#ended) return ETCD_ERRORS.stopped;
     return this.#compactionWaiters.wait(this.store, () => this.#options.storage.buffer, revision);
   }
 
-  /** Lets what has arrived meanwhile go first: for work in slices. */
+  /** Yields to the event loop between slices of long work. */
   pause(): Promise<void> {
     return this.#loop.applyLoop.pause();
   }
 
-  /** Hands leadership to another voter (Raft dissertation, section 3.10). Null once that leads; only the leader can do it. */
+  /**
+   * Transfers leadership to another voter (Raft dissertation, section 3.10). Resolves with null once `target` leads.
+   * Fails on a non-leader.
+   */
   async moveLeader(target: MemberId): Promise<EtcdError | null> {
     if (this.#ended) return ETCD_ERRORS.stopped;
     const { role, leader } = this.#leadership;
@@ -343,40 +346,47 @@ export class Member {
     return target === leader ? null : this.#transfers.begin(target, this.#timeoutMs, false);
   }
 
-  /** Before a stop: a leader leaves to the voter that is furthest, so that the others need not miss it first. In any case soon over. */
+  /**
+   * Call before `stop`. A leader transfers leadership, to spare the cluster an election timeout; it waits at most that
+   * long.
+   */
   async prepareShutdown(): Promise<void> {
     this.#compactionWaiters.stop();
     if (!this.#ended) await this.#transfers.beforeShutdown(this.#options.electionMs);
   }
 
-  // --------------------------------------------------------------------------------------------------------- leadership
+  // ---------------------------------------------------------------------------------------------------------
+  // leadership
 
-  /** Told from now on: what a leader has to do beside leading. */
+  /** Registers the component that runs on the leader (the lessor), and its handler for peers' requests. */
   registerLeaderHooks(listener: LeaderListener, handler: PeerRequestHandler): void {
     this.#leaderHooks.register(listener, handler);
   }
 
-  /** The term in which this member led at a moment after the call, as a quorum says; null: it does not, or nobody says so. */
+  /**
+   * Resolves with the term in which a quorum confirmed this member's leadership after the call, or null if none did.
+   */
   async confirmLeadership(): Promise<Term | null> {
     const { role, term } = this.#leadership;
     if (this.#ended || role !== "leader") return null;
     const error = await this.#readBarrier();
-    // Whoever ceases to lead in a term never leads in it again; so it was this leader's own round.
+    // A member that loses leadership never regains it in the same term, so it confirmed this round as the leader
+    // itself.
     const isLeader = this.#leadership.role === "leader" && this.#leadership.term === term;
     return error === null && isLeader ? term : null;
   }
 
-  /** Into this member's own log, as leader of this very term, or nowhere. */
+  /** Proposes a command only if this member is the leader of `term`. It is never forwarded. */
   proposeAsLeader(command: Command, term: Term): Promise<Outcome> {
     return this.#propose(command, term);
   }
 
-  /** A question to the leader, another member; null when there is no answer in time. */
+  /** Sends a request to another member. Resolves with null if there is no response in time. */
   async requestPeer(to: MemberId, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
     return this.#ended ? null : this.#options.transport.request(to, request, timeoutMs);
   }
 
-  // -------------------------------------------------------------------------------------------------------------- parts
+  // ------------------------------------------------------------------------------------------------------- internals
 
   #deadlineMs(): number {
     return this.#options.clock.monotonicMs() + this.#timeoutMs;
@@ -390,7 +400,10 @@ export class Member {
     });
   }
 
-  /** Resolves when all is applied here that the cluster had committed; soon also where nobody tells, as without a quorum. */
+  /**
+   * Waits until everything committed is applied locally, but at most one election timeout, since there may be no
+   * quorum.
+   */
   async #tryReadBarrier(): Promise<void> {
     if (this.#leadership.leader === NO_MEMBER) return;
     await new Promise<void>((resolve) => {
@@ -402,7 +415,7 @@ export class Member {
     });
   }
 
-  /** `term`: for its leader alone; null: for whoever leads. */
+  /** With a `term`, only this member may append the command, as leader of that term. With null, any leader may. */
   #propose(command: Command, term: Term | null): Promise<Outcome> {
     if (this.#ended) return Promise.resolve({ kind: "refused", error: ETCD_ERRORS.stopped });
     if (this.#loop.committed > this.#loop.applyLoop.applied + APPLY_LAG_MAX)
@@ -428,11 +441,11 @@ export class Member {
     if (this.#publisher.isDone && !this.#ended && !this.#loop.applyLoop.isHeld) this.#gate.open();
   }
 
-  /** A snapshot of the leader's has become the state. */
+  /** Called once a snapshot from the leader has replaced the state. */
   #restored(): void {
     this.watches.restored();
     this.#open();
-    // It may have been among what the snapshot stands for, which is never applied here.
+    // The publish entry may be covered by the snapshot, in which case it is never applied here. Propose it again.
     if (!this.#publisher.isDone) this.#publish();
     if (this.members.removed.has(this.#options.identity.member)) this.#remove(0);
   }
@@ -458,16 +471,17 @@ export class Member {
     for (const { id, index } of ready.readStates) this.#reads.confirmed(id, index);
     this.#reads.applied(this.#loop.applyLoop.applied);
     this.#logDowngrade();
-    // A leader that hands over is not full: what it drops waits for the next.
+    // A leader drops proposals when it is full or transferring leadership. In the second case they wait for the next
+    // leader.
     const isFull = this.#leadership.role === "leader" && this.#loop.transferee === NO_MEMBER;
     for (const id of ready.droppedProposals) this.#proposals.dropped(id, isFull);
     for (const id of ready.droppedReads) this.#reads.dropped(id);
     for (const { id, reason } of ready.refusedChanges) this.#changes.refused(id, reason);
-    // Reads that may have gathered while no more rounds could be under way.
+    // Start a round for reads that queued up while the limit on rounds in flight was reached.
     if (ready.readStates.length > 0 && this.#reads.size > 0) this.#loop.wake();
   }
 
-  /** In etcd's words, which those wait for who then start its program of that version. */
+  /** Logs etcd's own message, which tooling waits for before it starts the older etcd version. */
   #logDowngrade(): void {
     const { downgradeTarget } = this.members;
     if (downgradeTarget === this.#loggedDowngrade) return;
@@ -495,12 +509,12 @@ export class Member {
     this.#loop.wake();
   }
 
-  /** Watchers that read history, a slice at a time: requests go on in between. */
+  /** Catches up unsynced watchers from history, in slices, so that requests are served in between. */
   #syncWatchers(): void {
     if (!this.#ended && this.watches.work()) this.#options.soon(() => this.#syncWatchers());
   }
 
-  /** The cluster has removed this member. */
+  /** Handles this member's removal from the cluster: stops it after `lingerMs`. */
   #remove(lingerMs: number): void {
     if (this.#ended || this.#isRemoved) return;
     this.#isRemoved = true;
@@ -511,7 +525,7 @@ export class Member {
     });
   }
 
-  /** False when it had ended before. */
+  /** Stops all components and fails their pending requests. Returns false if the member had already stopped. */
   #end(): boolean {
     if (this.#ended) return false;
     this.#ended = true;

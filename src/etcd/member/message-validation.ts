@@ -14,7 +14,8 @@ export function checkMessage(message: Message): void {
     const { change, context } = message;
     const { id } = decodeMember(context);
     const adds = change.kind === "add-voter" || change.kind === "add-learner";
-    if (adds && (id === 0n || id !== change.member)) throw new CodecError("an addition does not describe its member");
+    if (adds && (id === 0n || id !== change.member))
+      throw new CodecError("an add-member proposal does not carry the member that it adds");
   }
 }
 

@@ -1,19 +1,17 @@
+/** The member's safety-critical decisions, as replaceable pure functions (raft/mutation-points.ts has the core's). */
 import type { LogIndex } from "../../base/ids.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { StoreEvent } from "../model.ts";
 
-/**
- * The member's own safety, one question each, as `raft/decisions.ts` has the core's. A member is started with `CAREFUL`; servers
- * that are broken on purpose (mutants) replace one entry. All are pure.
- */
+/** Production uses `CORRECT_MEMBER`. A mutant (a deliberately broken server) replaces one function. */
 export interface MemberMutationPoints {
-  /** Whether a read that a quorum confirmed at `index` may be answered: once everything up to there is applied here (D4). */
+  /** Whether a read confirmed at `index` may run: only once that index is applied locally (D4). */
   readonly mayRead: (index: LogIndex, applied: LogIndex) => boolean;
-  /** The last entry that counts as applied at a start, given the last whose effects are in the store. */
+  /** The applied index to resume from at startup, given the last index in the store. */
   readonly resumeAt: (stored: LogIndex) => LogIndex;
-  /** What a committed command is carried out as: as it is. */
+  /** The command to apply for a committed command: the same one. */
   readonly toApply: (command: InternalRaftRequest) => InternalRaftRequest;
-  /** What watchers are told of a revision's changes: all, in order. */
+  /** The events to publish to watchers for one revision: all of them, in order. */
   readonly toPublish: (changes: readonly StoreEvent[]) => readonly StoreEvent[];
 }
 

@@ -1,4 +1,7 @@
-/** What a member is started with. The world is handed in (clock, storage, transport, trace, chance): the simulator runs these very files. */
+/**
+ * The options of a member. Clock, storage, transport, logging and randomness are injected, so the simulator runs the
+ * production code.
+ */
 import type { Prng } from "../../base/prng.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -13,42 +16,61 @@ export interface MemberOptions {
   readonly identity: Identity;
   readonly name: string;
   readonly clientUrls: readonly string[];
-  /** Whom the flags or the cluster name, this member among them; counts until the log says who belongs to it. */
+  /** The members named by the flags or by a peer, including this one. Used until the store has a member list. */
   readonly initialMembers: readonly ClusterMember[];
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly requestMaxBytes: number;
   /** --max-txn-read-bytes. Default: 128 MiB. */
   readonly readMaxBytes?: number;
-  /** Above all that an earlier start may have counted up to from its own, by one a microsecond at most: `wal/start-number`. */
+  /**
+   * Seed for request ids and sequence numbers (`wal/start-number`). It must exceed all that earlier runs used, which
+   * count up by at most one per microsecond.
+   */
   readonly startNumber: number;
-  /** Its failures come to `fail`. */
+  /** The owner must report storage failures to `Member.fail`. */
   readonly storage: MemberStorage;
   readonly clock: Clock;
   readonly transport: ClusterTransport<Message>;
   readonly trace: Trace;
   readonly prng: Prng;
-  /** Where they differ from this server's own: small ones meet their ends sooner. */
+  /** Overrides for the default Raft limits. Tests use small ones to reach them sooner. */
   readonly raftLimits?: Partial<RaftLimits>;
-  /** etcd's --max-learners. Default: any number. */
+  /** etcd's --max-learners. Default: unlimited. */
   readonly learnersMax?: number;
-  /** etcd's --snapshot-count: the log is cut after so many entries. Default: 10,000. Like the next two looked at each time. */
+  /**
+   * etcd's --snapshot-count: entries between log compactions. Default: 10,000. Read on each use, like the next two
+   * options.
+   */
   readonly snapshotCount?: number;
-  /** etcd's --snapshot-catchup-entries: so many are kept in memory, for followers that lag a little. Default: 5,000. */
+  /**
+   * etcd's --snapshot-catchup-entries: entries kept in memory after compaction for lagging followers. Default: 5,000.
+   */
   readonly catchUpEntries?: number;
-  /** The log is cut after so many bytes of data too, and no more are kept for followers that lag. Default: 64 MiB. */
+  /**
+   * Entry bytes that also trigger a log compaction, and the most that is kept for lagging followers. Default: 64 MiB.
+   */
   readonly logBytes?: number;
   /** etcd's --watch-progress-notify-interval. Default: 10 minutes. */
   readonly watchProgressMs?: number;
-  /** Default: the correct ones. A server that is broken on purpose brings others. */
+  /** Set only by mutants (deliberately broken servers). Default: the correct implementations. */
   readonly raftMutationPoints?: RaftMutationPoints;
   readonly memberMutationPoints?: MemberMutationPoints;
-  /** Runs a turn soon: after what has already arrived, before any timer. */
+  /** Schedules a callback to run after pending I/O and before any timer. */
   readonly soon: (turn: () => void) => void;
-  /** No promise can be kept any more (D3): end this member. Called at most once; nothing is acknowledged afterwards. */
+  /**
+   * Called at most once, when durability can no longer be guaranteed (D3). Nothing is acknowledged afterwards; the
+   * owner must exit.
+   */
   readonly failed: (error: Error) => void;
-  /** The cluster has removed this member, for good: end it. Called at most once; everything that waited was answered. */
+  /**
+   * Called at most once, when this member was removed from the cluster and has failed all pending requests. The owner
+   * must exit.
+   */
   readonly removed: () => void;
-  /** Asked when the state is there and nobody is served yet; false: nobody ever is, and whoever says so ends the member. Default: yes. */
+  /**
+   * Checked after publishing, before clients are served. On false the member never serves, and the owner must stop it.
+   * Default: true.
+   */
   readonly mayServe?: () => Promise<boolean>;
 }

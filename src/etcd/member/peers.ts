@@ -1,6 +1,6 @@
 /**
- * Whom the transport is to know: the members of the configuration in effect, which counts from its entry's append on, and those that
- * the state still names, so that whoever leaves hears of it.
+ * Keeps the transport's peer list up to date. It holds the members of the latest configuration, which takes effect on
+ * append, plus those still in the applied state, so that a member being removed learns of its removal.
  */
 import type { MemberId } from "../../base/ids.ts";
 import type { ClusterTransport } from "../../env/transport.ts";
@@ -12,7 +12,7 @@ import { decodeConfigEntry } from "../raft/configuration.ts";
 export class Peers {
   readonly #transport: ClusterTransport<Message>;
   readonly #members: MembersView;
-  /** Where those are found whose entry is appended and not applied. */
+  /** Peer URLs of members whose config entry is appended but not yet applied. */
   readonly #announced = new Map<MemberId, readonly string[]>();
   #lastUpdate: { readonly configuration: Configuration; readonly list: ReturnType<MembersView["list"]> } | null = null;
 
@@ -31,7 +31,7 @@ export class Peers {
     }
   }
 
-  /** Once a turn. Nothing when all is as it was. */
+  /** Updates the transport if the configuration or the member list has changed. Cheap enough to call on every turn. */
   update(configuration: Configuration): void {
     const list = this.#members.list();
     if (this.#lastUpdate?.configuration === configuration && this.#lastUpdate.list === list) return;

@@ -1,4 +1,6 @@
-/** Writes on their way through the log: each is answered once, when its entry is applied here or when its time is up. */
+/**
+ * Tracks pending writes. Each completes exactly once: when its entry is applied locally, or when it fails or times out.
+ */
 import { assert } from "../../base/assert.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import type { MemberId, Term } from "../../base/ids.ts";
@@ -7,7 +9,7 @@ import type { Outcome } from "../apply/applier.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { ANONYMOUS, type Caller, ENTRY_MAX_BYTES } from "../model.ts";
 
-/** `header`: who asks, if anybody. */
+/** A request to replicate through the log. `header` identifies the authenticated caller, if any. */
 export type Command = Partial<Omit<InternalRaftRequest, "id" | "header">> & { readonly header?: Caller };
 export type ProposalCallback = (outcome: Outcome) => void;
 
@@ -16,9 +18,9 @@ interface Pending {
   readonly data: Uint8Array;
   readonly callback: ProposalCallback;
   readonly startedMs: number;
-  /** Not null: for this member as the leader of that term, or nobody. */
+  /** If not null, only this member may append the proposal, as leader of that term. */
   readonly term: Term | null;
-  /** False while no leader takes it: nobody but this member knows of it. */
+  /** False while the proposal waits for a leader, in which case no other member has seen it. */
   isSubmitted: boolean;
 }
 
@@ -27,13 +29,18 @@ export interface ProposalLimits {
   readonly timeoutMs: number;
 }
 
-/** What is known of the cluster when a proposal's time is up. */
+/**
+ * When the leader last changed and a peer connection was last lost. Selects the error for a proposal that times out.
+ */
 export interface Disruptions {
   readonly leaderChangedMs: number;
   readonly connectionLostMs: number;
 }
 
-/** Spread, not `create`: looking up forty fields that are not given costs more than all else here. */
+/**
+ * An empty command to spread from. Calling `create` per proposal would look up forty absent fields, which dominates the
+ * cost.
+ */
 const NO_COMMAND: InternalRaftRequest = InternalRaftRequest.create();
 const PENDING_MAX = 20_000;
 const PENDING_MAX_BYTES = 256 * 1024 * 1024;
@@ -44,15 +51,15 @@ const SUFFIX_BITS = 48n;
 export class Proposals {
   readonly #limits: ProposalLimits;
   readonly #prefix: bigint;
-  /** In order of start, so also of deadline. */
+  /** Pending proposals by id, in start order and therefore in deadline order. */
   readonly #pending = new Map<number, Pending>();
   #pendingBytes = 0;
   #lastId: number;
   #failedTotal = 0;
 
   /**
-   * Request ids are etcd's: 16 low bits of the member, 40 of the milliseconds at its start, 8 to count on from, so that none
-   * comes twice, over restarts too.
+   * Request ids have etcd's layout: the low 16 bits of the member id, 40 bits of the start time in milliseconds, and an
+   * 8-bit counter that overflows into the time. They are unique across restarts.
    */
   constructor(member: MemberId, startMs: number, limits: ProposalLimits) {
     this.#limits = limits;
@@ -68,13 +75,16 @@ export class Proposals {
     return this.#failedTotal;
   }
 
-  /** An id as a request would get it, which none gets then. */
+  /** Reserves a request id for another use, such as a lease id. */
   newId(): bigint {
     this.#lastId++;
     return (this.#prefix << SUFFIX_BITS) | BigInt(this.#lastId);
   }
 
-  /** Takes a command in; what it returns goes to the raft core. Answers at once, and returns null, when there is no room. */
+  /**
+   * Registers a command and returns the proposal for the Raft core. Fails it at once and returns null if a limit is
+   * exceeded.
+   */
   add(
     command: Command,
     nowMs: number,
@@ -99,25 +109,28 @@ export class Proposals {
     return { id, data };
   }
 
-  /** Whether this entry was proposed here, since the last start, and still waits. */
+  /** Whether this entry was proposed by this process and is still pending. */
   isAwaited(requestId: bigint, data: Uint8Array): boolean {
     return this.#find(requestId, data) !== null;
   }
 
-  /** An entry was applied: answers it if it is awaited. */
+  /** Completes the pending proposal for an applied entry, if there is one. */
   applied(requestId: bigint, data: Uint8Array, outcome: Outcome): void {
     const pending = this.#find(requestId, data);
     if (pending !== null) this.#takeKnown(pending.id).callback(outcome);
   }
 
-  /** Another member may share the 16 bits of this one's id, and so its request ids: only the bytes tell whose entry it is. */
+  /** Members that share the low 16 bits of their ids can issue the same request id, so the payload is compared too. */
   #find(requestId: bigint, data: Uint8Array): Pending | null {
     if (requestId >> SUFFIX_BITS !== this.#prefix) return null;
     const pending = this.#pending.get(Number(BigInt.asUintN(Number(SUFFIX_BITS), requestId)));
     return pending !== undefined && equalBytes(pending.data, data) ? pending : null;
   }
 
-  /** The core found nobody to take it. A leader that refuses is full; without one it waits for the next, unless it was for one term. */
+  /**
+   * Handles a proposal that the core dropped. It fails if it was bound to a term or the leader is full; otherwise it
+   * waits for a leader.
+   */
   dropped(id: number, isLeaderFull: boolean): void {
     const pending = this.#pending.get(id);
     if (pending === undefined) return;
@@ -126,14 +139,17 @@ export class Proposals {
     else if (isLeaderFull) this.#fail(this.#takeKnown(id).callback, ETCD_ERRORS.tooManyRequests);
   }
 
-  /** There is a leader: what waited for one goes to the core again. */
+  /** Returns the proposals that were waiting for a leader, to be submitted to the core again. */
   takeWaiting(): readonly { readonly id: number; readonly data: Uint8Array }[] {
     const waiting = [...this.#pending.values()].filter((pending) => !pending.isSubmitted);
     for (const pending of waiting) pending.isSubmitted = true;
     return waiting;
   }
 
-  /** Answers those whose time is up. Unless nobody ever took it, a proposal may still be applied: the texts do not say no. */
+  /**
+   * Fails proposals past their deadline. One that was submitted may still be applied, so it gets an indefinite timeout
+   * error.
+   */
   expire(nowMs: number, disruptions: Disruptions): void {
     for (const { id, startedMs, isSubmitted } of this.#pending.values()) {
       if (nowMs - startedMs < this.#limits.timeoutMs) return;
@@ -160,7 +176,7 @@ export class Proposals {
 
   #takeKnown(id: number): Pending {
     const pending = this.#take(id);
-    assert(pending !== null, "a proposal that is answered was pending", { id });
+    assert(pending !== null, "a completed proposal was pending", { id });
     return pending;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * After its start a member tells the cluster its name and client URLs, again until that was applied here: an entry of its own,
- * proposed since. Before that it serves nobody (D4).
+ * Publishes the member's name and client URLs through Raft after startup, retrying until the entry is applied locally.
+ * The member serves no client before that: the entry proves that its state is current (D4).
  */
 import { hex } from "../../base/ids.ts";
 import type { Outcome } from "../apply/applier.ts";
@@ -8,7 +8,7 @@ import type { MemberOptions } from "./options.ts";
 import type { Command } from "./proposals.ts";
 
 export class Publisher {
-  /** Resolves when it was applied. */
+  /** Resolves once the entry is applied and `mayServe` has agreed. */
   readonly done: Promise<void>;
   #resolve: () => void = () => {};
   #isDone = false;
@@ -27,7 +27,7 @@ export class Publisher {
     return this.#isDone;
   }
 
-  /** Also anew, while an earlier attempt may be lost: it does no harm twice. */
+  /** Proposes the entry. It is idempotent, so this may be called again while an earlier attempt is pending. */
   async publish(isEnded: () => boolean): Promise<void> {
     const { identity, name, clientUrls, trace, clock, heartbeatMs, mayServe } = this.#options;
     const memberAttributes = { name, clientUrls };

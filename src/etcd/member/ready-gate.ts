@@ -1,4 +1,4 @@
-/** Requests that came while this member does not serve: they wait until it does, but not for ever. */
+/** Holds requests that arrive while the member is not serving, until it serves or they time out. */
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 
 interface Waiting {
@@ -10,14 +10,14 @@ const WAITING_MAX = 50_000;
 
 export class ReadyGate {
   #isOpen = false;
-  /** In order of deadline. */
+  /** Waiting requests, in deadline order. */
   #waiting: Waiting[] = [];
 
   get isOpen(): boolean {
     return this.#isOpen;
   }
 
-  /** Comes to null when the gate opens. Only while it is closed. */
+  /** Resolves with null when the gate opens. Call only while it is closed. */
   wait(deadlineMs: number): EtcdError | Promise<EtcdError | null> {
     if (this.#waiting.length >= WAITING_MAX) return ETCD_ERRORS.tooManyRequests;
     return new Promise((enter) => this.#waiting.push({ deadlineMs, enter }));

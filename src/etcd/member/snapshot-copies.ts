@@ -1,6 +1,6 @@
 /**
- * Copies of the whole store, for followers. Each takes as much of the disk as the store: it is there only while
- * somebody reads it. One is made at a time; whoever asks meanwhile shares the next.
+ * Reference-counted copies of the store, sent to followers as snapshots. Each takes as much disk space as the store, so
+ * it exists only while it has readers. One copy is made at a time; requests that arrive meanwhile share the next.
  */
 import { assert } from "../../base/assert.ts";
 import type { SnapshotSource } from "../../env/transport.ts";
@@ -8,38 +8,38 @@ import { encodeBase } from "../backend/base-codec.ts";
 import type { LogBase } from "../model.ts";
 import type { StoreCopy } from "../wal/snapshot-files.ts";
 
-/** One reader's hold on a copy: the last that closes frees it. */
+/** One reader's reference to a copy. Closing the last reference deletes the copy. */
 export interface CopyReader extends SnapshotSource {
   readonly base: LogBase;
-  /** One more reader. */
+  /** Returns another reference to the same copy. */
   share(): CopyReader;
 }
 
 export class SnapshotCopies {
   readonly #make: () => Promise<StoreCopy>;
-  /** The last that was asked for, made or not; null when it could not be. */
+  /** The most recently requested copy, finished or not. Resolves with null if it failed. */
   #newest: Promise<SharedCopy | null> = Promise.resolve(null);
-  /** What those share who ask now; null when nobody has. */
+  /** The copy that is queued but not started, which new requests share. Null if there is none. */
   #next: Promise<SharedCopy> | null = null;
 
   constructor(make: () => Promise<StoreCopy>) {
     this.#make = make;
   }
 
-  /** The store as of a moment after the call. Rejects when it cannot be copied. */
+  /** Returns a copy made after this call. Rejects if the store cannot be copied. */
   fresh(): Promise<CopyReader> {
     this.#next ??= this.#begin();
-    // All who share it are its readers before the first of them can close it.
+    // Every request that shares the copy takes its reference before the first of them can close it.
     return this.#next.then((copy) => copy.share());
   }
 
-  /** The newest that somebody reads, when it suits; otherwise a newer one. */
+  /** Returns the newest copy if it still has readers and is suitable, otherwise a fresh one. */
   async reuseOrFresh(isSuitable: (base: LogBase) => boolean): Promise<CopyReader> {
     const newest = await this.#newest;
     return newest?.hasReaders && isSuitable(newest.base) ? newest.share() : this.fresh();
   }
 
-  /** Resolves when none is being made. */
+  /** Resolves when no copy is being made. */
   async whenIdle(): Promise<void> {
     await this.#newest;
   }

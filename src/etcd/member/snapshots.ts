@@ -1,6 +1,7 @@
 /**
- * Snapshots of the whole state on their way (Raft, section 7): to followers whose entries the log no longer has, and from a leader.
- * Either way one copy at a time: followers that need one at the same moment share a file, and a member takes in one at most.
+ * Sends and receives snapshots (Raft, section 7), for followers that need entries which the leader has compacted.
+ * Followers that need a snapshot at the same time share one copy of the store, and a member receives one snapshot at a
+ * time.
  */
 import { assert } from "../../base/assert.ts";
 import { hex, type LogIndex, type MemberId } from "../../base/ids.ts";
@@ -18,7 +19,7 @@ export interface SnapshotsOptions {
   readonly transport: ClusterTransport<Message>;
   readonly clock: Clock;
   readonly trace: Trace;
-  /** How long after a failed attempt the next may begin. */
+  /** Delay between a failed transfer and the next attempt. */
   readonly retryMs: number;
   readonly log: LogMarks;
   /** False while the state is being replaced: there is nothing to copy. */
@@ -26,16 +27,18 @@ export interface SnapshotsOptions {
   readonly step: (input: RaftInput) => void;
 }
 
-/** Of this member's log, now. */
+/** The current indexes of this member's log. */
 export interface LogMarks {
-  /** It begins behind this entry. */
+  /** The last compacted entry. */
   readonly baseIndex: LogIndex;
   readonly committed: LogIndex;
 }
 
-/** Each takes a share of the disk and of the network from what clients wait for. */
+/** Maximum number of concurrent transfers. Each takes disk and network bandwidth away from client requests. */
 const SENDING_MAX = 2;
-/** For so many times `retryMs` a copy stays whose way to a follower has failed: until then the follower has asked again, or is gone. */
+/**
+ * After a failed transfer the copy is kept for this many `retryMs`, long enough for a live follower to need it again.
+ */
 const KEPT_RETRIES = 3;
 
 interface Received {
@@ -45,11 +48,11 @@ interface Received {
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
-  /** Each until its end was told. */
+  /** Peers with a transfer whose result has not been reported to the core yet. */
   readonly #sending = new Set<MemberId>();
   #waiting: MemberId[] = [];
   readonly #copies: SnapshotCopies;
-  /** For who asks again. */
+  /** The copy from the last failed transfer, kept for the retry. */
   #kept: { readonly copy: CopyReader; readonly timer: Timer } | null = null;
   #isReceiving = false;
   #received: Received | null = null;
@@ -63,9 +66,12 @@ export class Snapshots {
     });
   }
 
-  // ------------------------------------------------------------------------------------------------------------ sending
+  // ------------------------------------------------------------------------------------------------------------
+  // sending
 
-  /** Comes to one `snapshot-sent` for each peer, at the latest when a transfer that is under way already has ended. */
+  /**
+   * Queues a snapshot for each peer. The core gets one `snapshot-sent` per peer; a transfer already in progress counts.
+   */
   send(peers: readonly MemberId[]): void {
     for (const peer of peers) if (!this.#sending.has(peer) && !this.#waiting.includes(peer)) this.#waiting.push(peer);
     this.#sendWaiting();
@@ -88,16 +94,17 @@ export class Snapshots {
       this.#options.step({ kind: "snapshot-sent", peer, index });
       this.#sendWaiting();
     };
-    // What has just failed would fail again at once.
+    // Delay the report of a failure, since an immediate retry would fail too.
     if (index === null) this.#options.clock.after(this.#options.retryMs, report);
     else report();
   }
 
-  /** What the peer has taken; null when nothing. */
+  /** Sends one snapshot. Returns its index if the peer accepted it, otherwise null. */
   async #attempt(peer: MemberId): Promise<LogIndex | null> {
     const { transport, log, trace } = this.#options;
     try {
-      // Whoever joins needs a copy that knows it: in an older one members may be missing that it must answer while it catches up.
+      // A joining member needs a copy that includes it. An older one may lack members that it must talk to while
+      // catching up.
       const copy = await this.#copies.reuseOrFresh((base) => base.index >= log.baseIndex && includesMember(base, peer));
       const { index } = copy.base;
       if (this.#ended) {
@@ -132,20 +139,23 @@ export class Snapshots {
     this.#kept = null;
   }
 
-  /** Resolves when no copy is being made: the store may be closed then. */
+  /** Resolves when no copy is being made, so that the store can be closed. */
   whenNotCopying(): Promise<void> {
     return this.#copies.whenIdle();
   }
 
-  // ------------------------------------------------------------------------------------------------------------- taking
+  // ------------------------------------------------------------------------------------------------------- receiving
 
-  /** A leader offers a snapshot. Null: not now, or it is of no use. */
+  /**
+   * Handles a leader's snapshot offer. Returns null if another is being received, or if its index is already committed
+   * here.
+   */
   async receive(header: Uint8Array, bytes: number): Promise<SnapshotSink | null> {
     const { log, step, storage, trace } = this.#options;
     if (this.#ended || this.#isReceiving) return null;
     const base = decodeBase(header);
     if (base.index <= log.committed) {
-      // The core tells the leader, which does not know.
+      // The leader does not know how far this member is. This input makes the core report it.
       step({ kind: "snapshot-received", snapshot: base });
       return null;
     }
@@ -180,14 +190,17 @@ export class Snapshots {
     };
   }
 
-  /** Another may come when its file is gone. */
+  /** Deletes a received file. The next snapshot is accepted only after that. */
   async #discard(receiver: SnapshotReceiver): Promise<void> {
     await receiver.discard().finally(() => {
       this.#isReceiving = false;
     });
   }
 
-  /** After the turn in which the core heard of what arrived: what is to be installed, null when that is nothing. */
+  /**
+   * Call after each turn with the Ready's snapshot. Returns the received snapshot to install, or discards it and
+   * returns null.
+   */
   takeReceived(snapshot: LogBase | null): SnapshotRecord | null {
     const received = this.#received;
     this.#received = null;
@@ -201,7 +214,7 @@ export class Snapshots {
     return received.record;
   }
 
-  /** What was to be installed is the state: another may come. */
+  /** Called once the received snapshot is installed, so that another can be accepted. */
   installed(): void {
     this.#isReceiving = false;
   }

@@ -1,10 +1,10 @@
 /**
- * What a member keeps on its disk, together: the log (wal/), the store behind its write buffer (backend/) and snapshot files,
- * opened in the order in which what a crash left in between is finished or discarded.
+ * A member's persistent state: the WAL (wal/), the store behind its write buffer (backend/), and snapshot files. They
+ * are opened in an order that completes or discards whatever a crash interrupted.
  *
- *   start     log -> a received snapshot that the log records becomes the store -> store; entries behind its base are applied again
- *   compact   the log is told to begin behind what the store holds durably (D5), and drops what lies before
- *   install   record of a received snapshot in the log, synced -> it becomes the store
+ *   start     open the WAL -> finish installing a snapshot that it records -> open the store; replay later entries
+ *   compact   record the store's durable index as the new log base (D5); the WAL drops older entries
+ *   install   sync the WAL record of a received snapshot -> its file becomes the store
  */
 import type { Clock } from "../../env/clock.ts";
 import type { Disk } from "../../env/disk.ts";
@@ -16,16 +16,16 @@ import { WalDamageError, WalError } from "../wal/segment.ts";
 import { openSnapshotFiles, type ReceivedSnapshot, type SnapshotFiles, type StoreCopy } from "../wal/snapshot-files.ts";
 import { type AppendDone, type OpenedWal, openWal, type Wal } from "../wal/wal.ts";
 
-/** What the member needs of its storage; `Storage` is the real one. */
+/** The storage interface that the member uses. `Storage` is the production implementation. */
 export interface MemberStorage {
-  /** As found at the start, with what it was founded with. */
+  /** The hard state read at startup. */
   readonly hardState: HardState;
-  /** Behind which the log begins; null: this member knows nothing yet, and is to join. */
+  /** The log base at startup. Null for a joining member, which has no state yet. */
   readonly base: LogBase | null;
   readonly entries: readonly Entry[];
-  /** The store; another one after `install`. */
+  /** The store's write buffer. `install` replaces it. */
   readonly buffer: WriteBuffer;
-  /** `done` comes after this has returned, in order; an error ends the log. */
+  /** Appends to the WAL. `done` is called asynchronously and in order. After an error the WAL is unusable. */
   append(batch: WalBatch, done: AppendDone): void;
   compact(before: LogBase | null, done: AppendDone): LogBase | null;
   defragment(): Promise<void>;
@@ -35,7 +35,7 @@ export interface MemberStorage {
   close(): Promise<void>;
 }
 
-/** A snapshot on its way from the leader: written piece by piece, then one of the other two. */
+/** Receives a snapshot from the leader: call `write` for each chunk, then `finish` or `discard`. */
 export interface SnapshotReceiver {
   write(bytes: Uint8Array): Promise<void>;
   finish(): Promise<SnapshotRecord>;
@@ -43,8 +43,8 @@ export interface SnapshotReceiver {
 }
 
 /**
- * The state that a cluster begins with on each founder: its members. The log begins behind it, so that whoever joins later gets a
- * snapshot first, with everybody in it.
+ * The state that each initial member starts with: the member list. It lies before the first log entry, so a member that
+ * joins later always gets a snapshot first, with all members in it.
  */
 export interface BootstrapState {
   readonly base: LogBase;
@@ -54,28 +54,34 @@ export interface BootstrapState {
 export interface StorageOptions {
   readonly disk: Disk;
   readonly identity: Identity;
-  /** Null: this member joins a cluster that is there already, or has a log. */
+  /** The state to write if the log is empty. Null if this member joins an existing cluster or already has a log. */
   readonly bootstrap: BootstrapState | null;
   readonly clock: Clock;
-  /** Opens the store in this file of the disk's. */
+  /** Opens the store in the named file on `disk`. */
   readonly openBackend: (name: string) => Promise<Backend>;
-  /** Verifies a received snapshot's file and returns the commit it holds, so that a damaged one never replaces the store. */
+  /**
+   * Verifies a received snapshot's file and returns the commit it holds, so that a damaged one never replaces the
+   * store.
+   */
   readonly verifySnapshot?: (name: string) => Promise<LogBase | null>;
-  /** The store failed: no promise can be kept any more. */
+  /** Called when the store fails and durability can no longer be guaranteed. */
   readonly failed: (error: Error) => void;
-  /** Told how long each commit of the store took until it was durable. */
+  /** Called with the time that each store commit took to become durable. */
   readonly committed?: (seconds: number) => void;
   readonly segmentMaxBytes?: number;
   readonly preallocateBytes?: number;
-  /** How often what was applied goes into the store: the write buffer's, D5. */
+  /** Interval at which the write buffer commits applied entries to the store (D5). */
   readonly commitMs?: number;
   readonly maxOperations?: number;
 }
 
-/** Of the store and all that is to become it, or is copied from it. */
+/** The directory that holds the store, received snapshots, and copies of the store. */
 export const SNAPSHOT_DIRECTORY = "snap";
 
-/** Rejects with `WalError` or `BackendError` when what is there cannot be used, with the system's error when the disk fails. */
+/**
+ * Opens or creates the storage. Rejects with `WalError` or `BackendError` for unusable data, or with the system's I/O
+ * error.
+ */
 export async function openStorage(options: StorageOptions): Promise<Storage> {
   const opened = await openWal(options);
   let backend: Backend | null = null;
@@ -99,9 +105,10 @@ async function verifyAndBootstrap(
   const baseIndex = opened.snapshot?.base.index ?? 0;
   if ((backend.base?.index ?? 0) < baseIndex)
     throw new WalDamageError(
-      `${files.storeName}: the store has entries up to ${backend.base?.index ?? 0} only, and the log begins behind ${baseIndex}`,
+      `${files.storeName}: the store has entries up to ${backend.base?.index ?? 0} only, but the log is compacted up to ${baseIndex}`,
     );
-  // A founder's store is written before its log. Otherwise only synced entries are applied; that their records seem torn is damage.
+  // At bootstrap the store is written before the log. Otherwise only synced entries are applied, so a store that is
+  // ahead of the log means that the WAL is damaged.
   const bootstrapIndex = opened.snapshot === null ? (options.bootstrap?.base.index ?? 0) : 0;
   const lastIndex = Math.max(bootstrapIndex, baseIndex + opened.entries.length);
   if ((backend.base?.index ?? 0) > lastIndex)
@@ -118,14 +125,14 @@ async function verifyAndBootstrap(
   const storage = new Storage(options, opened, files, backend);
   if (storage.base === null && options.bootstrap !== null) {
     if (opened.entries.length > 0)
-      throw new WalError("the log begins at index 1: a version of this server wrote it whose logs had no founding");
+      throw new WalError("the log begins at index 1: it was written by an unsupported early version of this server");
     await storage.bootstrap(options.bootstrap);
   }
   return storage;
 }
 
 export class Storage implements MemberStorage {
-  /** As found at the start. */
+  /** Whether a WAL existed at startup. */
   readonly existed: boolean;
   readonly repaired: OpenedWal["repaired"];
   readonly hardState: HardState;
@@ -157,7 +164,10 @@ export class Storage implements MemberStorage {
     return this.#buffer;
   }
 
-  /** Once, before a member runs on it: first the store, then the log that begins behind it. A crash in between does it again. */
+  /**
+   * Writes the bootstrap state before the member starts: first the store, then the log base. After a crash in between
+   * it runs again.
+   */
   async bootstrap({ base, members }: BootstrapState): Promise<void> {
     for (const { key, value } of members) this.#buffer.put("members", key, value);
     if (this.#buffer.appliedIndex < base.index) this.#buffer.applied(base);
@@ -174,7 +184,10 @@ export class Storage implements MemberStorage {
     this.wal.append(batch, done);
   }
 
-  /** Lets the log begin behind what the store holds durably: behind which entry, or null when there is nothing new. */
+  /**
+   * Moves the log base to the store's durable index. Returns the new base, or null if it would not advance past
+   * `before`.
+   */
   compact(before: LogBase | null, done: (error: Error | null) => void): LogBase | null {
     const base = this.#buffer.durableBase;
     if (base === null || base.index <= (before?.index ?? 0)) return null;
@@ -182,13 +195,13 @@ export class Storage implements MemberStorage {
     return base;
   }
 
-  /** Rewrites the store without what is free in it. Rejects when the disk has no room for both: then nothing has changed. */
+  /** Rewrites the store without its free space. Rejects, changing nothing, if the disk cannot hold both files. */
   async defragment(): Promise<void> {
     await this.#files.checkRoom("a copy of the store", this.#buffer.sizeInUseBytes);
     await this.#buffer.defragment();
   }
 
-  /** Everything applied so far. */
+  /** Copies the store, with everything applied so far. */
   copyStore(): Promise<StoreCopy> {
     return this.#files.copy(this.#buffer.sizeBytes, (name) => this.#buffer.copyTo(name));
   }
@@ -199,11 +212,14 @@ export class Storage implements MemberStorage {
     return this.#files.receive(base, bytes, async (name) => {
       const held = await verifySnapshot(name);
       if (held?.index !== base.index || held.term !== base.term)
-        throw new DamageError(name, `it holds entries up to ${held?.index ?? 0}, announced were ${base.index}`);
+        throw new DamageError(
+          name,
+          `it holds entries up to ${held?.index ?? 0}, but the sender announced ${base.index}`,
+        );
     });
   }
 
-  /** Makes what was received the store, once the log's record of it is synced. What was applied and not durable is gone. */
+  /** Replaces the store with a received snapshot whose WAL record is synced. */
   async install({ base }: SnapshotRecord): Promise<void> {
     await this.#buffer.close();
     await this.#files.install(base);
@@ -230,7 +246,7 @@ export class Storage implements MemberStorage {
   }
 }
 
-/** The same storage but for some of its parts: for those who watch what a member does with it, or break it on purpose. */
+/** Wraps a storage, overriding some of its members. Used to observe it in tests and to break it in mutants. */
 export function storageWith(storage: MemberStorage, changes: Partial<Omit<MemberStorage, "buffer">>): MemberStorage {
   return {
     hardState: storage.hardState,

@@ -1,6 +1,6 @@
+/** Drives the member's logical clock: one tick per heartbeat interval. */
 import type { Clock, Timer } from "../../env/clock.ts";
 
-/** The member's pulse. */
 export class Ticker {
   readonly #clock: Clock;
   readonly #intervalMs: number;
@@ -14,7 +14,7 @@ export class Ticker {
     this.#tick = tick;
   }
 
-  /** The first tick comes at once. */
+  /** Starts ticking. The first tick fires synchronously. */
   start(): void {
     this.#dueMs = this.#clock.monotonicMs();
     this.#fire();
@@ -24,7 +24,10 @@ export class Ticker {
     this.#timer?.cancel();
   }
 
-  /** However late: one tick. Time this process did not have is no evidence against a leader. */
+  /**
+   * Fires one tick, however late the timer is. Missed ticks are skipped: a local pause is no sign that the leader has
+   * failed.
+   */
   #fire(): void {
     const nowMs = this.#clock.monotonicMs();
     this.#dueMs = Math.max(this.#dueMs + this.#intervalMs, nowMs + this.#intervalMs / 2);

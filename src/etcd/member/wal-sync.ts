@@ -1,22 +1,22 @@
 /**
- * What the member has handed to its log, and the promises that wait for its syncs (D3). At most one sync is under way and nobody
- * waits for it here: its return is one more input (D2).
+ * Appends each Ready to the WAL, and holds back the messages that must wait for its sync (D3). At most one sync is in
+ * flight and nothing blocks on it: its completion is just another input to the loop (D2).
  */
 import type { AfterSyncMessage, HardState, Ready } from "../model.ts";
 import type { SnapshotRecord } from "../wal/record.ts";
 import type { MemberStorage } from "./storage.ts";
 
-/** The sync of the Ready of this number has returned, or the log has failed. */
+/** Called when the Ready with this number is synced, or with an error if the WAL has failed. */
 export type Persisted = (number: number, error: Error | null) => void;
 
 export class WalSync {
   readonly #storage: MemberStorage;
   readonly #persisted: Persisted;
   #unsaved: HardState | null = null;
-  /** Number of the last Ready handed to the log, and of the last that is durable. */
+  /** Number of the last Ready appended to the WAL. `#durable` is the last one synced. */
   #handedOut = 0;
   #durable = 0;
-  /** Oldest first. */
+  /** Messages waiting for the sync of the Ready with that number, oldest first. */
   #held: { readonly number: number; readonly messages: readonly AfterSyncMessage[] }[] = [];
 
   constructor(storage: MemberStorage, persisted: Persisted) {
@@ -24,11 +24,11 @@ export class WalSync {
     this.#persisted = persisted;
   }
 
-  /** Hands over what a Ready wants durable, behind the record of the snapshot that it begins with. */
+  /** Appends a Ready's hard state and entries, preceded by the snapshot's record if there is one. */
   persist(ready: Ready, snapshot: SnapshotRecord | null): void {
     const { number, mustSync, entriesToPersist: entries, messagesAfterPersist: messages } = ready;
     const hardState = ready.hardState ?? this.#unsaved;
-    // A commit index alone is only a hint: it goes with the next batch that must be synced.
+    // A changed commit index alone is only a hint, so it is saved with the next batch that needs a sync.
     this.#unsaved = mustSync ? null : hardState;
     if (mustSync) {
       this.#handedOut = number;
@@ -42,7 +42,7 @@ export class WalSync {
     this.#persisted(number, error);
   }
 
-  /** The promises that may leave. */
+  /** Removes and returns the held messages whose sync has completed. */
   takeSendable(): readonly AfterSyncMessage[] {
     const sendable: AfterSyncMessage[] = [];
     while (this.#held.length > 0 && (this.#held[0]?.number as number) <= this.#durable)
@@ -50,7 +50,7 @@ export class WalSync {
     return sendable;
   }
 
-  /** At an orderly end. */
+  /** Saves any unsaved commit index and closes the storage. For a clean shutdown. */
   async close(): Promise<void> {
     if (this.#unsaved !== null)
       this.#storage.append({ snapshot: null, hardState: this.#unsaved, entries: [] }, () => {});

@@ -1,9 +1,9 @@
-/** What passed between this member and one other, since that has been known at its URLs. */
+/** Traffic counters for one peer, exported as metrics. They restart when the peer's URLs change. */
 export class PeerCounts {
-  /** Of messages, without frames and headers. */
+  /** Bytes of encoded messages, excluding gRPC and HTTP/2 framing. */
   sentBytes = 0;
   receivedBytes = 0;
-  /** Connections that broke or did not come up, and messages for which there was no room. */
+  /** Failed or broken connections, and batches dropped because the send queue was full. */
   sendFailures = 0;
   snapshotsSent = 0;
   snapshotSendFailures = 0;

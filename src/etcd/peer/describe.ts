@@ -1,4 +1,6 @@
-/** What a member tells whoever asks at its peer URL: which cluster this is, and who belongs to it. */
+/**
+ * The peer RPC that describes a cluster (its id, members and initial state), used by members that start without data.
+ */
 import type { ClusterId, MemberId } from "../../base/ids.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
@@ -10,7 +12,7 @@ import type { ClusterMember } from "../model.ts";
 export interface Description {
   readonly cluster: ClusterId;
   readonly members: readonly ClusterMember[];
-  /** As in a hello. */
+  /** What the store held when the cluster was created (see `HelloSender.initialState`). */
   readonly initialState: string;
 }
 
@@ -29,7 +31,7 @@ export function serveDescription(server: GrpcServer, describe: () => Description
   });
 }
 
-/** What the member at this address answers; null when there is no answer in time. */
+/** Requests the description from the member at `address`. Resolves with null on failure or timeout. */
 export function fetchDescription(
   { network, clock }: { readonly network: StreamNetwork; readonly clock: Clock },
   address: StreamAddress,

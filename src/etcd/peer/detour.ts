@@ -1,6 +1,6 @@
 /**
- * A second connection to a peer, for the time in which the first is jammed with entries. Without it heartbeats and votes wait behind
- * megabytes on a narrow line, and the leader is deposed before its append has arrived.
+ * A second connection to a peer, used while the main one is congested with entries. Without it, heartbeats and votes
+ * queue behind megabytes on a low-bandwidth link, and the leader is deposed before its append arrives.
  */
 import type { Clock } from "../../env/clock.ts";
 import type { ByteStream } from "../../env/streams.ts";
@@ -11,7 +11,7 @@ import { Peer } from "../../proto/gen/rpc.ts";
 import type { Message } from "../model.ts";
 import { toWire } from "./wire.ts";
 
-/** Leadership rests on these. They are small, and raft takes them twice and in any order. */
+/** The messages that leadership depends on. They are small, and Raft tolerates their duplication and reordering. */
 const URGENT: ReadonlySet<Message["kind"]> = new Set([
   "heartbeat",
   "heartbeat-response",
@@ -20,14 +20,14 @@ const URGENT: ReadonlySet<Message["kind"]> = new Set([
   "vote",
   "vote-response",
 ]);
-/** Beyond so many unanswered calls nothing is sent, or the detour would jam, too. */
+/** Maximum number of calls in flight. Further messages are dropped, so that this connection does not congest too. */
 const CALLS_MAX = 16;
 
 export interface PriorityConnectionOptions {
   readonly dial: () => ByteStream;
   readonly hello: Hello;
   readonly clock: Clock;
-  /** A connection that leaves a call unanswered for so long is given up. */
+  /** The connection is closed if a call takes longer than this. */
   readonly timeoutMs: number;
 }
 
@@ -40,7 +40,9 @@ export class PriorityConnection {
     this.#options = options;
   }
 
-  /** Called once a heartbeat interval, which also limits how often it dials. The connection stays for the next jam. */
+  /**
+   * Call once per heartbeat interval, which also limits the dial rate. The connection stays open after congestion ends.
+   */
   tick(isCongested: boolean): void {
     this.#isNeeded = isCongested;
     if (!isCongested || (this.#connection !== null && this.#connection.state !== "closed")) return;
@@ -48,7 +50,10 @@ export class PriorityConnection {
     this.#connection = new GrpcConnection(dial(), { clock });
   }
 
-  /** During a jam it sends copies of the urgent ones. The caller still sends all: a member of an older build knows no detour. */
+  /**
+   * During congestion, sends copies of the urgent messages. The caller must still send them all, since older builds
+   * lack this RPC.
+   */
   offer(messages: readonly Message[]): void {
     const connection = this.#connection;
     if (!this.#isNeeded || connection === null || connection.activeCalls >= CALLS_MAX) return;

@@ -1,10 +1,16 @@
-/** A cluster is all etcd or all etcd-ts: their members do not understand each other, and are to say so. */
+/**
+ * Detects a Go etcd member among the peers and reports it clearly. The peer protocols differ, so a cluster cannot mix
+ * the two.
+ */
 import type { Trace } from "../../env/trace.ts";
 import type { Http1Handler } from "../../grpc/http1.ts";
 
-const ADVICE = "a member of Go etcd's is at a peer URL of this cluster, which is to be all etcd or all etcd-ts";
+const ADVICE = "a peer is running Go etcd: a cluster must be all etcd or all etcd-ts";
 
-/** Whether a peer's connection ended as those to Go etcd do: from 3.5 on it speaks HTTP/1.1 alone there, before that without our service. */
+/**
+ * Whether a connection error indicates Go etcd: from 3.5 on its peer port speaks only HTTP/1.1; earlier versions lack
+ * our service.
+ */
 export function isGoEtcdError(reason: string): boolean {
   return /HTTP\/1|unknown service peerpb/.test(reason);
 }
@@ -13,7 +19,7 @@ export function logGoEtcdPeer(trace: Trace, fields: Readonly<Record<string, unkn
   trace.error(ADVICE, fields);
 }
 
-/** For what Go etcd asks at peer URLs; the log says so once. */
+/** Returns a handler that rejects Go etcd's HTTP requests on the peer port, and logs the problem once. */
 export function rejectGoEtcd(trace: Trace): Http1Handler {
   let isLogged = false;
   return ({ path }) => {

@@ -1,4 +1,4 @@
-/** What a member tells another one of its contents, at its peer URL: etcd's HashKV of a revision. */
+/** etcd's HashKV RPC on the peer port, which the corruption check uses to compare members' data at a revision. */
 import type { Clock } from "../../env/clock.ts";
 import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
 import { GrpcConnection } from "../../grpc/connection.ts";
@@ -8,7 +8,7 @@ import type { HashKVRequest, HashKVResponse } from "../../proto/gen/etcdserverpb
 import { Maintenance } from "../../proto/gen/rpc.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
 
-/** A member may take long to hash its data, but not to say hello. */
+/** Timeout for connecting. It is separate from the call's timeout, because hashing may take long. */
 const DIAL_TIMEOUT_MS = 3_000;
 
 export function serveHashes(
@@ -22,7 +22,7 @@ export function serveHashes(
   });
 }
 
-/** What the member at the first of these addresses that answers says; null when none does in time. */
+/** Tries the addresses in order and returns the first response, or null if all fail or time out. */
 export async function fetchHash(
   { network, clock }: { readonly network: StreamNetwork; readonly clock: Clock },
   addresses: readonly StreamAddress[],

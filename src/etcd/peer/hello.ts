@@ -1,16 +1,16 @@
-/** How members introduce themselves to each other, and what is said to those who have no business here. */
+/** The peer handshake: the hello message that identifies a member, and the reasons for rejecting one. */
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Hello } from "../../proto/gen/peerpb.ts";
 import { NESTING_MAX } from "../../proto/reader.ts";
 import type { Identity } from "../model.ts";
 
 const PROTOCOL_VERSION = 1;
-/** What every release decodes. Those whose hello names no limit exit on a log entry that nests deeper. */
+/** The nesting depth that every release can decode. A member whose hello names no limit exits on a deeper log entry. */
 export const OLDEST_NESTING_MAX = 100;
-/** Contract between members: who is told so, stops. */
+/** Part of the peer protocol: a member that is rejected with exactly this text shuts down. */
 const REMOVED = "this member has been removed from the cluster";
 
-/** Who introduces itself, and where it can be dialled. */
+/** The member that sends a hello, and the URLs at which it can be dialled. */
 export interface HelloSender {
   readonly identity: Identity;
   readonly peerUrls: readonly string[];
@@ -30,17 +30,20 @@ export function makeHello({ identity, peerUrls, initialState = "" }: HelloSender
   };
 }
 
-/** Who may speak to a member. */
+/** Decides which peers may connect to the member with this `identity`. */
 export interface AdmissionPolicy {
   readonly identity: Identity;
-  /** Whether it is a peer, or may become one as far as this member can tell. */
+  /** Whether the id is a known peer, or could be one that this member has not learned of yet. */
   isAllowed(id: MemberId): boolean;
   isRemoved(id: MemberId): boolean;
 }
 
-/** Null: welcome. Otherwise why not. Only a member of the very same cluster hears that it was removed. */
+/**
+ * Returns why a hello is rejected, or null to accept it. Only members of the same cluster are informed of their
+ * removal.
+ */
 export function whyRejected(hello: Hello | null, { identity, isAllowed, isRemoved }: AdmissionPolicy): string | null {
-  if (hello === null) return "the first frame of a peer's stream says who sends it";
+  if (hello === null) return "the first frame of a peer stream must be a hello";
   const { protocolVersion, clusterId, to } = hello;
   const from = hello.from as MemberId;
   if (protocolVersion !== PROTOCOL_VERSION)
@@ -52,7 +55,10 @@ export function whyRejected(hello: Hello | null, { identity, isAllowed, isRemove
   return isAllowed(from) ? null : `member ${hex(from)} is not part of this cluster`;
 }
 
-/** For a peer that is welcome otherwise: why the two logs must not be mixed. Null: the states are equal, or one is unknown. */
+/**
+ * Returns an error message if the peer began with a different initial state, so that the logs must not mix. Null if
+ * equal or unknown.
+ */
 export function initialStateMismatch({ from, initialState: theirs }: Hello, ours = ""): string | null {
   if (theirs === ours || theirs === "" || ours === "") return null;
   return (

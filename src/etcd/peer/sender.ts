@@ -1,11 +1,12 @@
 /**
- * One direction of talk between two members: everything this one sends to that one travels on connections that this one dialled (D7).
+ * Sends this member's messages to one peer, over connections that this member dials (D7).
  *
- *   idle -> dialling -> greeted (hello sent, messages follow) -> broken -> back-off -> dialling ...
+ *   idle -> dialling -> hello sent, messages follow -> broken -> backoff -> dialling ...
  *
- * Messages wait in a queue of limited size only while a connection is up or coming up; what does not fit is dropped, because
- * raft repeats what matters. A ping goes out every so often, and a peer that gets bytes but no ping says so unasked. Silence for a
- * whole election time-out therefore means that the way is cut, whatever TCP believes, and not that it is narrow.
+ * Messages wait in a bounded queue, and only while a connection is up or being established. Overflow is dropped, since
+ * Raft retransmits. A ping is sent every heartbeat interval, and a peer that receives bytes but no ping sends a receipt
+ * unprompted. So no data for a whole election timeout means that the link is down, not merely slow, whatever TCP
+ * reports.
  */
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
@@ -30,30 +31,33 @@ export interface PeerTiming {
 
 export interface SenderOptions extends PeerTiming, HelloSender {
   readonly peer: MemberId;
-  /** Tried in turn; at least one. */
+  /** The peer's addresses, tried round-robin. At least one. */
   readonly addresses: readonly StreamAddress[];
   readonly network: StreamNetwork;
   readonly clock: Clock;
   readonly trace: Trace;
   readonly prng: Prng;
-  /** Kept up to date. */
+  /** Counters that the sender updates. */
   readonly counts: PeerCounts;
   readonly answered?: (peer: MemberId, seconds: number) => void;
-  /** What was sent lately may be lost. */
+  /** Called when recently sent messages may have been lost. */
   readonly unreachable: (peer: MemberId) => void;
-  /** The peer says that this member belongs to the cluster no more. */
+  /** Called when the peer reports that this member was removed from the cluster. */
   readonly removed: () => void;
 }
 
-/** Data waiting for a connection, or for a slow one. */
+/** Maximum bytes queued for a connection that is slow or not yet established. */
 const QUEUE_MAX_BYTES = 64 * 1024 * 1024;
 /** A batch is split into frames of this size; a larger message travels alone. Peers refuse a frame above 64 MiB. */
 const FRAME_BYTES = 4 * 1024 * 1024;
-/** Reasons that are told while a peer cannot be reached. */
+/** Maximum number of distinct failure reasons logged as warnings during one outage. */
 const REASONS_MAX = 16;
-/** Of an election time-out: a peer that is back must not lose its first elections, or what it forwards, to our waiting. */
+/**
+ * Maximum backoff as a fraction of the election timeout, so that a returning peer's elections and proposals are not
+ * held up.
+ */
 const BACKOFF_MAX_SHARE = 1 / 4;
-/** A connection on which no ping has come through for so many heartbeat intervals is jammed. */
+/** A connection counts as congested after this many heartbeat intervals without a ping acknowledgement. */
 export const CONGESTED_HEARTBEATS = 2;
 
 export class PeerSender {
@@ -63,9 +67,9 @@ export class PeerSender {
   #failures = 0;
   #connectedSinceMs: number | null = null;
   #closed = false;
-  /** Why it could not be reached since it was last. */
+  /** The failure reasons already logged during the current outage. */
   readonly #loggedReasons = new Set<string>();
-  /** That the peer is a member of Go etcd's. */
+  /** Whether it was already logged that this peer runs Go etcd. */
   #isGoEtcdLogged = false;
 
   constructor(options: SenderOptions) {
@@ -73,13 +77,13 @@ export class PeerSender {
     this.#dial();
   }
 
-  /** Where the peer was dialled last. */
+  /** The address in use. It rotates after each failure. */
   get address(): StreamAddress {
     const { addresses } = this.#options;
     return addresses[this.#failures % addresses.length] as StreamAddress;
   }
 
-  /** Since when the peer has been reached without a break, by the monotonic clock; null: it is not. */
+  /** The monotonic time since which the peer has been connected without interruption, or null if it is disconnected. */
   get connectedSinceMs(): number | null {
     return this.#connectedSinceMs;
   }
@@ -88,12 +92,18 @@ export class PeerSender {
     this.#link?.send(messages);
   }
 
-  /** The answer, or null: no connection, none in time, or the peer has none. Asked at most once. */
+  /**
+   * Sends a request, without retries. Resolves with null if there is no connection, it times out, or the peer has no
+   * response.
+   */
   request(question: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
     return this.#link?.request(question, timeoutMs) ?? Promise.resolve(null);
   }
 
-  /** The peer has dialled us, so it is there: no more waiting. Once for each of its connections, so a one-way cut makes no storm. */
+  /**
+   * Skips the backoff, since the peer just dialled us. Called once per inbound connection, so a one-way partition
+   * causes no dial storm.
+   */
   peerDialled(): void {
     if (this.#backoffTimer === null || this.#closed) return;
     this.#backoffTimer.cancel();
@@ -131,12 +141,12 @@ export class PeerSender {
       this.#isGoEtcdLogged = true;
       logGoEtcdPeer(trace, fields);
     }
-    // A failure is news, and so is another reason; that it goes on is not.
+    // Warn once per distinct reason; log repeats at debug level.
     if (!this.#loggedReasons.has(reason) && this.#loggedReasons.size < REASONS_MAX) {
       this.#loggedReasons.add(reason);
       trace.warn("lost connection to peer", fields);
     } else trace.debug("failed to connect to peer", fields);
-    // At first as often as heartbeats, then more slowly, never all at the same moment.
+    // Exponential backoff with jitter, starting at the heartbeat interval.
     const delayMs =
       Math.min(heartbeatMs * 2 ** Math.min(this.#failures, 10), electionMs * BACKOFF_MAX_SHARE) *
       (0.5 + prng.float() / 2);
@@ -158,11 +168,11 @@ export class PeerSender {
 
 interface LinkEvents {
   welcomed(): void;
-  /** Exactly once, unless closed first. */
+  /** Called exactly once, unless the link is closed first. */
   broken(reason: string): void;
 }
 
-/** One connection from dial to break. */
+/** One connection to the peer, from dialling until it breaks. */
 class Link {
   readonly #options: SenderOptions;
   readonly #events: LinkEvents;
@@ -174,9 +184,12 @@ class Link {
   #blocked = false;
   #isClosed = false;
   #timer: Timer | null = null;
-  /** Beats since the peer's last byte. Counted, not measured: time in which this process did not run is no evidence against a peer. */
+  /**
+   * Heartbeat intervals since the peer's last byte. Counted rather than timed, so that a local pause is not blamed on
+   * the peer.
+   */
   #silentIntervals = 0;
-  /** Beats since a ping was last answered. */
+  /** Pings sent since the last acknowledgement. */
   #unansweredPings = 0;
 
   constructor(options: SenderOptions, address: StreamAddress, events: LinkEvents) {
@@ -253,7 +266,7 @@ class Link {
       frameBytes += bytes;
     }
     this.#write(Frame.create({ messages: frame.map(toWire) }));
-    // The peer's disk is to work while this member goes on with its turn.
+    // Flush now, so that the peer writes to its disk while this member finishes its turn.
     this.#connection.flush();
   }
 
@@ -272,7 +285,7 @@ class Link {
     this.#writeBatch(messages);
   }
 
-  /** Covers the dial too: a SYN into a cut goes unanswered like anything else. */
+  /** Pings the peer and breaks an unresponsive link. This also times out the dial, since a partition drops SYNs too. */
   #schedulePing(): void {
     const { clock, heartbeatMs, electionMs } = this.#options;
     this.#timer = clock.after(heartbeatMs, () => {
@@ -281,7 +294,7 @@ class Link {
       else this.#schedulePing();
     });
     if (this.#connection.state !== "ready") return;
-    // Pings pass what waits for the stream's window, so they alone do not tell.
+    // Pings bypass HTTP/2 flow control, so data queued on the stream also counts as congestion.
     this.#priority.tick(++this.#unansweredPings >= CONGESTED_HEARTBEATS || this.#stream.queuedBytes > 0);
     const { answered, peer } = this.#options;
     const sentMs = clock.monotonicMs();

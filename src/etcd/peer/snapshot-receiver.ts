@@ -1,7 +1,7 @@
 /**
- * Snapshots that come in, one at a time: a later stream ends the one before, whose sender has given up or leads no more. What
- * arrives is bounded by the stream's window, because the sender gets no more of it while the sink is busy; only what came whole,
- * with the length and checksum that were announced, is finished.
+ * Receives snapshot streams, one at a time. A new stream aborts the previous one, whose sender has given up or lost
+ * leadership. Flow control bounds the buffered data, since the stream is paused while the sink is busy. A snapshot is
+ * finished only if its length and checksum match what the sender announced.
  */
 import { crc32c } from "../../base/crc32c.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
@@ -17,18 +17,18 @@ export type SnapshotStream = ServerStream<SnapshotPart, SnapshotAnswer>;
 export interface SnapshotReceiverOptions {
   readonly clock: Clock;
   readonly trace: Trace;
-  /** Null: welcome. */
+  /** Returns why the sender is rejected, or null to accept it. */
   readonly whyRejected: (start: SnapshotStart) => string | null;
-  /** Null: it is not wanted. */
+  /** Opens a sink for the snapshot. Resolves with null if the member does not want it. */
   readonly open: (from: MemberId, header: Uint8Array, bytes: number) => Promise<SnapshotSink | null>;
-  /** Whether what was offered is here. */
+  /** Called at the end of each transfer, with whether the snapshot was accepted. */
   readonly ended: (from: MemberId, taken: boolean) => void;
 }
 
-/** Without a byte from the sender. */
+/** A transfer is aborted after this long without data from the sender. */
 const IDLE_TIMEOUT_MS = 60_000;
 
-/** Why a stream ends without a snapshot. */
+/** Aborts a transfer. The message is sent to the peer as the reason. */
 class SnapshotRejected extends Error {
   override readonly name = "SnapshotRefused";
 }
@@ -36,7 +36,7 @@ class SnapshotRejected extends Error {
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
   #current: Incoming | null = null;
-  /** Ends when no sink is open. */
+  /** Resolves when no sink is open. */
   #idle: Promise<void> = Promise.resolve();
 
   constructor(options: SnapshotReceiverOptions) {
@@ -52,21 +52,21 @@ export class SnapshotReceiver {
     });
     void incoming.started.then((start) => {
       if (start === null) return;
-      this.#current?.break("another snapshot follows");
+      this.#current?.break("superseded by another snapshot");
       this.#current = incoming;
       this.#idle = this.#idle.then(() => incoming.run(start));
     });
   }
 
-  /** Resolves when what had begun is discarded. */
+  /** Aborts the current transfer, and resolves once its partial data is discarded. */
   async close(): Promise<void> {
-    this.#current?.break("this member stops");
+    this.#current?.break("this member is stopping");
     await this.#idle;
   }
 }
 
 class Incoming {
-  /** Null: refused, or broken before it began. */
+  /** Resolves with the stream's first part, or with null if it was rejected or broke before that. */
   readonly started: Promise<SnapshotStart | null>;
   readonly #stream: SnapshotStream;
   readonly #options: SnapshotReceiverOptions;
@@ -90,7 +90,7 @@ class Incoming {
   take(part: SnapshotPart["part"]): void {
     if (this.#broken !== null || this.#checksum !== null) return;
     this.#timer?.cancel();
-    if (part === null) this.break("a part that this version does not know");
+    if (part === null) this.break("unknown kind of snapshot part");
     else if (this.#begun !== (part.kind !== "start")) this.break("the snapshot's parts are out of order");
     else if (part.kind === "start") this.#begin(part.value);
     else if (part.kind === "end") this.#checksum = part.value.checksum;
@@ -112,7 +112,7 @@ class Incoming {
   }
 
   break(reason: string): void {
-    // What came whole is finished, whoever still listens.
+    // A fully received snapshot is finished even if the sender has disconnected.
     if (this.#broken !== null || this.#checksum !== null) return;
     this.#broken = reason;
     this.#timer?.cancel();
@@ -121,13 +121,13 @@ class Incoming {
     this.#notify();
   }
 
-  /** From the open sink to its end. Never rejects. */
+  /** Receives the snapshot into a sink and reports the result. Never rejects. */
   async run(start: SnapshotStart): Promise<void> {
     const from = start.hello?.from as MemberId;
     this.#options.ended(from, await this.#receive(from, start));
   }
 
-  /** Whether it was taken. */
+  /** Returns whether the snapshot was accepted. */
   async #receive(from: MemberId, start: SnapshotStart): Promise<boolean> {
     const fields = { "remote-snapshot-sender-id": hex(from), bytes: start.bytes };
     const { trace } = this.#options;
@@ -177,7 +177,7 @@ class Incoming {
     }
   }
 
-  /** The next piece; null after the last. */
+  /** Returns the next chunk, or null after the last. */
   async #next(): Promise<Uint8Array | null> {
     for (;;) {
       if (this.#broken !== null) throw new SnapshotRejected(this.#broken);
@@ -193,7 +193,7 @@ class Incoming {
   }
 
   #startIdleTimer(): void {
-    this.#timer = this.#options.clock.after(IDLE_TIMEOUT_MS, () => this.break("nothing comes any more"));
+    this.#timer = this.#options.clock.after(IDLE_TIMEOUT_MS, () => this.break("timed out waiting for snapshot data"));
   }
 
   #notify(): void {

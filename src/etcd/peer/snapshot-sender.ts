@@ -1,7 +1,7 @@
 /**
- * A snapshot's way to a peer: a connection of its own, dialled by the sender (D7), so that messages and heartbeats never wait behind
- * it. Pieces are read as the peer takes them. A peer that gives no sign of life for some election time-outs, neither by taking
- * bytes nor by sending any, or takes nothing for very long, is given up; raft asks for another snapshot then.
+ * Streams a snapshot to a peer over a dedicated connection dialled by the sender (D7), so that Raft messages never
+ * queue behind it. Chunks are read as the peer consumes them. The transfer is aborted if the peer neither reads nor
+ * sends for a few election timeouts, or reads nothing for much longer. Raft then requests another snapshot.
  */
 import { crc32c } from "../../base/crc32c.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
@@ -24,12 +24,12 @@ export interface SnapshotSenderOptions extends PeerTiming, HelloSender {
 }
 
 const CHUNK_BYTES = 256 * 1024;
-/** A slow way has a window's bytes under way: an election time-out alone would be too short for it. */
+/** Election timeouts of inactivity before aborting. One is too few on a slow link with a full window in flight. */
 const SILENT_MAX_ELECTIONS = 3;
-/** The peer's last step is to sync all of the file. */
+/** Timeout for a live peer that reads nothing. It is long because the peer's last step is to sync the whole file. */
 const STALL_TIMEOUT_MS = 120_000;
 
-/** How an await in the middle of the stream ends when the stream has. */
+/** Thrown to unwind the send loop when the stream has ended. */
 class StreamEnded extends Error {
   override readonly name = "StreamOver";
 }
@@ -43,11 +43,11 @@ export class SnapshotSender {
   #timer: Timer | null = null;
   #sentBytes = 0;
   #seenBytes = 0;
-  /** Beats since the last sign of life, and since the last byte that left. */
+  /** Heartbeat intervals since any activity of the peer. `#stalledIntervals` counts those since it last read data. */
   #silentIntervals = 0;
   #stalledIntervals = 0;
   #taken = false;
-  /** Why it is over; null while it is not. */
+  /** Why the stream ended, or null while it is open. */
   #endReason: string | null = null;
   #resume: (() => void) | null = null;
 
@@ -71,7 +71,7 @@ export class SnapshotSender {
     this.#checkLiveness();
   }
 
-  /** Sends all of it: whether the peer has taken it. Never rejects; called once. */
+  /** Sends the snapshot, and resolves with whether the peer accepted it. Call once; never rejects. */
   async run(): Promise<boolean> {
     const { trace, peer } = this.#options;
     try {
@@ -88,7 +88,7 @@ export class SnapshotSender {
   }
 
   close(): void {
-    this.#end("given up");
+    this.#end("cancelled");
   }
 
   async #send(): Promise<void> {
@@ -98,7 +98,7 @@ export class SnapshotSender {
     let checksum = 0;
     for (let at = 0; at < bytes; ) {
       const chunk = await this.#source.read(at, Math.min(CHUNK_BYTES, bytes - at));
-      if (chunk.length === 0) throw new StreamEnded("the snapshot's file is shorter than it was");
+      if (chunk.length === 0) throw new StreamEnded("the snapshot file was truncated");
       at += chunk.length;
       checksum = crc32c(chunk, checksum);
       await this.#sendPart({ kind: "bytes", value: chunk });
@@ -108,7 +108,7 @@ export class SnapshotSender {
     while (this.#endReason === null) await this.#woken();
   }
 
-  /** Resolves when there is room for the next. */
+  /** Sends one part, and resolves when the stream can take the next. */
   async #sendPart(part: NonNullable<SnapshotPart["part"]>): Promise<void> {
     if (this.#endReason !== null) throw new StreamEnded(this.#endReason);
     if (part.kind === "bytes") this.#sentBytes += part.value.length;
@@ -136,7 +136,10 @@ export class SnapshotSender {
     this.#wake();
   }
 
-  /** Beats are counted, not measured: time in which this process did not run is no evidence against a peer. */
+  /**
+   * Aborts an inactive or stalled transfer. Intervals are counted rather than timed, so that a local pause is not
+   * blamed on the peer.
+   */
   #checkLiveness(): void {
     const { clock, heartbeatMs, electionMs } = this.#options;
     this.#timer = clock.after(heartbeatMs, () => {
@@ -146,8 +149,8 @@ export class SnapshotSender {
       this.#silentIntervals = this.#connection.takeReceived() || isMoving ? 0 : this.#silentIntervals + 1;
       this.#stalledIntervals = isMoving ? 0 : this.#stalledIntervals + 1;
       if (this.#silentIntervals * heartbeatMs > SILENT_MAX_ELECTIONS * electionMs)
-        this.#end("the peer gives no sign of life");
-      else if (this.#stalledIntervals * heartbeatMs > STALL_TIMEOUT_MS) this.#end("the stream stands still");
+        this.#end("the peer is unresponsive");
+      else if (this.#stalledIntervals * heartbeatMs > STALL_TIMEOUT_MS) this.#end("the stream has stalled");
       else this.#checkLiveness();
     });
     if (this.#connection.state === "ready") this.#connection.ping(() => {});

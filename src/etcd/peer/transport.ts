@@ -1,4 +1,4 @@
-/** env's ClusterTransport over gRPC: a PeerSender for each other member, and the service that takes in what they send here. */
+/** Implements `ClusterTransport` over gRPC: one `PeerSender` per peer, and the server that receives peers' messages. */
 import { assert } from "../../base/assert.ts";
 import { CodecError, type Method } from "../../base/codec.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
@@ -21,23 +21,26 @@ import { SnapshotSender } from "./snapshot-sender.ts";
 import { fromWire } from "./wire.ts";
 
 export interface PeerTransportOptions extends PeerTiming, HelloSender {
-  /** Where to dial a member that has these peer URLs; none: it cannot be dialled. */
+  /** Resolves a peer's URLs to addresses to dial. An empty list means that it cannot be dialled. */
   readonly addressesOf: (peer: MemberId, peerUrls: readonly string[]) => readonly StreamAddress[];
   readonly network: StreamNetwork;
   readonly clock: Clock;
   readonly trace: Trace;
   readonly prng: Prng;
-  /** Told why a peer was refused whose initial state is not this member's. */
+  /** Called with the reason when a peer is rejected because its initial state differs from this member's. */
   readonly mismatched?: (reason: string) => void;
-  /** Told how long each ping of a peer took to be answered. */
+  /** Called with the round-trip time of each ping. */
   readonly answered?: (peer: MemberId, seconds: number) => void;
 }
 
-/** Members that others have added while this one lagged behind. */
+/** Maximum number of connected peers that are not in the member list, such as those added while this member lagged. */
 const UNLISTED_PEERS_MAX = 16;
 /** Holds the largest entry (`ENTRY_MAX_BYTES`) with its envelope. */
 const FRAME_MAX_BYTES = 64 * 1024 * 1024;
-/** Half a million entries. A frame is decoded before its sender is known, and 64 MiB of empty messages would take gigabytes. */
+/**
+ * Field limit per frame (half a million entries). Frames are decoded before the sender is known, and 64 MiB of empty
+ * messages would take gigabytes.
+ */
 const FRAME_FIELDS_MAX = 2_000_000;
 
 type MessageStream = ServerStream<Frame, Welcome>;
@@ -45,7 +48,7 @@ type MessageStream = ServerStream<Frame, Welcome>;
 interface PeerState {
   readonly peerUrls: readonly string[];
   readonly counts: PeerCounts;
-  /** Null before the member receives, and for a peer that cannot be dialled. */
+  /** Null until `receive` is called, and for a peer that cannot be dialled. */
   sender: PeerSender | null;
 }
 
@@ -53,14 +56,17 @@ export class PeerTransport implements ClusterTransport<Message> {
   readonly #options: PeerTransportOptions;
   readonly #peers = new Map<MemberId, PeerState>();
   /**
-   * Members of this cluster by their own word, of which this one was not told yet. One of them may lead: unanswered it could never
-   * bring the entries that tell of it. Each is forgotten with the stream on which it introduced itself.
+   * Peers that claim to be in this cluster but are not in the member list yet. One may be the leader, which needs
+   * responses in order to replicate the entry that adds it. Each is forgotten when its inbound stream ends.
    */
   readonly #unlisted = new Map<MemberId, PeerState>();
   #removed: ReadonlySet<MemberId> = new Set();
-  /** The stream on which each peer talks; a newer one ends the one before, which a cut may have left. */
+  /** Each peer's inbound stream. A new stream replaces the previous one, which a partition may have left half-open. */
   readonly #incoming = new Map<MemberId, MessageStream>();
-  /** What each peer's latest hello said. Kept while it is down: deep transactions need not wait for it. */
+  /**
+   * The nesting limit from each peer's latest hello. Kept while the peer is down, so deep transactions need not wait
+   * for it.
+   */
   readonly #nestingMax = new Map<MemberId, number>();
   readonly #snapshots = new Set<SnapshotSender>();
   readonly #receiver: SnapshotReceiver;
@@ -83,7 +89,7 @@ export class PeerTransport implements ClusterTransport<Message> {
     });
   }
 
-  /** A server for peers alone: clients have no business there. The caller gives it connections, and closes it. */
+  /** Creates the gRPC server for the peer port. The caller feeds it connections and closes it. */
   makeServer(): GrpcServer {
     const { trace, clock, heartbeatMs } = this.#options;
     const receiptEveryMs = CONGESTED_HEARTBEATS * heartbeatMs;
@@ -127,23 +133,26 @@ export class PeerTransport implements ClusterTransport<Message> {
     }
   }
 
-  /** Every other member by id, with its peer URLs, as told last. */
+  /** The other members and their peer URLs, as last set by `setPeers`. */
   get peers(): ReadonlyMap<MemberId, readonly string[]> {
     return new Map([...this.#peers].map(([peer, { peerUrls }]) => [peer, peerUrls]));
   }
 
-  /** Whether every peer can decode a log entry that nests this deeply. One not heard from yet counts as the oldest release. */
+  /**
+   * Whether every peer can decode a log entry that nests this deeply. One not heard from yet counts as the oldest
+   * release.
+   */
   allDecode(nesting: number): boolean {
     if (nesting <= OLDEST_NESTING_MAX) return true;
     return [...this.#peers.keys()].every((peer) => nesting <= (this.#nestingMax.get(peer) ?? 0));
   }
 
-  /** For metrics. */
+  /** Traffic counters per peer, for metrics. */
   get counts(): ReadonlyMap<MemberId, Readonly<PeerCounts>> {
     return new Map([...this.#peers].map(([peer, { counts }]) => [peer, counts]));
   }
 
-  /** Since when this peer has been reached without a break, by the monotonic clock; null: it is not. */
+  /** The monotonic time since which `peer` has been connected without interruption, or null if it is disconnected. */
   connectedSinceMs(peer: MemberId): number | null {
     return this.#peers.get(peer)?.sender?.connectedSinceMs ?? null;
   }
@@ -199,7 +208,7 @@ export class PeerTransport implements ClusterTransport<Message> {
     return known;
   }
 
-  /** Null before this member receives, and where there is no address. */
+  /** Returns null before `receive` is called, or if the peer has no address. */
   #dial(peer: MemberId, { peerUrls, counts }: PeerState): PeerSender | null {
     const handler = this.#handler;
     if (handler === null) return null;
@@ -210,7 +219,9 @@ export class PeerTransport implements ClusterTransport<Message> {
     }
     return new PeerSender({
       ...this.#options,
-      ...{ peer, addresses, counts },
+      peer,
+      addresses,
+      counts,
       prng: this.#options.prng.fork(),
       unreachable: () => handler.unreachable(peer),
       removed: () => {
@@ -220,7 +231,9 @@ export class PeerTransport implements ClusterTransport<Message> {
     });
   }
 
-  /** The first frame says who dials; a stranger's stream ends with the reason. */
+  /**
+   * Handles an inbound message stream. Its first frame must be an acceptable hello, or the stream ends with the reason.
+   */
   #accept(stream: MessageStream): void {
     let from: MemberId | null = null;
     let countedBytes = 0;
@@ -240,7 +253,7 @@ export class PeerTransport implements ClusterTransport<Message> {
         const counts = this.#known(from)?.counts;
         if (counts !== undefined) counts.receivedBytes += stream.receivedBytes - countedBytes;
         countedBytes = stream.receivedBytes;
-        // What a stream that was ended still brings is nobody's.
+        // Drop frames that still arrive on a stream that was replaced or rejected.
         if (frame.messages.length > 0 && this.#incoming.get(from) === stream) this.#deliver(from, frame, stream);
       },
       ended: () => {
@@ -265,7 +278,9 @@ export class PeerTransport implements ClusterTransport<Message> {
     this.#known(from)?.sender?.peerDialled();
   }
 
-  /** Its messages count as those of the sender's stream: without one they are dropped. */
+  /**
+   * Handles messages from a peer's priority connection. They are dropped unless the peer also has an inbound stream.
+   */
   #receivePriority(frame: Frame): Welcome {
     const from = this.#admit(frame.hello);
     const stream = this.#incoming.get(from);
@@ -273,7 +288,7 @@ export class PeerTransport implements ClusterTransport<Message> {
     return Welcome.create();
   }
 
-  /** Who makes a call. Throws the refusal for a stranger. */
+  /** Returns the calling peer's id. Throws a `GrpcError` if its hello is rejected. */
   #admit(hello: Hello | null): MemberId {
     const reason = this.#whyRejected(hello);
     if (reason !== null) throw new GrpcError(StatusCode.FAILED_PRECONDITION, reason);
@@ -321,19 +336,19 @@ export class PeerTransport implements ClusterTransport<Message> {
     return mismatch;
   }
 
-  /** Whoever says where it can be dialled, as long as there are few of them. */
+  /** An unlisted peer is admitted if it gives URLs to dial back, up to `UNLISTED_PEERS_MAX`. */
   #admitsUnlisted({ peerUrls }: Hello): boolean {
     return peerUrls.length > 0 && this.#unlisted.size < UNLISTED_PEERS_MAX;
   }
 
-  /** As if it introduced itself now. */
+  /** Returns why a connected peer would be rejected if it sent its hello now, or null. */
   #whyMemberRejected(from: MemberId): string | null {
     const identity = { cluster: this.#options.identity.cluster, member: from };
     return this.#whyRejected(makeHello({ identity, peerUrls: [] }, this.#options.identity.member));
   }
 }
 
-/** The method with a limit on the fields of its requests. */
+/** Returns the method with a limit on the number of fields decoded per request. */
 function bounded<Request, Response>(
   method: Method<Request, Response>,
   codec: MessageCodec<Request>,

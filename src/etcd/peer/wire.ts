@@ -1,4 +1,7 @@
-/** Raft messages as peerpb carries them. Sender and receiver are those of the connection, so they are not repeated. */
+/**
+ * Converts Raft messages to and from peerpb. Sender and receiver are implied by the connection, so they are not
+ * encoded.
+ */
 import { unreachable } from "../../base/assert.ts";
 import { CodecError } from "../../base/codec.ts";
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
@@ -29,7 +32,7 @@ const REFUSALS: Readonly<Record<Refusal, ChangeRefusal>> = {
   "too-many-learners": ChangeRefusal.TOO_MANY_LEARNERS,
 };
 
-/** Bytes a message takes in a sender's queue, roughly. */
+/** Approximate size of a message in a sender's queue, in bytes. */
 export function sizeOf(message: Message): number {
   let bytes = 64;
   if (message.kind === "append") for (const entry of message.entries) bytes += entry.data.length + 32;
@@ -90,8 +93,8 @@ function bodyOf(message: Message): Body {
 }
 
 /**
- * Throws CodecError for a message without a body that this version knows. No spreading: a message comes as often as a batch, and a
- * literal that spreads another costs as much as decoding an entry.
+ * Throws `CodecError` for a message with a missing or unknown body. Avoids object spreads on the hot path: each costs
+ * as much as decoding an entry.
  */
 export function fromWire(message: peerpb.Message, from: MemberId, to: MemberId): Message {
   const { body } = message;
@@ -173,10 +176,10 @@ function voteFromWire({ lastIndex, lastTerm, transfer }: peerpb.VoteRequest): {
   return { lastIndex: lastIndex as LogIndex, lastTerm: lastTerm as Term, transfer };
 }
 
-/** The word for a number on the wire. */
+/** Maps a wire enum value to its name. Throws `CodecError` for an unknown value. */
 function nameOf<Name extends string>(numbers: Readonly<Record<Name, number>>, number: number): Name {
   for (const name in numbers) if (numbers[name] === number) return name;
-  throw new CodecError("a member's message says what this version does not know");
+  throw new CodecError("a member's message has an unknown enum value");
 }
 
 function rejectionFromWire(
@@ -190,7 +193,10 @@ function entryToWire({ term, index, kind, data }: Entry): peerpb.Entry {
   return { term, index, config: kind === "config", data };
 }
 
-/** What the log keeps must not keep the whole batch that brought it. One piece of memory for all: they leave the log together. */
+/**
+ * Copies the entries' data so that the log does not retain the whole frame. They share one buffer, as they are
+ * compacted together.
+ */
 function entriesFromWire(entries: readonly peerpb.Entry[]): readonly Entry[] {
   const bytes = new Uint8Array(entries.reduce((sum, { data }) => sum + data.length, 0));
   let end = 0;
@@ -202,7 +208,7 @@ function entriesFromWire(entries: readonly peerpb.Entry[]): readonly Entry[] {
   });
 }
 
-/** Without the batch that brought it. */
+/** Copies the bytes, so that they do not retain the frame that they arrived in. */
 function copy(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }

@@ -1,17 +1,16 @@
+/**
+ * Raft configurations and single-server changes (Raft dissertation, chapter 4). Changing one voter at a time keeps any
+ * old and new majority overlapping, so no joint consensus is needed; etcd's API requires nothing more. A configuration
+ * takes effect when its entry is appended, and is reverted if that entry is truncated (section 4.1). Each entry carries
+ * the full configuration, so a log can be read from any index.
+ */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId } from "../../base/ids.ts";
 import type { Change, ChangeRefusal, Configuration, Entry } from "../model.ts";
 
-/**
- * Who decides, and how that changes (Raft dissertation, chapter 4): one member at a time, so that any majority before a change
- * shares a member with any majority after it and no joint phase is needed; etcd's API asks for nothing else. A configuration takes
- * effect as soon as its entry is in the log, committed or not, and goes when the entry is cut (4.1). Each entry carries the whole
- * configuration that it makes, so that a log is readable from any place.
- */
-
 export const EMPTY_CONFIGURATION: Configuration = { voters: [], learners: [] };
 
-/** Voters and learners together; more are refused. etcd recommends seven at most. */
+/** Maximum number of voters and learners together. etcd recommends at most seven. */
 export const MEMBERS_MAX = 32;
 const FORMAT = 1;
 const HEADER_BYTES = 3;
@@ -19,7 +18,7 @@ const ID_BYTES = 8;
 
 const ascending = (a: MemberId, b: MemberId): number => (a < b ? -1 : a > b ? 1 : 0);
 
-/** Sorted, and checked: nobody is named twice. */
+/** Builds a configuration with sorted ids. Asserts that none appears twice. */
 export function makeConfiguration(voters: readonly MemberId[], learners: readonly MemberId[]): Configuration {
   const all = [...voters, ...learners];
   assert(new Set(all).size === all.length, "a configuration names each member once", { voters, learners });
@@ -31,12 +30,12 @@ export function isMember({ voters, learners }: Configuration, id: MemberId): boo
   return voters.includes(id) || learners.includes(id);
 }
 
-/** Voters and learners, ascending. */
+/** Ids of all voters and learners, sorted. */
 export function membersOf({ voters, learners }: Configuration): readonly MemberId[] {
   return [...voters, ...learners].sort(ascending);
 }
 
-/** The configuration after a change, or why there is none: it would change nothing, or leave nobody to decide. */
+/** Returns the configuration after a change, or the reason why the change is invalid. */
 export function applyChange(configuration: Configuration, { kind, member }: Change): Configuration | ChangeRefusal {
   const { voters, learners } = configuration;
   const others = (list: readonly MemberId[]): MemberId[] => list.filter((id) => id !== member);
@@ -57,14 +56,16 @@ export function applyChange(configuration: Configuration, { kind, member }: Chan
   return makeConfiguration(others(voters), others(learners));
 }
 
-/** Whether every majority of one shares a member with every majority of the other: at most one voter came or went. */
+/** Whether at most one voter was added or removed, so that every old majority overlaps every new one. */
 export function isSingleStep(from: Configuration, to: Configuration): boolean {
   const added = to.voters.filter((id) => !from.voters.includes(id)).length;
   const removed = from.voters.filter((id) => !to.voters.includes(id)).length;
   return added + removed <= 1;
 }
 
-/** What a config entry carries: `[format, voters, learners]` a byte each, the ids, then the proposer's own bytes (`context`). */
+/**
+ * Encodes a config entry: one byte each for the format, voter count and learner count, then the ids, then `context`.
+ */
 export function encodeConfigData(configuration: Configuration, context: Uint8Array): Uint8Array {
   const { voters, learners } = configuration;
   const ids = [...voters, ...learners];
@@ -78,7 +79,7 @@ export function encodeConfigData(configuration: Configuration, context: Uint8Arr
   return data;
 }
 
-/** The configuration that a config entry makes, and what its proposer sent along. Throws when the entry is not one of ours. */
+/** Decodes a config entry into its configuration and the proposer's context. Throws if the entry is malformed. */
 export function decodeConfigEntry(entry: Entry): {
   readonly configuration: Configuration;
   readonly context: Uint8Array;
@@ -90,7 +91,7 @@ export function decodeConfigEntry(entry: Entry): {
   return { configuration, context: data.subarray(HEADER_BYTES + ids.length * ID_BYTES) };
 }
 
-/** Whether `decodeConfigEntry` accepts these bytes: at least one voter, all ids there, and none twice. */
+/** Whether `decodeConfigEntry` accepts these bytes: at least one voter, no id missing, and none repeated. */
 export function isConfigData(data: Uint8Array): boolean {
   const [format, voters = 0, learners = 0] = data;
   const count = voters + learners;
@@ -105,7 +106,7 @@ function idsIn(data: Uint8Array): MemberId[] {
 }
 
 interface HistoryItem {
-  /** 0 or the snapshot's index for the one that the log begins with. */
+  /** The index of the config entry. For the first item, the index of the log base. */
   readonly index: LogIndex;
   readonly configuration: Configuration;
 }
@@ -122,12 +123,12 @@ export class ConfigurationHistory {
     return this.#last.configuration;
   }
 
-  /** The entry that made the latest configuration, or where the log begins. */
+  /** The index of the latest config entry, or of the log base if there is none. */
   get latestIndex(): LogIndex {
     return this.#last.index;
   }
 
-  /** The one before the latest, as long as the log holds it. */
+  /** The configuration before the latest, or null if it was compacted. */
   get previous(): Configuration | null {
     return this.#items.at(-2)?.configuration ?? null;
   }
@@ -142,7 +143,7 @@ export class ConfigurationHistory {
     if (entry.kind !== "config") return;
     assert(entry.index > this.latestIndex, "configurations follow one another", { index: entry.index });
     const { configuration } = decodeConfigEntry(entry);
-    // A joining member begins with nobody: whatever comes first is its founding.
+    // A joining member starts with an empty configuration, so its first one may add any number of voters.
     const isFirst = this.latest.voters.length === 0;
     assert(isFirst || isSingleStep(this.latest, configuration), "voters change one at a time", {
       index: entry.index,
@@ -150,19 +151,19 @@ export class ConfigurationHistory {
     this.#items.push({ index: entry.index, configuration });
   }
 
-  /** The log was cut from this entry on. */
+  /** Drops the configurations at index `from` and later, after the log was truncated. */
   truncate(from: LogIndex): void {
     while (this.latestIndex >= from) this.#items.pop();
   }
 
-  /** As of the entry at `index`, which the log must not begin behind. */
+  /** The configuration in effect at `index`, which must not be compacted. */
   at(index: LogIndex): Configuration {
     const item = this.#items.findLast((candidate) => candidate.index <= index);
-    assert(item !== undefined, "a configuration is known for every place of the log", { index });
+    assert(item !== undefined, "every log index has a configuration", { index });
     return item.configuration;
   }
 
-  /** The log begins behind this entry now. */
+  /** Drops the history before `index`, the new log base. */
   compact(index: LogIndex): void {
     const configuration = this.at(index);
     this.#items = [{ index, configuration }, ...this.#items.filter((item) => item.index > index)];

@@ -1,3 +1,4 @@
+/** The Raft state machine of one member (D1). It does no I/O: inputs go in, and Readys come out. */
 import { assert, unreachable } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Configuration, Leadership, LogBase, Message, RaftInput, Ready } from "../model.ts";
@@ -14,9 +15,8 @@ import { type RaftStatus, statusOf } from "./status.ts";
 import { Transfer } from "./transfer.ts";
 
 /**
- * One member's raft (D1): inputs in, Readys out, nothing else. The driver steps every input that has arrived, then calls `takeReady`
- * once, and does what it says in the order of its fields. Elections always ask for pre-votes first, and a leader that does not
- * hear a quorum for an election time steps down. Throws only when an invariant is broken, or LostEntriesError; the member
+ * The driver steps all pending inputs, calls `takeReady` once, and handles the Ready in the order of its fields.
+ * PreVote and CheckQuorum are always on. Throws only on a violated invariant or with `LostEntriesError`; the member
  * must then stop.
  */
 export class RaftCore {
@@ -33,8 +33,10 @@ export class RaftCore {
   #heartbeatDue = false;
 
   constructor(options: RaftOptions) {
-    assert(options.heartbeatTicks >= 1, "heartbeats are ticks apart", { heartbeatTicks: options.heartbeatTicks });
-    assert(options.electionTicks > options.heartbeatTicks, "elections are slower than heartbeats");
+    assert(options.heartbeatTicks >= 1, "the heartbeat interval is at least one tick", {
+      heartbeatTicks: options.heartbeatTicks,
+    });
+    assert(options.electionTicks > options.heartbeatTicks, "the election timeout exceeds the heartbeat interval");
     this.#state = new RaftState(options);
     this.#election = new Election(this.#state, options.electionTicks, options.prng);
     this.#replication = new Replication(this.#state);
@@ -44,16 +46,16 @@ export class RaftCore {
     this.#intake = new Intake(this.#state, this.#replication, this.#transfer, this.#proposals);
     this.#readyBuilder = new ReadyBuilder(this.#state, options.hardState);
     this.#heartbeatTicks = options.heartbeatTicks;
-    // Alone there is nobody to wait for.
+    // A sole voter need not wait for an election timeout.
     if (this.#state.isVoter && this.#state.voters.length === 1) this.#campaign();
   }
 
-  /** Whom a leader is handing over to; 0 when it is not. */
+  /** The target of the leadership transfer in progress, or 0. */
   get transferee(): MemberId {
     return this.#transfer.target;
   }
 
-  /** As in `status`, at no cost. */
+  /** The commit index. Cheaper than reading `status`. */
   get committed(): LogIndex {
     return this.#state.log.committed;
   }
@@ -62,7 +64,7 @@ export class RaftCore {
     return this.#state.log.base.index;
   }
 
-  /** The same object as long as it is the same. */
+  /** The latest configuration. Returns the same object until it changes. */
   get configuration(): Configuration {
     return this.#state.log.configuration;
   }
@@ -71,13 +73,13 @@ export class RaftCore {
     return statusOf(this.#state, this.#replication.progress, this.#transfer.target);
   }
 
-  /** Term and members as of an applied entry, which is what a snapshot of it says; null when the log begins behind it. */
+  /** The snapshot metadata (term and configuration) for an applied index, or null if that index is compacted. */
   baseAt(index: LogIndex): LogBase | null {
-    assert(index <= this.#state.log.applied, "a snapshot is of what is applied", { index });
+    assert(index <= this.#state.log.applied, "a snapshot covers only applied entries", { index });
     return this.#state.log.baseAt(index);
   }
 
-  /** The first place from which on the entries up to `to` have no more than `maxBytes` of data. */
+  /** The lowest index such that the entries after it, up to `to`, hold at most `maxBytes` of data. */
   startWithin(to: LogIndex, maxBytes: number): LogIndex {
     return this.#state.log.startWithin(to, maxBytes);
   }
@@ -122,13 +124,16 @@ export class RaftCore {
     }
   }
 
-  /** Everything that has become due since the last call; null when nothing has. Its contents belong to the caller. */
+  /**
+   * Returns all work that has accumulated since the last call, or null if there is none. The caller owns the result.
+   */
   takeReady(): Ready | null {
     this.#flush();
     return this.#readyBuilder.take();
   }
 
-  // ------------------------------------------------------------------------------------------------------------- inputs
+  // -------------------------------------------------------------------------------------------------------------
+  // inputs
 
   #tick(): void {
     if (this.#state.role !== "leader") {
@@ -150,7 +155,10 @@ export class RaftCore {
     this.#replication.heartbeatElapsed();
   }
 
-  /** Of no use when this member is as far already: then its leader does not know it. A leader has all that is committed anyway. */
+  /**
+   * A snapshot at or below the commit index is only acknowledged. A leader ignores one of its term or older: it has all
+   * committed entries.
+   */
   #snapshotReceived(snapshot: LogBase): void {
     const { log, role, term } = this.#state;
     if (snapshot.index <= log.committed) {
@@ -170,14 +178,15 @@ export class RaftCore {
     const { log, term, role, id } = this.#state;
     log.persistedTo(batch.index);
     if (role === "leader") this.#replication.maybeCommit();
-    // A candidate's own vote counts like any other's: once it cannot be forgotten.
+    // A candidate's own vote counts only once it is durable, like any other vote.
     if (role === "candidate" && batch.term === term && batch.vote === id) this.#count(id, true);
   }
 
   #receive(message: Message): void {
     const { id, term } = this.#state;
-    assert(message.to === id, "messages arrive where they were sent", { to: message.to, id });
-    // Whoever sends is heard, member or not: its configuration may be ahead of ours, or behind (D 4.1).
+    assert(message.to === id, "a message is addressed to this member", { to: message.to, id });
+    // Accept messages from non-members too: the sender's configuration may be newer or older (dissertation, section
+    // 4.1).
     if (message.from === id) return;
     if ((message.kind === "vote" || message.kind === "pre-vote") && !message.transfer) {
       if (message.term > term && this.#election.hasRecentLeader) return;
@@ -240,8 +249,9 @@ export class RaftCore {
   }
 
   /**
-   * Whoever acts on an earlier term and waits for an answer learns of the later. What became of a proposal is true in any term. All
-   * else of an earlier term is void.
+   * Handles a message from an earlier term. Stale leaders and candidates get a response with the current term.
+   * Forwarded proposals and their rejections are still handled, since their outcome holds in any term. The rest is
+   * dropped.
    */
   #handleStale(message: Message): void {
     if (message.kind === "append" || message.kind === "heartbeat") rejectStaleLeader(this.#state, message);
@@ -265,11 +275,12 @@ export class RaftCore {
     this.#readyBuilder.truncated();
   }
 
-  // -------------------------------------------------------------------------------------------------------------- roles
+  // --------------------------------------------------------------------------------------------------------------
+  // roles
 
   #handleVoteRequest(request: VoteRequest): void {
     const granted = this.#election.answer(request);
-    // Its own campaign would only get in the way of the one it has just supported.
+    // Abandon any pre-vote campaign, which would only disturb the candidate that just got this vote.
     if (granted && request.kind === "vote") this.#becomeFollower(this.#state.term, NO_MEMBER);
   }
 
@@ -290,7 +301,10 @@ export class RaftCore {
     else this.#becomeLeader();
   }
 
-  /** Asks whether an election could be won before disturbing anybody with one (dissertation, section 9.6). */
+  /**
+   * Starts a pre-vote, which tests whether an election could be won without disrupting the cluster (dissertation,
+   * section 9.6).
+   */
   #campaign(): void {
     const state = this.#state;
     assert(state.role !== "leader", "a leader does not campaign");
@@ -299,7 +313,10 @@ export class RaftCore {
     this.#count(state.id, true);
   }
 
-  /** The leader wants this member to take over, and has made sure that it can win (D 3.10). */
+  /**
+   * Handles TimeoutNow: campaigns without a pre-vote, since the leader has brought this log up to date (dissertation,
+   * section 3.10).
+   */
   #campaignForTransfer(leader: MemberId): void {
     if (this.#state.role === "follower" && this.#state.leader === leader && this.#state.isVoter)
       this.#becomeCandidate(true);
@@ -332,10 +349,10 @@ export class RaftCore {
     this.#changeRole("follower", leader);
   }
 
-  /** Reads and proposals that wait for a leader, or for this member as leader, do not outlive the change. */
+  /** Switches role, and drops the reads and unsent proposals that were waiting on the previous leader. */
   #changeRole(role: Leadership["role"], leader: MemberId): void {
     const state = this.#state;
-    assert((role === "leader") === (leader === state.id), "a leader knows itself, and nobody else does", {
+    assert((role === "leader") === (leader === state.id), "a member is its own leader exactly in the leader role", {
       role,
       leader,
     });
@@ -349,7 +366,8 @@ export class RaftCore {
     this.#election.restart();
   }
 
-  // -------------------------------------------------------------------------------------------------------------- Ready
+  // --------------------------------------------------------------------------------------------------------------
+  // Ready
 
   #flush(): void {
     if (this.#state.role === "leader") {
@@ -365,7 +383,9 @@ export class RaftCore {
     }
   }
 
-  /** A leader that removed itself leads until that is committed, and has just told everybody (D 4.2.2). */
+  /**
+   * A leader that removed itself steps down once the removal is committed and broadcast (dissertation, section 4.2.2).
+   */
   #leaveIfRemoved(): void {
     const { log, isVoter, term } = this.#state;
     if (isVoter || log.configurationIndex > log.committed) return;
@@ -374,7 +394,10 @@ export class RaftCore {
   }
 }
 
-/** A pre-vote, and its being granted, speak of a term that nobody is in yet. */
+/**
+ * Whether the message's term is only prospective, as in a pre-vote or its grant, and so must not advance this member's
+ * term.
+ */
 function isAboutNextTerm(message: Message): boolean {
   return message.kind === "pre-vote" || (message.kind === "pre-vote-response" && message.granted);
 }

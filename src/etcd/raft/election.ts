@@ -1,3 +1,6 @@
+/**
+ * The election timer, and the granting and counting of votes (Raft, section 5.2; dissertation, sections 4.2.3 and 9.6).
+ */
 import { assert } from "../../base/assert.ts";
 import { type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
@@ -8,7 +11,6 @@ import type { RaftState } from "./state.ts";
 export type VoteRequest = Extract<Message, { readonly kind: "vote" | "pre-vote" }>;
 export type VoteResponse = Extract<Message, { readonly kind: "vote-response" | "pre-vote-response" }>;
 
-/** Election time, and the votes given and gathered (Raft, section 5.2; dissertation, sections 4.2.3 and 9.6). */
 export class Election {
   readonly #state: RaftState;
   readonly #electionTicks: number;
@@ -25,26 +27,26 @@ export class Election {
     this.restart();
   }
 
-  /** Time begins anew with a new random time-out, so that members seldom campaign at once. */
+  /** Resets the timer with a new random timeout, so that members rarely campaign at the same time. */
   restart(): void {
     this.#elapsed = 0;
     this.#timeout = this.#electionTicks + this.#prng.below(this.#electionTicks);
     this.#votes.clear();
   }
 
-  /** The leader was heard. */
+  /** Resets the timer on a message from the leader. */
   heardFromLeader(): void {
     assert(this.#state.leader !== NO_MEMBER, "only a known leader is heard");
     this.#elapsed = 0;
   }
 
-  /** For all but a leader. True when it is time to campaign. */
+  /** Advances a non-leader's timer. Returns true when the election timeout has elapsed. */
   tick(): boolean {
     this.#elapsed++;
     return this.#elapsed >= this.#timeout;
   }
 
-  /** For a leader. True once in each election time: time to look whether a quorum still answers. */
+  /** Advances a leader's timer. Returns true once per election timeout, when it must check its quorum (CheckQuorum). */
   tickLeader(): boolean {
     this.#elapsed++;
     if (this.#elapsed < this.#electionTicks) return false;
@@ -52,12 +54,15 @@ export class Election {
     return true;
   }
 
-  /** While this member leads, or heard a leader within the shortest election time, it helps no other to power. */
+  /**
+   * Whether this member leads, or heard from a leader within the minimum election timeout. If so it ignores vote
+   * requests.
+   */
   get hasRecentLeader(): boolean {
     return this.#state.leader !== NO_MEMBER && this.#elapsed < this.#electionTicks;
   }
 
-  /** Asks every voter for its vote in this term, or whether it would give it in the next. */
+  /** Sends every voter a vote request for this term, or a pre-vote request for the next. */
   request(kind: VoteRequest["kind"], transfer: boolean): void {
     const { log, peers, outbox, term, mutationPoints } = this.#state;
     const campaignTerm = (kind === "pre-vote" ? term + 1 : term) as Term;
@@ -74,24 +79,23 @@ export class Election {
     }
   }
 
-  /** Counts one voter's word; its first stands. Anybody else's does not count. */
+  /** Records a vote and returns the tally's result. Repeated votes and those of non-voters are ignored. */
   record(voter: MemberId, granted: boolean): VoteResult {
     const { log, voters, mutationPoints } = this.#state;
     if (mutationPoints.voteCounts(log.configuration, voter) && !this.#votes.has(voter)) this.#votes.set(voter, granted);
     return voteResult(voters.length, this.#votes);
   }
 
-  /** Whether a response belongs to the campaign that is on. */
   isForCurrentCampaign(response: VoteResponse): boolean {
     const { role, term } = this.#state;
     if (response.kind === "vote-response") return role === "candidate" && response.term === term;
-    // A granted pre-vote repeats the term asked about, a refused one carries the voter's own.
+    // A granted pre-vote carries the requested term; a rejected one carries the voter's own.
     return role === "pre-candidate" && response.term === (response.granted ? plus1(term) : term);
   }
 
   /**
-   * Whether this member may campaign: a voter; and one whose removal may yet come to nothing, since it may be the only one that can
-   * complete it (D 4.2.2). Who knows itself removed, a learner and a stranger never do.
+   * Whether this member may campaign. Voters may, and so may a voter whose removal is uncommitted, since it may be the
+   * only one that can commit it (dissertation, section 4.2.2). Learners, non-members and removed members may not.
    */
   get mayCampaign(): boolean {
     const { log, id, isVoter } = this.#state;
@@ -100,7 +104,10 @@ export class Election {
     return isPending && log.previousConfiguration?.voters.includes(id) === true;
   }
 
-  /** Answers a request for a vote in this member's term, or for a pre-vote in it or beyond. True when it was granted. */
+  /**
+   * Responds to a vote request for the current term, or a pre-vote for it or a later one. Returns whether it was
+   * granted.
+   */
   answer(request: VoteRequest): boolean {
     const state = this.#state;
     assert(request.kind === "pre-vote" || request.term === state.term, "votes are cast in one's own term");
@@ -110,7 +117,7 @@ export class Election {
     const candidate = { index: request.lastIndex, term: request.lastTerm };
     const granted = mayVote && mutationPoints.logUpToDate(candidate, state.log.last);
     if (granted && request.kind === "vote") {
-      assert(state.role !== "leader" && state.role !== "candidate", "who campaigns votes for itself", {
+      assert(state.role !== "leader" && state.role !== "candidate", "a candidate or leader votes only for itself", {
         role: state.role,
       });
       state.vote = request.from;
@@ -120,9 +127,9 @@ export class Election {
     return granted;
   }
 
-  /** Tells a candidate of an earlier term which term it is (Raft, section 5.1). */
+  /** Rejects a request from an earlier term, which tells the candidate the current term (Raft, section 5.1). */
   rejectStale(request: VoteRequest): void {
-    assert(request.term < this.#state.term, "only stale requests are refused unread");
+    assert(request.term < this.#state.term, "a stale vote request has an earlier term");
     this.#respond(request, false, this.#state.term);
   }
 

@@ -1,3 +1,4 @@
+/** The follower's side of log replication: handles a leader's appends, heartbeats and snapshots. */
 import { assert } from "../../base/assert.ts";
 import { type LogIndex, NO_MEMBER } from "../../base/ids.ts";
 import type { LogBase, Message } from "../model.ts";
@@ -15,8 +16,8 @@ export class LostEntriesError extends Error {
 }
 
 /**
- * A follower's half: takes entries that fit its log, or says where the two logs may still agree. The answer is a promise and
- * waits for the sync (D3). Throws LostEntriesError.
+ * Appends entries that match the log, or rejects them with a hint at where the logs may still agree. The response waits
+ * for the WAL sync (D3). Throws `LostEntriesError`.
  */
 export function handleAppend(state: RaftState, message: Kind<"append">): void {
   const { log, outbox, agreement } = state;
@@ -25,7 +26,7 @@ export function handleAppend(state: RaftState, message: Kind<"append">): void {
   const matched = log.tryAppend(previous, message.entries);
   const { from, to, term } = state.address(message.from);
   if (matched === null) {
-    // The leader ignores a rejection of what it has seen acknowledged, so this member would never catch up.
+    // The leader ignores rejections of entries that it saw acknowledged, so this member would never catch up.
     if (previous.index <= agreement.acknowledged) throw new LostEntriesError(previous.index);
     const hint = log.findConflictByTerm(message.previousIndex, message.previousTerm);
     const rejected = { hintIndex: hint.index, hintTerm: hint.term };
@@ -45,9 +46,9 @@ export function handleAppend(state: RaftState, message: Kind<"append">): void {
 }
 
 /**
- * Answered without waiting for a sync: the response only says that this member has not voted in a later term.
- * A heartbeat commits only what this member has acknowledged. If the WAL has since lost its end, the entries are
- * missing, or those that they had overwritten are back. Throws LostEntriesError.
+ * Responds without waiting for a sync: the response only says that this member has not voted in a later term. A
+ * heartbeat commits only entries that this member has acknowledged. If the WAL has since lost its tail, those entries
+ * are missing, or the ones they overwrote are back. Throws `LostEntriesError`.
  */
 export function handleHeartbeat(state: RaftState, message: Kind<"heartbeat">): void {
   assert(state.leader === message.from, "heartbeats come from the leader of the term", { from: message.from });
@@ -62,8 +63,8 @@ export function handleHeartbeat(state: RaftState, message: Kind<"heartbeat">): v
 }
 
 /**
- * A leader of an earlier term learns which term it is. Without an answer a member whose term has run ahead could neither win (others
- * hear the leader) nor follow.
+ * Responds to a stale leader with the current term, so that it steps down. Otherwise a member whose term has run ahead
+ * could neither win an election (the others have a live leader) nor follow.
  */
 export function rejectStaleLeader(state: RaftState, message: Kind<"append" | "heartbeat">): void {
   assert(message.term < state.term, "only a stale leader is refused", { term: message.term });
@@ -81,7 +82,10 @@ export function rejectStaleLeader(state: RaftState, message: Kind<"append" | "he
   });
 }
 
-/** A leader that sends a snapshot in vain has not heard how far this member is: everything committed here is in its log, too. */
+/**
+ * Acknowledges the commit index to a leader that sent a needless snapshot. Committed entries always match the leader's
+ * log.
+ */
 export function acknowledgeCommitted(state: RaftState): void {
   const { log, leader, role, outbox } = state;
   if (role !== "follower" || leader === NO_MEMBER) return;
@@ -94,8 +98,8 @@ export function acknowledgeCommitted(state: RaftState): void {
 }
 
 /**
- * A snapshot that lies beyond what is committed here (Raft, section 7). A log that holds its place already only learns that everything
- * up to it is committed; any other begins anew behind it. True when it does: the snapshot is to be installed.
+ * Handles a snapshot beyond the commit index (Raft, section 7). If the log contains the snapshot's last entry, only the
+ * commit index advances; otherwise the snapshot replaces the log. Returns true if it must be installed.
  */
 export function handleSnapshot(state: RaftState, snapshot: LogBase): boolean {
   const { log, leader, mutationPoints, outbox } = state;

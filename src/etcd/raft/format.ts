@@ -1,14 +1,15 @@
+/** Formats entries, messages and Readys as text, for simulator traces and test scenarios. */
 import { assert, unreachable } from "../../base/assert.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Change, Configuration, Entry, Message, Ready } from "../model.ts";
 import { decodeConfigEntry } from "./configuration.ts";
 
-/** How a member is called in a line; its id in hex unless told otherwise. */
+/** Returns a member's display name. Default: its id in hex. */
 export type MemberName = (id: MemberId) => string;
 
 const SHOWN_BYTES = 16;
 
-/** An entry as `index@term`, with what it carries: `7@2 "put"`, `8@2 empty`, `9@2 config n1 n2, learners n3`. */
+/** Formats an entry as `index@term` and its payload: `7@2 "put"`, `8@2 empty`, `9@2 config n1 n2, learners n3`. */
 export function formatEntry(entry: Entry, name: MemberName = hex): string {
   const { index, term, kind, data } = entry;
   if (kind === "config")
@@ -17,7 +18,7 @@ export function formatEntry(entry: Entry, name: MemberName = hex): string {
 }
 
 export function formatConfiguration({ voters, learners }: Configuration, name: MemberName = hex): string {
-  const listed = voters.length === 0 ? "nobody" : voters.map(name).join(" ");
+  const listed = voters.length === 0 ? "none" : voters.map(name).join(" ");
   return learners.length === 0 ? listed : `${listed}, learners ${learners.map(name).join(" ")}`;
 }
 
@@ -29,7 +30,7 @@ function formatChange({ kind, member }: Change, name: MemberName): string {
   return `${kind} ${name(member)}`;
 }
 
-/** Short printable data is shown; of anything else only the size. */
+/** Quotes short printable data. Anything else is shown by its size. */
 function formatData(data: Uint8Array): string {
   const printable = data.length <= SHOWN_BYTES && data.every((byte) => byte >= 0x20 && byte < 0x7f);
   return printable ? JSON.stringify(String.fromCharCode(...data)) : `${data.length} bytes`;
@@ -84,7 +85,7 @@ function formatRound(round: number): string {
   return round === 0 ? "" : ` round ${round}`;
 }
 
-/** A Ready, a line for each thing to do, in the order of obligation. The driver adds whose it is. */
+/** Formats a Ready as one line per action. The caller adds the member's name. */
 export function formatReady(ready: Ready, name: MemberName = hex): readonly string[] {
   const lines: string[] = [];
   const { leadership, hardState, entriesToPersist, entriesToApply } = ready;
@@ -103,12 +104,12 @@ export function formatReady(ready: Ready, name: MemberName = hex): readonly stri
     lines.push(`saves term ${hardState.term} vote ${vote} commit ${hardState.commit}`);
   }
   if (entriesToPersist.length > 0) lines.push(`persists ${formatEntries(entriesToPersist, name)}`);
-  for (const message of ready.messagesAfterPersist) lines.push(`promises ${formatMessage(message, name)}`);
+  for (const message of ready.messagesAfterPersist) lines.push(`sends after sync ${formatMessage(message, name)}`);
   if (entriesToApply.length > 0) lines.push(`applies ${formatEntries(entriesToApply, name)}`);
   for (const { id, index } of ready.readStates) lines.push(`read ${id} may be answered at ${index}`);
   for (const id of ready.droppedProposals) lines.push(`drops proposal ${id}`);
   for (const id of ready.droppedReads) lines.push(`drops read ${id}`);
   for (const { id, reason } of ready.refusedChanges) lines.push(`refuses change ${id}: ${reason}`);
-  assert(lines.length > 0, "a Ready says something", { number: ready.number });
+  assert(lines.length > 0, "a Ready is not empty", { number: ready.number });
   return lines;
 }

@@ -1,3 +1,7 @@
+/**
+ * Routes proposals and membership changes, whether local or forwarded by a follower. A leader appends or rejects them,
+ * a follower forwards them, and a member without a leader drops them.
+ */
 import { NO_MEMBER } from "../../base/ids.ts";
 import type { Change, ChangeRefusal, Message, RaftInput } from "../model.ts";
 import type { ForwardedProposals } from "./proposals.ts";
@@ -7,10 +11,6 @@ import type { Transfer } from "./transfer.ts";
 
 type Kind<Name extends Message["kind"]> = Extract<Message, { readonly kind: Name }>;
 
-/**
- * Where proposals and membership changes come in, from this member's own clients or forwarded by a follower. The leader appends them or
- * says no, a follower passes them on, and whoever knows no leader drops them.
- */
 export class Intake {
   readonly #state: RaftState;
   readonly #replication: Replication;
@@ -43,7 +43,10 @@ export class Intake {
     if (reason !== null) outbox.refusedChanges.push({ id, reason });
   }
 
-  /** From the first that finds no room on, the sender gets them back; all of them when this member leads no more. */
+  /**
+   * Appends forwarded proposals until one does not fit, and rejects the rest. Rejects all if this member is no longer
+   * the leader.
+   */
   handleForwarded(message: Kind<"propose">): void {
     if (!this.#forwarded.accept(message)) return;
     const { data, sequence, from } = message;
@@ -66,7 +69,7 @@ export class Intake {
     return this.#state.role === "leader" && message.term === this.#state.term;
   }
 
-  /** As leader: false when it is full, or on its way out. */
+  /** Appends a proposal as leader. Returns false if too much is uncommitted or a leadership transfer is in progress. */
   #append(data: Uint8Array): boolean {
     return this.#transfer.target === NO_MEMBER && this.#replication.propose(data);
   }

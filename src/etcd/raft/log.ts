@@ -1,3 +1,6 @@
+/**
+ * The in-memory Raft log: the entries after the last snapshot, and how far they are persisted, committed and applied.
+ */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, Term } from "../../base/ids.ts";
 import type { Configuration, Entry, LogBase } from "../model.ts";
@@ -10,23 +13,23 @@ export function plus(index: LogIndex, count: number): LogIndex {
   return sum as LogIndex;
 }
 
-/** What a disk kept of a log. */
+/** A log as read from disk at startup. */
 export interface RestoredLog {
   readonly base: LogBase;
-  /** Contiguous from the base on. */
+  /** Contiguous entries, starting right after the base. */
   readonly entries: readonly Entry[];
   readonly committed: LogIndex;
   readonly applied: LogIndex;
 }
 
 /**
- * The entries of this member behind its base (a snapshot's place, or 0), the configurations among them, and four marks:
+ * The entries after the base (a snapshot's index, or 0), the configurations among them, and four indexes:
  *
- *   base <= applied <= min(committed, persisted)      applied means: handed out to be applied
- *   persisted <= handedOut <= lastIndex               handed out means: given to the driver to persist
- *   committed <= lastIndex                            may run ahead of persisted, never of the log
+ *   base <= applied <= min(committed, persisted)      applied: given to the driver to apply
+ *   persisted <= handedOut <= lastIndex               handedOut: given to the driver to persist
+ *   committed <= lastIndex                            committed may be ahead of persisted
  *
- * Entries beyond `committed` may be replaced; `persisted` and `handedOut` then fall back to where the replacement begins.
+ * Uncommitted entries may be overwritten. `persisted` and `handedOut` then fall back to the last entry kept.
  */
 export class RaftLog {
   readonly #mutationPoints: RaftMutationPoints;
@@ -38,7 +41,7 @@ export class RaftLog {
   #handedOut: LogIndex;
   #applied: LogIndex;
 
-  /** `restored` comes from this member's disk and is persisted. */
+  /** The restored entries come from this member's disk, so they count as persisted. */
   constructor({ base, entries, committed, applied }: RestoredLog, mutationPoints: RaftMutationPoints) {
     this.#mutationPoints = mutationPoints;
     this.#base = { index: base.index, term: base.term };
@@ -52,7 +55,7 @@ export class RaftLog {
     this.#check();
   }
 
-  /** The entry before the first that is here; 0 when none was ever forgotten. */
+  /** The last compacted entry, or index 0 if the log was never compacted. */
   get base(): LogPosition {
     return this.#base;
   }
@@ -85,34 +88,34 @@ export class RaftLog {
     return this.#applied;
   }
 
-  /** The newest in the log, committed or not: the one in effect (D 4.1). */
+  /** The configuration in effect: the latest in the log, committed or not (dissertation, section 4.1). */
   get configuration(): Configuration {
     return this.#history.latest;
   }
 
-  /** The entry that made the configuration in effect, or the base. */
+  /** The index of the latest config entry, or of the base if there is none. */
   get configurationIndex(): LogIndex {
     return this.#history.latestIndex;
   }
 
-  /** The configuration that the one in effect replaced, as long as the log holds both. */
+  /** The configuration before the one in effect, or null if it was compacted. */
   get previousConfiguration(): Configuration | null {
     return this.#history.previous;
   }
 
-  /** How far entries may be applied: committed, and synced in this member's own log (D3). */
+  /** The highest index that may be applied: committed, and synced locally (D3). */
   get applicable(): LogIndex {
     return Math.min(this.#committed, this.#persisted) as LogIndex;
   }
 
-  /** Term of the entry at `index`, the base included; null before it and beyond the end. */
+  /** The term of the entry at `index`, which may be the base. Null if the index is compacted or past the end. */
   termAt(index: LogIndex): Term | null {
     assert(index >= 0, "an index is not negative", { index });
     if (index === this.#base.index) return this.#base.term;
     return this.#entries[index - this.#base.index - 1]?.term ?? null;
   }
 
-  /** A place of the log and the members as of then, as a snapshot of that place names them; null when it is not known here. */
+  /** The snapshot metadata (term and configuration) for `index`, or null if the index is not in the log. */
   baseAt(index: LogIndex): LogBase | null {
     const term = this.termAt(index);
     return term === null ? null : { index, term, configuration: this.#history.at(index) };
@@ -120,7 +123,7 @@ export class RaftLog {
 
   /** Entries from `from` on: at least one, and as many as stay within `maxBytes` of data. Empty beyond the end. */
   slice(from: LogIndex, maxBytes: number): readonly Entry[] {
-    assert(from > this.#base.index, "a slice starts at an entry that is here", { from, base: this.#base.index });
+    assert(from > this.#base.index, "a slice starts after the base", { from, base: this.#base.index });
     const start = from - this.#base.index - 1;
     let bytes = 0;
     let end = start;
@@ -141,7 +144,7 @@ export class RaftLog {
     return bytes;
   }
 
-  /** The first place from which on the entries up to `to` have no more than `maxBytes` of data. */
+  /** The lowest index such that the entries after it, up to `to`, hold at most `maxBytes` of data. */
   startWithin(to: LogIndex, maxBytes: number): LogIndex {
     const { index: base } = this.#base;
     assert(base <= to && to <= this.lastIndex, "a range ends inside the log", { base, to, last: this.lastIndex });
@@ -153,7 +156,7 @@ export class RaftLog {
     return (base + start) as LogIndex;
   }
 
-  /** A leader adds to its own log; it never overwrites (leader append-only, Raft, figure 3). */
+  /** Appends an entry at the end. Never overwrites (Leader Append-Only, Raft, figure 3). */
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, "entries are contiguous", { index: entry.index, last: this.lastIndex });
     assert(entry.term >= this.lastTerm, "terms never fall along a log", { term: entry.term, last: this.lastTerm });
@@ -162,11 +165,11 @@ export class RaftLog {
   }
 
   /**
-   * A follower takes what a leader sent. Null when the entry before them does not match; otherwise the last index now known
-   * to match the leader's log. Entries already there are kept; from the first that differs on, the leader's replace ours.
+   * Appends a leader's entries on a follower. Returns null if `previous` does not match, otherwise the last index known
+   * to match the leader's log. Matching entries are kept; the first conflicting one and all after it are replaced.
    */
   tryAppend(previous: LogPosition, entries: readonly Entry[]): LogIndex | null {
-    // What lies behind the base was committed, so every leader has it too.
+    // Compacted entries were committed, so they match any leader's log.
     if (previous.index < this.#base.index) {
       const rest = entries.filter((entry) => entry.index > this.#base.index);
       return rest.length === 0 ? this.#base.index : this.tryAppend(this.#base, rest);
@@ -186,8 +189,8 @@ export class RaftLog {
   }
 
   /**
-   * The last position at or before `index` whose term is not above `term`: where two logs may still agree. One before the base
-   * stands for all of what is no longer known.
+   * Returns the last position at or before `index` whose term is at most `term`: where two logs may still agree. If
+   * that is compacted, returns an index below the base, with term 0.
    */
   findConflictByTerm(index: LogIndex, term: Term): LogPosition {
     const { index: base } = this.#base;
@@ -201,11 +204,11 @@ export class RaftLog {
   /** Commits up to `index`; never moves back. */
   commitTo(index: LogIndex): void {
     if (index <= this.#committed) return;
-    assert(index <= this.lastIndex, "only entries that are here can be committed", { index, last: this.lastIndex });
+    assert(index <= this.lastIndex, "the commit index is within the log", { index, last: this.lastIndex });
     this.#committed = index;
   }
 
-  /** Entries not yet given to the driver to persist; from then on they count as given. */
+  /** Returns the entries not yet given to the driver to persist, and marks them as handed out. */
   takeEntriesToPersist(): readonly Entry[] {
     if (this.#handedOut === this.lastIndex) return [];
     const entries = this.#entries.slice(this.#handedOut - this.#base.index);
@@ -216,11 +219,11 @@ export class RaftLog {
   /** The driver has synced everything up to `index`. */
   persistedTo(index: LogIndex): void {
     const handedOut = this.#handedOut;
-    assert(index <= handedOut, "only what was handed out comes back synced", { index, handedOut });
+    assert(index <= handedOut, "only entries that were handed out are reported as synced", { index, handedOut });
     if (index > this.#persisted) this.#persisted = index;
   }
 
-  /** Entries that may be applied and were not yet handed out for it. */
+  /** Returns the entries that have become applicable since the last call. */
   takeEntriesToApply(): readonly Entry[] {
     const end = this.applicable;
     if (end <= this.#applied) return [];
@@ -229,19 +232,22 @@ export class RaftLog {
     return entries;
   }
 
-  /** Forgets the entries up to `index`: never one that is still to be applied. Nothing when they are forgotten already. */
+  /** Discards the entries up to `index`, which must be applied. Does nothing if they are already compacted. */
   compact(index: LogIndex): void {
     if (index <= this.#base.index) return;
-    assert(index <= this.#applied, "only applied entries are forgotten", { index, applied: this.#applied });
+    assert(index <= this.#applied, "only applied entries are compacted", { index, applied: this.#applied });
     const term = this.termAt(index);
-    assert(term !== null, "an applied entry is here", { index });
+    assert(term !== null, "an applied entry is in the log", { index });
     this.#entries = this.#entries.slice(index - this.#base.index);
     this.#base = { index, term };
     this.#history.compact(index);
     this.#check();
   }
 
-  /** Begins anew behind a snapshot that lies beyond everything committed here. Its record goes to disk before any later entry. */
+  /**
+   * Replaces the log with a snapshot beyond the commit index. The driver must persist its record before any later
+   * entry.
+   */
   restore(snapshot: LogBase): void {
     const { index, term, configuration } = snapshot;
     assert(index > this.#committed, "a snapshot never takes back what is committed", {
@@ -270,7 +276,7 @@ export class RaftLog {
   #check(): void {
     const [base, applied, committed, persisted] = [this.#base.index, this.#applied, this.#committed, this.#persisted];
     const marks = { base, applied, committed, persisted, last: this.lastIndex };
-    assert(base <= applied, "nothing is forgotten before it is applied", marks);
+    assert(base <= applied, "no entry is compacted before it is applied", marks);
     assert(applied <= this.applicable, "applied entries are committed and persisted", marks);
     assert(committed <= this.lastIndex, "committed entries are in the log", marks);
     assert(persisted <= this.#handedOut, "persisted entries were handed out", marks);

@@ -1,14 +1,18 @@
+/**
+ * The Raft core's safety-critical decisions, as replaceable pure functions. Section numbers refer to the Raft paper
+ * unless they name the dissertation.
+ */
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Configuration, LogBase } from "../model.ts";
 import { isMajority } from "./quorum.ts";
 
-/** The last entry of a log, or any other. */
+/** The index and term of a log entry. */
 export interface LogPosition {
   readonly index: LogIndex;
   readonly term: Term;
 }
 
-/** A voter as it is asked for its vote in its own term. */
+/** A voter's state when `candidate` requests its vote in the current term. */
 export interface Ballot {
   readonly vote: MemberId;
   readonly leader: MemberId;
@@ -16,29 +20,38 @@ export interface Ballot {
 }
 
 /**
- * The core's safety, one question each. A member is started with `CORRECT`; servers that are broken on purpose (mutants) replace one
- * entry, so that everything else of them is the production code. All are pure.
+ * Production uses `CORRECT_RAFT`. A mutant (a deliberately broken server) replaces one function and shares all other
+ * code.
  */
 export interface RaftMutationPoints {
-  /** One vote a term, and none once the term's leader is known (P 5.2). */
+  /** Whether a vote may be granted: one per term, and none once the term's leader is known (section 5.2). */
   readonly mayVote: (ballot: Ballot) => boolean;
-  /** Whether a candidate's log holds all that may be committed: the last entries' terms decide, then the lengths (P 5.4.1). */
+  /**
+   * Whether a candidate's log is at least as up-to-date: compares the last terms, then the last indexes (section
+   * 5.4.1).
+   */
   readonly logUpToDate: (candidate: LogPosition, own: LogPosition) => boolean;
-  /** Whose vote counts: a voter's, never a learner's (D 4.2.1). */
+  /** Whether a member's vote counts: a voter's does, a learner's does not (dissertation, section 4.2.1). */
   readonly voteCounts: (configuration: Configuration, member: MemberId) => boolean;
-  /** Whether an append fits: the term that this log has before its entries (null: none), and the leader's (P 5.3). */
+  /**
+   * The append consistency check: the local term at the previous index (null if absent) must equal the leader's
+   * (section 5.3).
+   */
   readonly matches: (own: Term | null, leaders: Term) => boolean;
-  /** Whether a leader's entry replaces the one here, and with it all behind: only when they differ (P 5.3). */
+  /** Whether a leader's entry replaces the local one and all after it: only if their terms differ (section 5.3). */
   readonly conflicts: (own: Term, leaders: Term) => boolean;
-  /** Whether a leader may commit by counting copies of an entry: only of its own term (P 5.4.2, figure 8). */
+  /** Whether a leader may commit an entry by counting replicas: only in its own term (section 5.4.2, figure 8). */
   readonly mayCommit: (entryTerm: Term, ownTerm: Term) => boolean;
-  /** Whether a leader knows that it still leads: a majority of the voters has answered the read's round (D 6.4). */
+  /** Whether a ReadIndex round is confirmed: a majority of voters has responded (dissertation, section 6.4). */
   readonly readConfirmed: (voters: readonly MemberId[], answered: ReadonlySet<MemberId>) => boolean;
-  /** Whether a leader may make a peer campaign: only with a complete log (D 3.10). */
+  /** Whether a leader may send TimeoutNow: only if the target has the whole log (dissertation, section 3.10). */
   readonly transferReady: (match: LogIndex, last: LogIndex) => boolean;
-  /** Whether one more change may begin: the one before is committed, and an entry of the leader's term is (D 4.1). */
+  /**
+   * Whether a membership change may start: the previous one and an entry of this term are committed (dissertation,
+   * section 4.1).
+   */
   readonly mayChange: (changedAt: LogIndex, committed: LogPosition, ownTerm: Term) => boolean;
-  /** Who the members are once a snapshot is installed: those it names. */
+  /** The configuration after installing a snapshot: the snapshot's own. */
   readonly configurationOf: (snapshot: LogBase, before: Configuration) => Configuration;
 }
 

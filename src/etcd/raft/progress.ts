@@ -1,3 +1,4 @@
+/** A leader's view of one follower's log, and the flow control for replicating to it. */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { plus } from "./log.ts";
@@ -5,11 +6,11 @@ import { plus } from "./log.ts";
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
 /**
- * What a leader knows of one peer's log, and how it sends to it:
+ * A follower is in one of three states:
  *
- *   probe      where the logs part is not known (or the last message may be lost): one append, then wait for its answer
- *   replicate  the logs match up to `match`: appends follow one another unanswered, up to a window of messages
- *   snapshot   the entries the peer needs are gone: no append goes until it was told what became of the snapshot
+ *   probe      the match point is unknown, or a message may be lost: send one append and wait for its response
+ *   replicate  the logs match up to `match`: pipeline appends, up to the in-flight window
+ *   snapshot   the entries that it needs are compacted: send no append until the snapshot transfer ends
  *
  * Invariant: match < next.
  */
@@ -19,14 +20,14 @@ export class Progress {
   #next: LogIndex;
   #state: ProgressState = "probe";
   #probeSent = false;
-  /** Last indexes of the unanswered appends, oldest first. */
+  /** The last index of each unacknowledged append, oldest first. */
   #inFlight: LogIndex[] = [];
   #advanced = false;
   #stalled = false;
   #needsEmptyAppend = false;
   #active = false;
   #wasActive = false;
-  /** In `snapshot`: a match from here on is what appends can build on. */
+  /** In the `snapshot` state, the log base: replication can resume once the peer matches this index. */
   #base = 0 as LogIndex;
   /** The highest commit index sent, whether or not it arrived: heartbeats repeat it. */
   commitSent = 0 as LogIndex;
@@ -53,26 +54,26 @@ export class Progress {
     return this.#inFlight.length;
   }
 
-  /** Whether the peer answered in this election time or the one before. */
+  /** Whether the peer responded in the current or the previous election timeout. */
   get isLive(): boolean {
     return this.#active || this.#wasActive;
   }
 
-  /** Whether an append with entries may go now. */
+  /** Whether an append with entries may be sent now. */
   get maySend(): boolean {
     if (this.#state === "replicate") return this.#inFlight.length < this.#window;
     return this.#state === "probe" && !this.#probeSent;
   }
 
-  /** Whether an append should go even without entries: to probe, or to find out if what was sent has arrived. */
+  /** Whether an append is due even without entries: to probe, or to find out whether earlier appends arrived. */
   get mustSend(): boolean {
     return this.#needsEmptyAppend || (this.#state === "probe" && !this.#probeSent);
   }
 
-  /** An append up to `last` is on its way; `last` is `next - 1` when it carries no entry. */
+  /** Records a sent append that ends at `last`. For an empty append, `last` is `next - 1`. */
   sent(last: LogIndex): void {
     assert(last >= this.#next - 1, "appends go forward", { last, next: this.#next });
-    assert(this.#state !== "snapshot", "no append passes a snapshot");
+    assert(this.#state !== "snapshot", "no append is sent during a snapshot transfer");
     this.#needsEmptyAppend = false;
     if (this.#state === "probe") {
       assert(!this.#probeSent || last < this.#next, "one probe with entries at a time");
@@ -80,12 +81,12 @@ export class Progress {
       return;
     }
     if (last < this.#next) return;
-    assert(this.#inFlight.length < this.#window, "the window holds what is unanswered", { window: this.#window });
+    assert(this.#inFlight.length < this.#window, "appends in flight fit the window", { window: this.#window });
     this.#inFlight.push(last);
     this.#next = plus(last, 1);
   }
 
-  /** The peer holds everything up to `index`. Answers may come late, twice and out of order. */
+  /** Records that the peer has all entries up to `index`. Responses may be late, duplicated or reordered. */
   accepted(index: LogIndex): void {
     this.markActive();
     if (index > this.#match) {
@@ -94,7 +95,7 @@ export class Progress {
       this.#stalled = false;
     }
     while (this.#inFlight.length > 0 && (this.#inFlight[0] as LogIndex) <= index) this.#inFlight.shift();
-    // An answer to an older append tells nothing about this probe, unless it shows that the probe's place matches.
+    // A response to an older append does not end the probe, unless it covers the probed index.
     const isFound = this.#state === "snapshot" ? index >= this.#base : index >= this.#next - 1;
     if (this.#state !== "replicate" && isFound) this.#replicate();
     this.#next = Math.max(this.#next, this.#match + 1) as LogIndex;
@@ -108,7 +109,9 @@ export class Progress {
     this.#next = plus(this.#match, 1);
   }
 
-  /** The peer has no match at `index`; the logs may agree at `hint`. False when that is old news. */
+  /**
+   * Records that the peer's log does not match at `index` but may at `hint`. Returns false if the rejection is stale.
+   */
   rejected(index: LogIndex, hint: LogIndex): boolean {
     this.markActive();
     if (index <= this.#match || this.#state === "snapshot") return false;
@@ -122,24 +125,25 @@ export class Progress {
     return true;
   }
 
-  /** What was in flight may be lost: begin again where the logs are known to match. A probe goes on waiting for its answer. */
+  /** Falls back to probing from `match`, since appends in flight may be lost. Has no effect in other states. */
   probe(): void {
     if (this.#state !== "replicate") return;
     this.#probeFrom(plus(this.#match, 1), false);
   }
 
-  /** A snapshot is to be sent, since the log begins behind `base` and the peer needs what lies before. */
+  /** Enters the `snapshot` state, because the peer needs entries at or before the log base `base`. */
   snapshot(base: LogIndex): void {
     assert(this.#state !== "snapshot", "one snapshot at a time");
-    assert(this.#next <= base, "a snapshot is for whom the log cannot help", { next: this.#next, base });
+    assert(this.#next <= base, "a snapshot is sent only for compacted entries", { next: this.#next, base });
     this.#probeFrom(this.#next, false);
     this.#state = "snapshot";
     this.#base = base;
   }
 
   /**
-   * The snapshot has ended: the peer took one of `index`, or none. Either way the next word is the peer's: that it has installed it,
-   * or that it lives, when another attempt is made.
+   * Leaves the `snapshot` state. `index` is that of the snapshot that the peer accepted, or null on failure. Either way
+   * the leader then waits for the peer: an acknowledgement of the snapshot, or a heartbeat response that triggers a
+   * retry.
    */
   snapshotEnded(index: LogIndex | null): void {
     if (this.#state !== "snapshot") return;
@@ -156,7 +160,7 @@ export class Progress {
     this.#needsEmptyAppend = false;
   }
 
-  /** A heartbeat interval has passed: has anything unanswered been answered in it? */
+  /** Call once per heartbeat interval. Marks the peer as stalled if it has appends outstanding and made no progress. */
   heartbeatElapsed(): void {
     this.#stalled = !this.#advanced && (this.#probeSent || this.#match < this.#next - 1);
     this.#advanced = false;
@@ -166,7 +170,7 @@ export class Progress {
     this.#active = true;
   }
 
-  /** An election time has passed: did the peer answer in it? */
+  /** Call once per election timeout. Returns whether the peer responded since the last call. */
   takeActive(): boolean {
     this.#wasActive = this.#active;
     this.#active = false;
@@ -174,8 +178,9 @@ export class Progress {
   }
 
   /**
-   * The peer lives. If it has answered no append for a whole heartbeat interval, the append or its answer may be lost. An empty one
-   * finds out: the first may as well be on a narrow line still, which copies of its entries would fill for good.
+   * Records a heartbeat response. If the peer is stalled, an append or its response may be lost, so an empty append is
+   * sent to find out. The entries are not resent: they may still be in transit on a slow link, which duplicates would
+   * saturate.
    */
   heartbeatAcknowledged(): void {
     this.markActive();

@@ -1,3 +1,4 @@
+/** Proposal forwarding from a follower to its leader, with deduplication on the leader. */
 import { assert } from "../../base/assert.ts";
 import { type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Change, Message } from "../model.ts";
@@ -6,7 +7,7 @@ import type { RaftState } from "./state.ts";
 type ProposeMessage = Extract<Message, { readonly kind: "propose" | "propose-change" }>;
 type Kind<Name extends Message["kind"]> = Extract<Message, { readonly kind: Name }>;
 
-/** Messages on their way that a refusal could still concern: far more than go out in one round trip. */
+/** Number of sent messages remembered, to match rejections to proposals. Far more than are sent in one round trip. */
 const SENT_MAX = 1024;
 
 interface Proposal {
@@ -15,17 +16,23 @@ interface Proposal {
 }
 
 /**
- * Proposals on their way from a follower to its leader. A message is meant for one term and numbered, and never repeated: the
- * leader appends it once or not at all. Only the applied entry or a refusal tells which.
+ * Each message is bound to one term, numbered, and never resent, so the leader appends it at most once. The follower
+ * learns the outcome only from the applied entry or from a rejection.
  */
 export class ForwardedProposals {
   readonly #state: RaftState;
   #gathered: Proposal[] = [];
   #gatheredBytes = 0;
   #sequence: number;
-  /** What was sent, and to whom, by sequence: the ids in a message, or that of a change. A refusal may come in a later term. */
+  /**
+   * The recipient and the proposal or change ids of each sent message, by sequence number. A rejection may come in a
+   * later term.
+   */
   readonly #sent = new Map<number, { readonly to: MemberId; readonly ids: readonly number[] }>();
-  /** The last term that this member led, and the last sequence taken from each peer in it. */
+  /**
+   * The last term in which this member was leader. `#lastSequences` has the last sequence accepted from each peer in
+   * it.
+   */
   #ledTerm = 0 as Term;
   readonly #lastSequences = new Map<MemberId, number>();
 
@@ -34,7 +41,7 @@ export class ForwardedProposals {
     this.#sequence = firstSequence;
   }
 
-  /** What finds no room is dropped. */
+  /** Queues a proposal for the next flush, or drops it if the queue is full. */
   gather(id: number, data: Uint8Array): void {
     const { leader, limits, outbox } = this.#state;
     assert(leader !== NO_MEMBER, "proposals are forwarded to a known leader", { id });
@@ -46,33 +53,33 @@ export class ForwardedProposals {
     this.#gatheredBytes += data.length;
   }
 
-  /** Role, term or leader change: what has not left yet is certainly not appended by anyone. */
+  /** Drops the unsent proposals on a change of role, term or leader. No leader can have appended them. */
   reset(): void {
     for (const { id } of this.#gathered) this.#state.outbox.droppedProposals.push(id);
     this.#gathered = [];
     this.#gatheredBytes = 0;
   }
 
-  /** Leadership begins. */
+  /** Called when this member becomes leader. */
   begin(): void {
     assert(this.#state.term > this.#ledTerm, "a term is led once", { term: this.#state.term });
     this.#ledTerm = this.#state.term;
     this.#lastSequences.clear();
   }
 
-  /** A change goes to the leader at once. */
+  /** Forwards a membership change at once, without batching. */
   forwardChange(id: number, change: Change, context: Uint8Array): void {
     const address = this.#state.address(this.#state.leader);
     const sequence = this.#nextSequence([id]);
     this.#state.outbox.messages.push({ kind: "propose-change", ...address, sequence, change, context });
   }
 
-  /** The leader did not append a change of ours, and never will. */
+  /** Handles the leader's definite rejection of a forwarded change. */
   changeRefused({ from, sequence, reason }: Kind<"change-refused">): void {
     for (const id of this.#takeSent(from, sequence)) this.#state.outbox.refusedChanges.push({ id, reason });
   }
 
-  /** The leader did not append the end of a message of ours, and never will. */
+  /** Handles the leader's definite rejection of a message's proposals from position `taken` on. */
   refused({ from, sequence, taken }: Kind<"propose-refused">): void {
     this.#state.outbox.droppedProposals.push(...this.#takeSent(from, sequence).slice(taken));
   }
@@ -84,7 +91,7 @@ export class ForwardedProposals {
     return sent.ids;
   }
 
-  /** Everything gathered goes to the leader, in as many messages as its size demands. */
+  /** Sends the queued proposals to the leader, split into messages of at most `appendBytes`. */
   flush(): void {
     let start = 0;
     let bytes = 0;
@@ -116,7 +123,9 @@ export class ForwardedProposals {
     return this.#sequence;
   }
 
-  /** Whether this message comes for the first time, to the leader that it is meant for, in office or not any more. */
+  /**
+   * Whether to handle a forwarded message: it is no duplicate, and is for the term that this member leads or last led.
+   */
   accept(message: ProposeMessage): boolean {
     if (message.term !== this.#ledTerm || message.sequence <= (this.#lastSequences.get(message.from) ?? 0))
       return false;

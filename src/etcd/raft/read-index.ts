@@ -1,3 +1,4 @@
+/** The ReadIndex protocol for linearizable reads (D4; Raft dissertation, section 6.4), on both leader and follower. */
 import { assert } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { Message } from "../model.ts";
@@ -6,7 +7,7 @@ import type { RaftState } from "./state.ts";
 type ReadRequest = Extract<Message, { readonly kind: "read-index" }>;
 type ReadResponse = Extract<Message, { readonly kind: "read-index-response" }>;
 
-/** Who waits: a client of this member, or a follower's request of that id. */
+/** A pending read: a local one if `origin` is this member, otherwise a follower's request. */
 interface Reader {
   readonly origin: MemberId;
   readonly id: number;
@@ -24,51 +25,58 @@ interface Forwarded {
   readonly reads: readonly number[];
 }
 
-/** Rounds, or requests of a follower, in flight. When there are as many, reads wait for about a sixteenth of a round trip to share the next. */
+/**
+ * Maximum number of rounds, or follower requests, in flight. At the limit, reads wait about 1/16 of a round trip to
+ * share the next.
+ */
 const IN_FLIGHT_MAX = 16;
 
 /**
- * Linearizable reads (D4; Raft dissertation, section 6.4). What comes in one turn shares a round: the leader notes its commit index and,
- * once a majority has answered a heartbeat that carries the round's number or a later one, it knows that it still led when the round began.
- * Rounds overlap, so that a read takes one round trip, whatever came before it.
+ * Reads that arrive in one turn share a round. The leader notes its commit index; once a majority has acknowledged a
+ * heartbeat with that round's number or a later one, it knows that it was still leader when the round began. Rounds
+ * overlap, so a read takes one round trip regardless of earlier reads.
  *
- * A follower asks its leader for the index, in one request a turn. That request tells as much as an answer to a heartbeat: who sent it
- * had voted for no later leader when its clients asked. So where the two are a majority, the leader answers at once.
+ * A follower requests the index from its leader, at most once per turn. The request proves as much as a heartbeat
+ * response: its sender had not voted for a later leader when the reads arrived. So if the two form a majority, the
+ * leader responds at once.
  */
 export class ReadIndex {
   readonly #state: RaftState;
   readonly #repeatTicks: number;
   #gathering: Reader[] = [];
-  /** Ascending, as are the requests. */
+  /** Rounds in flight, oldest first, like the requests in `#forwarded`. */
   #rounds: readonly Round[] = [];
   #newestRound = 0;
-  /** The newest round that each peer has answered. */
+  /** The newest round that each peer has acknowledged. */
   readonly #answered = new Map<MemberId, number>();
   #forwarded: readonly Forwarded[] = [];
-  /** Since an answer came. */
+  /** Ticks spent waiting since the leader's last response. */
   #ticks = 0;
   #sequence: number;
 
   constructor(state: RaftState, repeatTicks: number, firstSequence: number) {
-    assert(repeatTicks >= 1, "a lost request is repeated after a while", { repeatTicks });
+    assert(repeatTicks >= 1, "the resend interval is at least one tick", { repeatTicks });
     this.#state = state;
     this.#repeatTicks = repeatTicks;
     this.#sequence = firstSequence;
   }
 
-  /** What heartbeats carry: the newest round in flight, 0 when there is none. */
+  /** The round number for heartbeats to carry: the newest in flight, or 0 if there is none. */
   get roundInFlight(): number {
     return this.#rounds.at(-1)?.number ?? 0;
   }
 
-  /** A client of this member wants to read. */
+  /** Queues a local read. Drops it if there is no leader or too many are waiting. */
   read(id: number): void {
     const { leader, limits, outbox, id: self } = this.#state;
     if (leader === NO_MEMBER || this.#gathering.length >= limits.waitingReads) outbox.droppedReads.push(id);
     else this.#gathering.push({ origin: self, id });
   }
 
-  /** A follower asks. The answer to its newest request holds for the earlier ones, so that only this one waits for a round. */
+  /**
+   * Handles a follower's request. The response to its newest request covers the earlier ones, so only that one is
+   * queued.
+   */
   request({ from, id }: ReadRequest): void {
     const reader: Reader = { origin: from, id };
     const { role, log, id: self } = this.#state;
@@ -86,7 +94,7 @@ export class ReadIndex {
     this.#gathering.push(reader);
   }
 
-  /** Role, term or leader change: nobody can confirm any more what waits here. */
+  /** Drops all pending reads on a change of role, term or leader, since they can no longer be confirmed. */
   reset(): void {
     for (const reader of [...this.#rounds.flatMap(({ readers }) => readers), ...this.#gathering])
       this.#answer(reader, null);
@@ -98,11 +106,13 @@ export class ReadIndex {
     this.#ticks = 0;
   }
 
-  /** As leader, at the end of a turn. True when a round began, whose heartbeats must go at once. */
+  /**
+   * Called on the leader at the end of a turn. Returns true if a round began, whose heartbeats must be sent at once.
+   */
   startRound(): boolean {
     const { log, role } = this.#state;
     assert(role === "leader", "only a leader confirms reads");
-    // A change of the members may have left a majority that has answered already.
+    // After a membership change, the acknowledgements so far may already form a majority.
     this.#finish();
     if (this.#rounds.length >= IN_FLIGHT_MAX || this.#gathering.length === 0 || !this.#mayConfirm) return false;
     this.#newestRound++;
@@ -113,13 +123,18 @@ export class ReadIndex {
     return this.#rounds.length > 0;
   }
 
-  /** Before the first commit of the leader's term its commit index may lie behind what an earlier leader acknowledged. */
+  /**
+   * False until the leader commits an entry of its own term: its commit index may trail what an earlier leader
+   * acknowledged.
+   */
   get #mayConfirm(): boolean {
     const { log, term } = this.#state;
     return log.termAt(log.committed) === term;
   }
 
-  /** As leader: a peer answered a heartbeat that carried this round, and so was asked after all earlier ones had begun. */
+  /**
+   * Records on the leader that a peer acknowledged a heartbeat with this round, which also confirms all earlier rounds.
+   */
   confirm(peer: MemberId, round: number): void {
     assert(round <= this.#newestRound, "peers answer rounds that were begun", { round, newest: this.#newestRound });
     if (round <= (this.#answered.get(peer) ?? 0)) return;
@@ -127,7 +142,7 @@ export class ReadIndex {
     this.#finish();
   }
 
-  /** Answers the rounds that are confirmed: whoever has answered one has answered those before it. */
+  /** Completes the rounds that a majority has acknowledged, oldest first. */
   #finish(): void {
     let finished = 0;
     for (const { number, index, readers } of this.#rounds) {
@@ -156,7 +171,7 @@ export class ReadIndex {
     else outbox.readStates.push({ id: reader.id, index });
   }
 
-  /** As follower, at the end of a turn: what has gathered goes to the leader in one request. */
+  /** Called on a follower at the end of a turn: sends the queued reads to the leader as one request. */
   forward(): void {
     if (this.#gathering.length === 0 || this.#forwarded.length >= IN_FLIGHT_MAX) return;
     this.#sequence++;
@@ -166,7 +181,9 @@ export class ReadIndex {
     this.#send(request);
   }
 
-  /** As follower: a request unanswered for a while may be lost, or its answer. The newest is repeated, for all of them. */
+  /**
+   * On a follower, periodically resends the newest request, which covers all earlier ones, in case a message was lost.
+   */
   tick(): void {
     const newest = this.#forwarded.at(-1);
     if (newest === undefined) return;
@@ -179,7 +196,9 @@ export class ReadIndex {
     this.#state.outbox.messages.push({ kind: "read-index", ...address, id });
   }
 
-  /** As follower: the leader's answer, to this request and to those before it, whose clients had asked by then, too. */
+  /**
+   * Handles the leader's response on a follower. It also completes earlier requests, whose reads had arrived by then.
+   */
   answered({ from, id, index }: ReadResponse): void {
     if (from !== this.#state.leader) return;
     const answered = this.#forwarded.filter((request) => request.id <= id);

@@ -1,12 +1,9 @@
+/** Builds numbered Readys from the core's changes, and tracks which of them the driver has synced. */
 import { assert } from "../../base/assert.ts";
 import type { HardState, Leadership, LogBase, Ready } from "../model.ts";
 import { emptyOutbox, type RaftState } from "./state.ts";
 import { type Batch, UnsyncedBatches } from "./unsynced.ts";
 
-/**
- * Makes Readys out of what the core has become since the last one, and numbers them. A Ready comes back by its number once it is
- * durable, and then says what may be relied on.
- */
 export class ReadyBuilder {
   readonly #state: RaftState;
   readonly #unsynced = new UnsyncedBatches();
@@ -21,24 +18,28 @@ export class ReadyBuilder {
     this.#knownLeadership = this.#leadership();
   }
 
-  /** The log begins anew behind this snapshot, which is to be installed. */
+  /** Puts a snapshot, which has replaced the log, into the next Ready. */
   install(snapshot: LogBase): void {
     this.#snapshot = snapshot;
     this.truncated();
   }
 
-  /** The log may have been cut: what was handed out before no longer vouches for what is gone. */
+  /**
+   * Call after the log may have been truncated, so that pending syncs do not mark the replaced entries as persisted.
+   */
   truncated(): void {
     this.#unsynced.truncated(this.#state.log.handedOut);
   }
 
-  /** The newest of what is durable now and was not known to be; null when nothing is. */
+  /**
+   * Marks the Readys up to `number` as synced. Returns the newest batch that became durable, or null if there is none.
+   */
   persisted(number: number): Batch | null {
-    assert(number <= this.#number, "only a Ready that was taken comes back", { number, last: this.#number });
+    assert(number <= this.#number, "only a Ready that was taken is reported as synced", { number, last: this.#number });
     return this.#unsynced.complete(number);
   }
 
-  /** Null when nothing has become due since the last one. */
+  /** Returns the next Ready, or null if nothing has changed since the last one. */
   take(): Ready | null {
     const { log, term, vote, outbox } = this.#state;
     const hardState = this.#changedHardState();
@@ -74,7 +75,7 @@ export class ReadyBuilder {
   #changedHardState(): HardState | null {
     const saved = this.#savedHardState;
     const { term, vote, log } = this.#state;
-    // The saved commit never passes what is synced, so that no torn write can leave it beyond the end of the log.
+    // The saved commit index never exceeds the synced index, so a torn write cannot leave it beyond the end of the log.
     const commit = log.applicable > saved.commit ? log.applicable : saved.commit;
     if (term === saved.term && vote === saved.vote && commit === saved.commit) return null;
     return { term, vote, commit };

@@ -1,3 +1,4 @@
+/** The leader's side of log replication (Raft, sections 5.3 and 5.4). */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { Change, ChangeRefusal, Entry, Message } from "../model.ts";
@@ -12,14 +13,17 @@ type Kind<Name extends Message["kind"]> = Extract<Message, { readonly kind: Name
 const EMPTY = new Uint8Array(0);
 
 /**
- * The leader's half of log replication (Raft, sections 5.3 and 5.4). Nothing is sent while inputs come in: `flush` sends once
- * a turn what each peer's progress allows, so that everything which arrived meanwhile travels together (D2).
+ * Nothing is sent while inputs are stepped. Once per turn, `flush` sends what each peer's progress allows, so that all
+ * new entries are batched (D2).
  */
 export class Replication {
   readonly #state: RaftState;
-  /** Ascending by id. Who was removed stays until it was told, or is silent. */
+  /**
+   * Progress per peer, sorted by id. A removed member stays until it has been sent its committed removal, or stops
+   * responding.
+   */
   #progress: ReadonlyMap<MemberId, Progress> = new Map();
-  /** Members that were removed, and the entry that says so. */
+  /** Removed members that are still replicated to, with the index of the entry that removed them. */
   readonly #leaving = new Map<MemberId, LogIndex>();
   #uncommittedBytes = 0;
 
@@ -27,12 +31,15 @@ export class Replication {
     this.#state = state;
   }
 
-  /** What this leader knows of its peers, ascending by id; empty when it does not lead. */
+  /** Progress per peer, sorted by id. Empty unless this member is the leader. */
   get progress(): ReadonlyMap<MemberId, Progress> {
     return this.#progress;
   }
 
-  /** Leadership begins: an empty entry of the new term lets it commit what earlier terms left (Raft, sections 5.4.2 and 8). */
+  /**
+   * Called on becoming leader. Appends a no-op entry, which lets it commit entries of earlier terms (Raft, sections
+   * 5.4.2 and 8).
+   */
   begin(): void {
     const { log } = this.#state;
     assert(this.#state.role === "leader", "only a leader replicates");
@@ -47,7 +54,7 @@ export class Replication {
     this.#leaving.clear();
   }
 
-  /** The configuration in effect has changed: a progress for each peer, and for who leaves as long as it is to be told. */
+  /** Updates the progress map after a configuration change: adds new peers, and marks removed ones as leaving. */
   #syncProgress(): void {
     const { log, peers, limits } = this.#state;
     const before = this.#progress;
@@ -63,7 +70,7 @@ export class Replication {
     this.#progress = new Map([...after].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** False when too much is uncommitted already: nothing was appended. */
+  /** Appends a proposal. Returns false, appending nothing, if the limit on uncommitted bytes would be exceeded. */
   propose(data: Uint8Array): boolean {
     const bytes = this.#uncommittedBytes + data.length;
     if (this.#uncommittedBytes > 0 && bytes > this.#state.limits.uncommittedBytes) return false;
@@ -78,8 +85,9 @@ export class Replication {
   }
 
   /**
-   * Appends a change of the configuration, in effect from now on (dissertation, chapter 4), or says why not: one at a time, and none
-   * before an entry of this term is committed, since a leader may not know before which change was the last.
+   * Appends a membership change, which takes effect immediately (dissertation, chapter 4), or returns why it cannot.
+   * Only one may be uncommitted at a time, and none is allowed until an entry of this term is committed: before that,
+   * the leader cannot know which change was the last.
    */
   change(change: Change, context: Uint8Array): ChangeRefusal | null {
     const { log, term, mutationPoints, validateChange } = this.#state;
@@ -92,13 +100,13 @@ export class Replication {
     if (refusal !== null) return refusal;
     this.#append("config", encodeConfigData(configuration, context));
     this.#syncProgress();
-    // Who is new gets an election time to say a word before its silence counts.
+    // Count a new member as active for one election timeout, so that CheckQuorum gives it time to respond.
     this.#progress.get(change.member)?.markActive();
     this.maybeCommit();
     return null;
   }
 
-  /** What a peer lacks fits into one append, and it answers. */
+  /** Whether a peer is live and at most one append behind. */
   #hasCaughtUp(peer: MemberId): boolean {
     const { log, limits } = this.#state;
     const progress = this.#progress.get(peer);
@@ -107,8 +115,8 @@ export class Replication {
   }
 
   /**
-   * Commits what a majority has persisted. Entries of earlier terms are committed only along with one of this term (Raft,
-   * section 5.4.2, figure 8). This member counts with what it has synced itself (D3).
+   * Commits what a majority has persisted. Entries of earlier terms are committed only along with one of this term
+   * (Raft, section 5.4.2, figure 8). The leader counts itself only up to its own synced index (D3).
    */
   maybeCommit(): void {
     const { log, term, role, id, voters, mutationPoints } = this.#state;
@@ -122,8 +130,8 @@ export class Replication {
   }
 
   /**
-   * A single voter decides by itself that another decides with it from then on: nobody is elected without its vote before or
-   * after. Waiting for both would be waiting for a member that cannot come before it is known to belong here.
+   * A sole voter commits the entry that adds a second voter alone. That is safe, since no leader can be elected without
+   * its vote under either configuration. It is also necessary: the new member cannot join until the entry is applied.
    */
   #committedBySoleVoter(): LogIndex {
     const { log, id } = this.#state;
@@ -148,28 +156,27 @@ export class Replication {
       this.maybeCommit();
       return;
     }
-    // Where the peer's log has a lower term than ours at the hint, ours cannot match before it reaches that term.
+    // Skip the leader's entries whose term is above the hint's: they cannot match the peer's log.
     const { hintIndex, hintTerm } = message.rejected;
     progress.rejected(message.index, log.findConflictByTerm(hintIndex, hintTerm).index);
   }
 
-  /** The peer answered a heartbeat. */
   heartbeatAcknowledged(peer: MemberId): void {
     this.#progress.get(peer)?.heartbeatAcknowledged();
   }
 
-  /** What was in flight to the peer may be lost. */
+  /** Falls back to probing the peer, since messages in flight to it may be lost. */
   unreachable(peer: MemberId): void {
     this.#progress.get(peer)?.probe();
   }
 
-  /** The peer took a snapshot of `index`, or none. */
+  /** Records the end of a snapshot transfer: the index that the peer accepted, or null on failure. */
   snapshotEnded(peer: MemberId, index: LogIndex | null): void {
-    assert(index === null || index <= this.#state.log.lastIndex, "a snapshot is of what is committed", { index });
+    assert(index === null || index <= this.#state.log.lastIndex, "a sent snapshot is within the log", { index });
     this.#progress.get(peer)?.snapshotEnded(index);
   }
 
-  /** Whether a majority, this member included if it votes, answered since the last call. */
+  /** CheckQuorum: whether a majority, including this member if it is a voter, has responded since the last call. */
   takeQuorumActive(): boolean {
     const active = new Set([this.#state.id]);
     for (const [peer, progress] of this.#progress) if (progress.takeActive()) active.add(peer);
@@ -183,12 +190,11 @@ export class Replication {
     this.#progress = new Map([...this.#progress].filter(([id]) => id !== peer));
   }
 
-  /** A heartbeat interval has passed. */
   heartbeatElapsed(): void {
     for (const progress of this.#progress.values()) progress.heartbeatElapsed();
   }
 
-  /** A heartbeat never tells a peer to commit what it is not known to hold. */
+  /** Sends heartbeats. Each carries a commit index capped at the peer's match index. */
   sendHeartbeats(readRound: number): void {
     const { log, outbox } = this.#state;
     for (const [peer, progress] of this.#progress) {
@@ -199,7 +205,7 @@ export class Replication {
     }
   }
 
-  /** Sends every peer what it lacks, as far as its window allows, and the commit index if it has moved. */
+  /** Sends each peer its missing entries, as far as its window allows, and the commit index if it has advanced. */
   flush(): void {
     const { log } = this.#state;
     for (const [peer, progress] of this.#progress) {
@@ -218,7 +224,7 @@ export class Replication {
     }
   }
 
-  /** Only to a peer that answers: to one that is down the attempt would be repeated in vain. */
+  /** Requests a snapshot, but only for a live peer: attempts to reach one that is down would fail repeatedly. */
   #sendSnapshot(peer: MemberId, progress: Progress): void {
     if (!(progress.maySend || progress.mustSend) || !progress.isLive) return;
     progress.snapshot(this.#state.log.base.index);

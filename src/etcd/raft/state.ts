@@ -1,3 +1,4 @@
+/** The Raft core's options, and the state that its components share. */
 import { assert } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
@@ -18,54 +19,55 @@ import { RaftLog } from "./log.ts";
 import type { RaftMutationPoints } from "./mutation-points.ts";
 
 export interface RaftLimits {
-  /** Data in one append or forwarded proposal; a single larger entry still travels alone. */
+  /** Maximum entry bytes in one append or forwarded proposal. A single larger entry is sent alone. */
   readonly appendBytes: number;
-  /** Appends a leader sends to one peer without an answer. */
+  /** Maximum number of unacknowledged appends per peer. */
   readonly windowAppends: number;
   /**
-   * Data a leader takes in beyond its commit index, and a follower gathers for its leader in one turn; more is dropped (a single
-   * entry always fits).
+   * Maximum entry bytes that a leader holds uncommitted, or a follower queues in one turn. Further proposals are
+   * dropped, but a single entry always fits.
    */
   readonly uncommittedBytes: number;
-  /** Reads of this member's own clients that wait for a round to start; more are dropped. */
+  /** Maximum number of local reads waiting for a round to start. Further reads are dropped. */
   readonly waitingReads: number;
 }
 
 /**
- * What the state says against a change, asked by a leader before it appends it: it has to hold all up to `since`, the change before.
- * So the answer follows from the log alone, and no two changes are allowed that exclude each other.
+ * Validates a membership change against the applied state before the leader appends it. That state must include
+ * `since`, the index of the previous change. The result then depends on the log alone, so two conflicting changes
+ * cannot both pass.
  */
 export type ValidateChange = (change: Change, context: Uint8Array, since: LogIndex) => ChangeRefusal | null;
 
 export interface RaftOptions {
   readonly id: MemberId;
   /**
-   * Where the log begins: the last snapshot recorded in the WAL. At the very first start index and term are 0 and the configuration
-   * names the founders, or nobody on a member that is to join and learns from the log or a snapshot who the others are.
+   * The log base: the last snapshot recorded in the WAL. On first start its configuration holds the initial members. A
+   * joining member has index 0 and an empty configuration, and learns the members from a snapshot or the log.
    */
   readonly base: LogBase;
-  /** A follower campaigns after this many ticks without a leader, or up to twice as many, drawn anew each time. */
+  /** The minimum election timeout in ticks. The actual timeout is randomized each time, between this and twice this. */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
   readonly prng: Prng;
-  /** As restored from the WAL; all zero at the very first start. */
+  /** The hard state restored from the WAL; all zero on first start. */
   readonly hardState: HardState;
-  /** As restored from the WAL: contiguous from the base on. */
+  /** The entries restored from the WAL, contiguous from the base on. */
   readonly entries: readonly Entry[];
-  /** Entries up to this one are in the store already and are not handed out again; not before the base. */
+  /** Entries up to this index are already in the store and are not applied again. At least the base index. */
   readonly appliedIndex: LogIndex;
   /**
-   * Numbers this member's forwarded proposals and reads, upwards from here: more than any it used in an earlier life, or a
-   * late answer to that life could be taken for one to this. Microseconds of the wall clock at the start will do.
+   * Start of the sequence numbers for forwarded proposals and reads. It must exceed all those used before a restart, or
+   * a late response could be matched to the wrong request. The wall clock in microseconds is sufficient.
    */
   readonly firstSequence: number;
   readonly limits: RaftLimits;
   readonly mutationPoints: RaftMutationPoints;
-  /** Default: nothing. */
+  /** Default: every change passes. */
   readonly validateChange?: ValidateChange;
 }
 
-/** What goes into the next Ready. */
+/** The output accumulated for the next Ready. */
 export interface Outbox {
   messages: ImmediateMessage[];
   messagesAfterPersist: AfterSyncMessage[];
@@ -91,13 +93,16 @@ export function emptyOutbox(): Outbox {
 /** What a follower has learned, in one term and since it started, about how far its log agrees with the leader's. */
 interface Agreement {
   readonly term: Term;
-  /** Verified by an append. */
+  /** The highest index that an append has verified to match. */
   matched: LogIndex;
-  /** The leader holds this member's acknowledgement up to here, as its heartbeats show. */
+  /** The highest index that the leader has seen this member acknowledge, as its heartbeats show. */
   acknowledged: LogIndex;
 }
 
-/** What all parts of the core see. Role, term and leader change in core.ts alone; the vote also where it is granted. */
+/**
+ * The state shared by the core's components. Only core.ts changes role, term and leader; election.ts also sets the
+ * vote.
+ */
 export class RaftState {
   readonly id: MemberId;
   readonly log: RaftLog;
@@ -113,8 +118,8 @@ export class RaftState {
 
   constructor(options: RaftOptions) {
     const { appendBytes, windowAppends, uncommittedBytes, waitingReads } = options.limits;
-    assert(appendBytes > 0 && windowAppends > 0, "appends have room", { appendBytes, windowAppends });
-    assert(uncommittedBytes > 0 && waitingReads > 0, "proposals and reads have room", {
+    assert(appendBytes > 0 && windowAppends > 0, "append limits are positive", { appendBytes, windowAppends });
+    assert(uncommittedBytes > 0 && waitingReads > 0, "proposal and read limits are positive", {
       uncommittedBytes,
       waitingReads,
     });
@@ -123,7 +128,7 @@ export class RaftState {
     this.mutationPoints = options.mutationPoints;
     this.validateChange = options.validateChange ?? (() => null);
     const { base, entries, appliedIndex: applied, hardState } = options;
-    // A crash may have kept a snapshot's record without the hard state behind it: nobody got a vote in that later term.
+    // A crash may have kept a snapshot's record but not the hard state after it. No vote was sent in that later term.
     const isBehind = hardState.term < base.term;
     this.term = isBehind ? base.term : hardState.term;
     this.vote = isBehind ? NO_MEMBER : hardState.vote;
@@ -132,12 +137,12 @@ export class RaftState {
     assert(this.log.lastTerm <= this.term, "the log is not ahead of the term", { term: this.term });
   }
 
-  /** Of the configuration in effect. Ascending: every loop goes in this order, so that the same inputs give the same outputs. */
+  /** The current voters, sorted, so that iteration order and therefore the output are deterministic. */
   get voters(): readonly MemberId[] {
     return this.log.configuration.voters;
   }
 
-  /** With the leader of the current term. */
+  /** How far this log is known to agree with that of the current term's leader. */
   get agreement(): Agreement {
     if (this.#agreement?.term !== this.term)
       this.#agreement = { term: this.term, matched: 0 as LogIndex, acknowledged: 0 as LogIndex };
@@ -148,13 +153,13 @@ export class RaftState {
     return this.voters.includes(this.id);
   }
 
-  /** All other members, learners too, ascending. */
+  /** All other members, including learners, sorted by id. */
   get peers(): readonly MemberId[] {
     return membersOf(this.log.configuration).filter((id) => id !== this.id);
   }
 
   address(to: MemberId): { readonly from: MemberId; readonly to: MemberId; readonly term: Term } {
-    assert(to !== this.id, "a member does not write to itself", { to });
+    assert(to !== this.id, "a member sends no message to itself", { to });
     return { from: this.id, to, term: this.term };
   }
 }

@@ -1,28 +1,30 @@
+/** A read-only view of the Raft core, for status requests, metrics, logs and tests. */
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { Configuration, Role } from "../model.ts";
 import type { Progress, ProgressState } from "./progress.ts";
 import type { RaftState } from "./state.ts";
 
-/** A look from outside: for status requests, metrics, logs and tests. */
 export interface RaftStatus {
   readonly id: MemberId;
   readonly role: Role;
   readonly term: Term;
   readonly vote: MemberId;
-  /** 0 when unknown. */
+  /** The current leader, or 0 if unknown. */
   readonly leader: MemberId;
-  /** Whom a leader is handing over to; 0 when it is not. */
+  /** The target of the leadership transfer in progress, or 0. */
   readonly transferee: MemberId;
-  /** In effect: the newest in the log, committed or not. */
+  /** The configuration in effect: the latest in the log, committed or not. */
   readonly configuration: Configuration;
-  /** The log begins behind this entry. */
+  /** The last compacted entry. */
   readonly baseIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly committed: LogIndex;
   readonly persisted: LogIndex;
-  /** Handed out to be applied. */
+  /** The last entry given to the driver to apply. */
   readonly applied: LogIndex;
-  /** Ascending by id, learners and members that were just removed among them; empty on a member that does not lead. */
+  /**
+   * The leader's view of its peers, sorted by id, including learners and members just removed. Empty on a non-leader.
+   */
   readonly peers: readonly PeerStatus[];
 }
 
@@ -32,7 +34,7 @@ export interface PeerStatus {
   readonly next: LogIndex;
   readonly state: ProgressState;
   readonly inFlight: number;
-  /** Whether it answered in this election time or the one before. */
+  /** Whether the peer responded in the current or the previous election timeout. */
   readonly isLive: boolean;
 }
 

@@ -1,13 +1,13 @@
+/**
+ * Leadership transfer (Raft dissertation, section 3.10). The leader stops accepting proposals, brings the target's log
+ * up to date, and sends it TimeoutNow. It stays leader until it sees a later term, and aborts the transfer after one
+ * election timeout.
+ */
 import { assert } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { Replication } from "./replication.ts";
 import type { RaftState } from "./state.ts";
 
-/**
- * Handing leadership over (Raft dissertation, section 3.10): the leader takes no more proposals, brings the target's log up to its own,
- * and then makes it campaign at once. Until it hears of a later term it leads on; what has not come about after an election time is
- * given up.
- */
 export class Transfer {
   readonly #state: RaftState;
   readonly #replication: Replication;
@@ -22,15 +22,15 @@ export class Transfer {
     this.#electionTicks = electionTicks;
   }
 
-  /** 0 when there is no transfer. */
+  /** The target of the transfer in progress, or 0. */
   get target(): MemberId {
     return this.#target;
   }
 
-  /** As leader. Only another voter can lead; a second target takes the place of the first. */
+  /** Starts a transfer, replacing any in progress. Ignored unless `target` is another voter. Leader only. */
   begin(target: MemberId): void {
     const { role, id, voters } = this.#state;
-    assert(role === "leader", "only a leader hands over", { role });
+    assert(role === "leader", "only a leader transfers leadership", { role });
     if (target === id || target === this.#target || !voters.includes(target)) return;
     this.#target = target;
     this.#ticks = 0;
@@ -46,14 +46,14 @@ export class Transfer {
     if (this.#ticks >= this.#electionTicks) this.end();
   }
 
-  /** At the end of a turn: is it time to ask? */
+  /** Called at the end of a turn: sends TimeoutNow once the target has caught up. */
   flush(): void {
     if (this.#target === NO_MEMBER || this.#isTimeoutNowSent) return;
     assert(this.#state.voters.includes(this.#target), "members do not change during a transfer");
     this.#isTimeoutNowSent = this.#trySendTimeoutNow(this.#target);
   }
 
-  /** A leader that was removed leaves to the first voter that can follow it at once, if there is one. */
+  /** For a leader that was removed: sends TimeoutNow to the first voter that is up to date, if any. */
   leave(): void {
     for (const voter of this.#state.voters) if (this.#trySendTimeoutNow(voter)) return;
   }

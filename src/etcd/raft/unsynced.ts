@@ -1,3 +1,4 @@
+/** Tracks the WAL batches that were given to the driver and are not yet synced. */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 
@@ -10,8 +11,8 @@ export interface Batch {
 }
 
 /**
- * What was handed out to be persisted and has not come back yet, oldest first. When the log is cut, older batches no longer
- * vouch for what was cut: an entry of the same index and term may return later, written anew and not yet synced.
+ * The pending batches, oldest first. Truncating the log lowers their indexes, because an entry with the same index and
+ * term may be written again later, and an old sync must not mark it as durable.
  */
 export class UnsyncedBatches {
   #batches: Batch[] = [];
@@ -23,13 +24,13 @@ export class UnsyncedBatches {
     this.#batches.push(batch);
   }
 
-  /** The log was cut: nothing handed out so far vouches for an entry beyond `last`. */
+  /** Caps every pending batch at `last`, after the log was truncated there. */
   truncated(last: LogIndex): void {
     if (this.#batches.every((batch) => batch.index <= last)) return;
     this.#batches = this.#batches.map((batch) => (batch.index > last ? { ...batch, index: last } : batch));
   }
 
-  /** The newest batch up to `number`, which is now durable with all before it; null when they were all known to be. */
+  /** Marks the batches up to `number` as durable. Returns the newest of them, or null if none was pending. */
   complete(number: number): Batch | null {
     let count = 0;
     while (count < this.#batches.length && (this.#batches[count] as Batch).number <= number) count++;

@@ -1,4 +1,7 @@
-/** Who calls, by what a call brings along, and whether that may be (etcd's AuthInfoFromCtx). While authentication is disabled nobody is asked. */
+/**
+ * Identifies and authorizes the caller of an RPC from its token or certificate, like etcd's AuthInfoFromCtx. While
+ * authentication is disabled, every call is allowed.
+ */
 import type { WatchCreateRequest } from "../../proto/gen/etcdserverpb.ts";
 import { NO_TOKENS, namedCaller, type Tokens } from "../auth/tokens.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
@@ -7,15 +10,15 @@ import { ANONYMOUS, type Caller } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import { watchRange } from "../watch/watcher.ts";
 
-/** A call, as far as it tells of its caller. */
+/** The parts of a call that identify its caller. */
 export interface Credentials {
-  /** Lower-case names. */
+  /** The gRPC metadata, with lower-case keys. */
   readonly metadata: ReadonlyMap<string, string>;
-  /** Of the client's certificate; "" if that has no common name; null: there is no certificate. */
+  /** The client certificate's common name: "" if it has none, null if there is no certificate. */
   readonly commonName: string | null;
 }
 
-/** Whom a method is for: those who have logged in, or those who have the role `root`. Null: the keys that it touches tell. */
+/** What a method requires: any authenticated user, or the `root` role. Null if only key permissions apply. */
 export type RequiredAccess = "user" | "root" | null;
 
 export class AuthInfo {
@@ -23,7 +26,7 @@ export class AuthInfo {
   readonly #tokens: Tokens;
   readonly #usesCertificates: boolean;
 
-  /** `certificatesCount`: a client without a token is the user that its certificate names. */
+  /** With `usesCertificates`, a client without a token is authenticated as its certificate's common name. */
   constructor(member: Member, tokens: Tokens = NO_TOKENS, usesCertificates = false) {
     this.#member = member;
     this.#tokens = tokens;
@@ -36,9 +39,9 @@ export class AuthInfo {
   }
 
   /**
-   * Why a call is refused, whatever it asks for; null: it is not. Waits while this member does not serve, because its users may
-   * be missing or outdated then, and for a login that it has not applied yet. With `isLinearizable`, an accepted caller is checked
-   * again after a read barrier.
+   * Returns the error that rejects a call regardless of its keys, or null. Waits while this member is not serving,
+   * because its users may be missing or stale, and for a login that it has not applied yet. With `isLinearizable`, an
+   * accepted caller is checked again after a read barrier.
    */
   authorize(
     call: Credentials,
@@ -53,7 +56,7 @@ export class AuthInfo {
     // Also while auth is disabled: a stream may outlive that, and its later checks are synchronous.
     const verifying = this.#verifyToken(call);
     if (verifying instanceof Promise) return verifying.then(() => this.authorize(call, required, isLinearizable));
-    // Every call comes by here: the member's status, which is put together each time, is for those few that need it.
+    // Hot path: `member.status` builds an object each time, so only the rare calls below read it.
     if (!member.users.isEnabled) return null;
     if (verifying !== null) return verifying;
     const caller = this.#find(call);
@@ -67,7 +70,7 @@ export class AuthInfo {
     return this.#authorizeRange(call, "read", watchRange(request));
   }
 
-  /** Why the call may not read or write these keys now; null: it may. */
+  /** Returns the error if the caller may not read or write this key range now, otherwise null. */
   authorizeRange(call: Credentials, access: "read" | "write", key: Uint8Array, rangeEnd: Uint8Array): EtcdError | null {
     return this.#authorizeRange(call, access, keyRange(key, rangeEnd));
   }

@@ -1,6 +1,7 @@
 /**
- * Clients' requests about users and roles: changed through the log, which never sees a password; looked at after a quorum was asked. A login
- * is checked by the member that was asked, because it takes long, and every member hears of it.
+ * The Auth service. Changes to users and roles go through the log, which never holds a plain-text password, and reads
+ * are linearizable. Password checks are slow, so only the member that receives a login runs one; the token is then
+ * valid on all members.
  */
 import { assert } from "../../base/assert.ts";
 import type { User } from "../../proto/gen/authpb.ts";
@@ -34,9 +35,12 @@ export interface AuthServiceOptions {
     hash(password: string, call: Cancellable): Promise<string | EtcdError>;
     matches(password: string, hashed: Uint8Array, call: Cancellable): Promise<boolean | EtcdError>;
   };
-  /** How a token begins that nobody can guess. */
+  /** Returns the random prefix of a simple token. */
   readonly newToken: () => string;
-  /** Makes a token that every member can read; absent: tokens are names for logins in the log. Null: it cannot. */
+  /**
+   * Signs a token (JWT) that any member can verify, or returns null on failure. If absent, simple tokens are issued
+   * through the log.
+   */
   readonly issue?: ((caller: Caller) => Promise<string | null>) | undefined;
 }
 
@@ -67,7 +71,7 @@ export class AuthService {
     });
   }
 
-  /** All changes answer with a header alone. */
+  /** Proposes an auth change. All changes respond with just a header. */
   async change(change: AuthChange, caller: Caller, call: AuthCall): Promise<Result<AuthUserAddResponse>> {
     return this.#audited(Object.keys(change).join(), caller, call, await this.#write(change, caller));
   }
@@ -111,12 +115,12 @@ export class AuthService {
       if (!isRight) return ETCD_ERRORS.authFailed;
       if (call.cancelled) return ETCD_ERRORS.requestCanceled;
       const result = await this.#logIn(name);
-      // It may have been changed while it was compared.
+      // Retry if the password was changed during the comparison.
       if (isEtcdError(result) || this.#member.users.user(name)?.password === user.password) return result;
     }
   }
 
-  /** Of anybody, also of who has not logged in. */
+  /** Returns the auth status. No login is required. */
   status(): Promise<Result<AuthStatusResponse>> {
     return this.#read(() => {
       const { isEnabled: enabled, revision: authRevision } = this.#member.users;
@@ -134,7 +138,7 @@ export class AuthService {
     return this.#read(() => users.checkAdmin(caller) ?? { header: this.#header(), roles: users.roleNames });
   }
 
-  /** Everybody may look at himself. */
+  /** Returns a user's roles. Admins may get any user; other callers only themselves. */
   user(name: string, caller: Caller): Promise<Result<AuthUserGetResponse>> {
     const { users } = this.#member;
     return this.#read(() => {
@@ -145,7 +149,7 @@ export class AuthService {
     });
   }
 
-  /** And at his own roles. */
+  /** Returns a role's permissions. Admins may get any role; other callers only their own. */
   role(name: string, caller: Caller): Promise<Result<AuthRoleGetResponse>> {
     const { users } = this.#member;
     return this.#read(() => {
@@ -183,7 +187,10 @@ export class AuthService {
     return typeof hashed === "string" ? Buffer.from(hashed).toString("base64") : hashed;
   }
 
-  /** A hash that is not base64 gets etcd's errors, in etcd's order. It is refused here because released members would apply it. */
+  /**
+   * Validates a client-supplied hash. Invalid base64 gets etcd's errors, in etcd's order, before proposing: released
+   * members would apply it.
+   */
   async #givenHash(
     { name, hashedPassword }: AuthUserChangePasswordRequest,
     caller: Caller,

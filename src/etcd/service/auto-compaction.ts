@@ -1,4 +1,6 @@
-/** Carries out the cluster's own compactions, as long as this member leads. Owns one timer. */
+/**
+ * Runs auto-compaction while this member is the leader, on the schedule from compaction-schedule.ts. Owns one timer.
+ */
 import type { Revision } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -22,7 +24,7 @@ export class AutoCompaction {
   #timer: Timer | null = null;
   #isStopped = false;
 
-  /** Begins when the member serves. */
+  /** The schedule starts once the member is serving. */
   constructor(options: AutoCompactionOptions) {
     this.#options = options;
     void options.member.serving.then(() => this.#wait(scheduleOf(options.retention, options.member.status.revision)));
@@ -47,7 +49,7 @@ export class AutoCompaction {
     const { requests, trace, retention } = this.#options;
     const kind = retention.kind === "time" ? "periodic" : "revision";
     const result = await requests.compact(CompactionRequest.create({ revision }));
-    // Another leader may have done it before.
+    // "Already compacted" counts as success: another leader may have done it.
     if (isEtcdError(result) && result !== ETCD_ERRORS.compacted) {
       trace.warn(`failed auto ${kind} compaction`, { revision, error: result.message });
       return;

@@ -1,7 +1,7 @@
 /**
- * What administrators ask of the membership, checked and on its way through the log. First etcd's strict check, from what this
- * member sees of the others; then, up to date by a quorum's word, whether the change clashes with what is there. Raft has the last
- * word: one change at a time, which must not clash with those before, and a learner is promoted only when it has caught up.
+ * The Cluster service: validates and proposes membership changes. It first runs etcd's strict reconfiguration check on
+ * this member's view of its peers, then checks for conflicts after a read barrier. The Raft leader has the final say:
+ * one change at a time, no conflict with earlier ones, and a learner is promoted only once it has caught up.
  */
 import type { MemberId } from "../../base/ids.ts";
 import type { Clock } from "../../env/clock.ts";
@@ -23,18 +23,18 @@ import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { DeferredRead, Result } from "../member/member.ts";
 import type { Change, ClusterMember } from "../model.ts";
 
-/** `Member` is one. */
+/** The part of `Member` that this service uses. */
 export interface LocalMember {
   readonly members: MembersView;
   read<Response>(serializable: boolean, run: DeferredRead<Response>): Promise<EtcdError | DeferredRead<Response>>;
-  /** Null once it is applied here. */
+  /** Resolves with null once the change is applied locally. */
   changeMembers(change: Change, context: Uint8Array): Promise<EtcdError | null>;
 }
 
 export interface ClusterServiceOptions {
   readonly member: LocalMember;
   readonly clock: Clock;
-  /** Of the others; this member itself is always up. */
+  /** Reports each peer's connection. The local member always counts as connected. */
   readonly connectedSince: ConnectedSinceMs;
   /** etcd's --strict-reconfig-check. */
   readonly isStrict: boolean;
@@ -46,7 +46,7 @@ export interface AddedMember {
   readonly members: readonly ClusterMember[];
 }
 
-/** Changes of one member that wait for each other; more are refused. */
+/** Maximum number of changes queued on one member. Further ones are rejected. */
 const WAITING_MAX = 100;
 const NO_CONTEXT = new Uint8Array(0);
 
@@ -91,7 +91,7 @@ export class ClusterService {
     return this.#change({
       change: { kind: "promote", member: id },
       context: NO_CONTEXT,
-      // Whom nobody could promote is told so rather than that too few have started.
+      // If the member cannot be promoted at all, report that rather than "not enough started members".
       strictCheck: () => (validatePromote(member.members, id) === null ? strictCheckPromote(member.members) : null),
       validate: () => validatePromote(member.members, id),
     });
@@ -109,7 +109,7 @@ export class ClusterService {
     });
   }
 
-  /** One after the other: raft takes no second change before the first is committed. */
+  /** Runs changes one at a time, since Raft accepts no change until the previous one is committed. */
   async #change(request: ChangeRequest): Promise<Result<readonly ClusterMember[]>> {
     if (this.#waiting >= WAITING_MAX) return ETCD_ERRORS.tooManyRequests;
     this.#waiting++;

@@ -1,39 +1,39 @@
 /**
- * When a cluster compacts its history by itself, and up to where, as etcd does it. Pure: a schedule is asked once every `everyMs`,
- * whoever leads, so that each member knows what the newest revision was, and any of them can go on as the leader.
+ * When and up to which revision to auto-compact, as in etcd. Pure: every member polls its schedule each `everyMs`,
+ * leader or not, so that any of them has the revision history needed to take over.
  */
 import type { Revision } from "../../base/ids.ts";
 import type { Retention } from "../model.ts";
 
 export interface CompactionSchedule {
-  /** Between two looks; the first comes so long after the start. */
+  /** The interval between polls, and the delay before the first. */
   readonly everyMs: number;
-  /** Up to which revision to compact now; null: nothing is due, or another member leads. */
+  /** Returns the revision to compact to now, or null if nothing is due or this member is not the leader. */
   poll(newest: Revision, isLeader: boolean): Revision | null;
-  /** That is compacted now, by whomever. After a failure the next look says it again. */
+  /** Records a successful compaction. Without this call, the next poll returns a revision again. */
   compacted(revision: Revision): void;
 }
 
 const HOUR_MS = 3_600_000;
-/** In the time that is kept, or in an hour of it. */
+/** Polls per retention period, or per hour if the retention is longer. */
 const POLLS_PER_PERIOD = 10;
-/** Of a shorter time nobody would notice that it is kept longer. */
+/** Shorter retention periods are raised to this, a difference too small to notice. */
 const RETENTION_MIN_MS = 100;
 const REVISION_POLL_MS = 300_000;
 
-/** `newest` is the revision at the start. */
+/** Creates the schedule for a retention setting. `newest` is the current revision. */
 export function scheduleOf(retention: Retention, newest: Revision): CompactionSchedule {
   return retention.kind === "time" ? new PeriodicSchedule(retention.ms, newest) : new RevisionSchedule(retention.count);
 }
 
-/** The first time when all that is to be kept is there, and then once an hour, or oftener where less is kept. */
+/** Compacts first after one full retention period, then once per period or per hour, whichever is shorter. */
 class PeriodicSchedule implements CompactionSchedule {
   readonly everyMs: number;
-  /** The newest revision at each look; the first of them is as old as what is kept. */
+  /** The current revision at each poll, oldest first. The first is one retention period old. */
   readonly #seen: Revision[];
   readonly #seenMax: number;
   #compacted: Revision | null = null;
-  /** Since the last compaction, or the start. */
+  /** Polls since the last compaction, or since the start. */
   #polls = 0;
   #pollsRequired: number;
 

@@ -1,6 +1,6 @@
 /**
- * Whether the members hold the same, as etcd finds out: by the hash of everything up to one revision. What was compacted at another
- * revision cannot be compared, and who does not answer is passed over: it may be right the next time.
+ * etcd's corruption check: compares the members' hashes of their data up to one revision. Members that have a different
+ * compact revision, or do not respond, are skipped until the next check.
  */
 import { hex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
@@ -16,16 +16,19 @@ export interface CorruptionCheckOptions {
   readonly requests: Pick<KvService, "alarm" | "hashOwn">;
   readonly clock: Clock;
   readonly trace: Trace;
-  /** Another member's hash at a revision, once it has come that far; null when there is none in time. */
+  /** Fetches a peer's hash at a revision, once the peer has applied it. Resolves with null on timeout. */
   readonly fetchHash: (peer: ClusterMember, revision: number) => Promise<Hash | null>;
 }
 
-/** Between two looks whether a revision has come. */
+/** Polling interval while waiting for a revision to be applied. */
 const POLL_MS = 20;
 
 type Hash = Pick<HashKVResponse, "hash" | "compactRevision">;
 
-/** Who is not of the majority's opinion; `NO_MEMBER` when there is no majority to believe. None: nobody differs. */
+/**
+ * Returns the members whose hash differs from the majority's, or `[NO_MEMBER]` if hashes differ and none has a
+ * majority.
+ */
 export function corruptMembers(hashes: ReadonlyMap<MemberId, number>, members: number): readonly MemberId[] {
   const distinct = new Set(hashes.values());
   if (distinct.size <= 1) return [];
@@ -43,7 +46,10 @@ export class CorruptionCheck {
     this.#options = options;
   }
 
-  /** What another member is told that asks for this one's hash at a revision: once it has been applied here, or it is too late. */
+  /**
+   * Returns this member's hash at `revision` for a peer. Waits up to the request timeout for that revision to be
+   * applied.
+   */
   async hashForPeer(revision: number): Promise<HashKVResponse | EtcdError> {
     const { member, requests, clock } = this.#options;
     const deadlineMs = clock.monotonicMs() + member.requestTimeoutMs;
@@ -52,13 +58,16 @@ export class CorruptionCheck {
     return requests.hashOwn(revision);
   }
 
-  /** Whether another member holds something else. */
+  /** Whether any peer's hash differs from this member's. */
   async differs(): Promise<boolean> {
     const found = await this.#compare();
     return found !== null && new Set(found.values()).size > 1;
   }
 
-  /** As long as this member leads it compares all of them so often, and tells the cluster. `afterCompactions`: only when there was one. */
+  /**
+   * Compares all members every `everyMs` while leader, and raises CORRUPT alarms. With `afterCompactions`, only after a
+   * new compaction.
+   */
   watch(everyMs: number, afterCompactions: boolean): void {
     const { clock, member } = this.#options;
     let compared = member.store.compactedRevision;
@@ -87,7 +96,7 @@ export class CorruptionCheck {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  /** The hashes that can be compared, this member's own among them; null: it has none now. */
+  /** Returns the comparable hashes by member, including this member's own, or null if its own is unavailable. */
   async #compare(): Promise<ReadonlyMap<MemberId, number> | null> {
     const { member, requests, fetchHash, trace } = this.#options;
     const own = await requests.hashOwn(0);

@@ -1,6 +1,6 @@
 /**
- * The requests of clients, validated, and each on its way: at once, through a quorum's consent to read, or through the log. What touches
- * keys comes with its caller, who is asked for permission where it is carried out.
+ * The KV and Maintenance services. Each request is validated, then served locally, after a ReadIndex round, or through
+ * the log. Key permissions are checked against the state that the request runs on.
  */
 import { assert } from "../../base/assert.ts";
 import {
@@ -47,7 +47,10 @@ import type { DeferredRead, Member, Result } from "../member/member.ts";
 import type { Command } from "../member/proposals.ts";
 import { ANONYMOUS, type Caller, type ClusterMember } from "../model.ts";
 
-/** An answer that is there already, or one to wait for: of a read, what makes it, because only the caller knows when there is room. */
+/**
+ * An immediate result, or a promise of one. A read may resolve to a function, which the caller runs when it can send
+ * the response.
+ */
 export type PendingResult<Response> = Result<Response> | Promise<Result<Response> | DeferredRead<Response>>;
 
 interface WriteResponses {
@@ -65,25 +68,25 @@ export interface RequestLimits {
   readonly allDecode?: (nesting: number) => boolean;
 }
 
-/** What a chunk of a streamed range comes near to: one is read in some milliseconds. */
+/** Target size of one chunk of a streamed range, which takes a few milliseconds to read. */
 const CHUNK_BYTES = 96 * 1024;
 
 export class KvService {
   readonly #member: Member;
   readonly #quotaBytes: number | null;
   readonly #limits: RequestLimits;
-  /** Large ranges between two slices. */
+  /** Large ranges waiting to read their next slice. */
   readonly #waiting: (() => void)[] = [];
   readonly #sortedStreams = new SortedStreams(() => this.#turn());
 
-  /** `quotaBytes` null: no quota. */
+  /** A null `quotaBytes` disables the quota. */
   constructor(member: Member, quotaBytes: number | null, limits: RequestLimits = {}) {
     this.#member = member;
     this.#quotaBytes = quotaBytes;
     this.#limits = limits;
   }
 
-  /** A serializable read is answered at once from what is here, and costs nothing but the reading. */
+  /** A small serializable range is served synchronously from local state, without allocating a promise. */
   range(request: RangeRequest, caller: Caller = ANONYMOUS): PendingResult<RangeResponse> {
     const error = validateRange(request);
     if (error !== null) return error;
@@ -107,7 +110,10 @@ export class KvService {
     return (member.store.contents === contents ? null : refuseRange(member, caller, request)) ?? answer;
   }
 
-  /** One slice of one large range in each turn of the loop, however many there are. */
+  /**
+   * Waits for a turn to read one slice. Only one slice is read per event-loop turn, however many large ranges are
+   * active.
+   */
   #turn(): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
@@ -168,7 +174,10 @@ export class KvService {
     return needsAdmission(request) ? this.#admit(request, caller).then((error) => error ?? write()) : write();
   }
 
-  /** On an up-to-date state, and only for a permitted caller: the verdict tells how many keys a range has. */
+  /**
+   * Checks a transaction's read limit on up-to-date state. Permissions come first, since the result reveals how many
+   * keys a range has.
+   */
   async #admit(request: TxnRequest, caller: Caller): Promise<EtcdError | null> {
     const member = this.#member;
     const check = () => refuseTxn(member, caller, request) ?? admit(member.store, request, member.readMaxBytes) ?? {};
@@ -177,24 +186,27 @@ export class KvService {
     return isEtcdError(verdict) ? verdict : null;
   }
 
-  /** A physical one is answered when what it removes is gone from the store's file, too; also that it was compacted before. */
+  /**
+   * A physical compaction responds only once the data is gone from the store's file, even if the result is "already
+   * compacted".
+   */
   async compact(request: CompactionRequest): Promise<Result<CompactionResponse>> {
     const response = await this.#write({ compaction: request }, "compaction");
     const removes = response === ETCD_ERRORS.compacted || !isEtcdError(response);
     return (request.physical && removes ? await this.#member.whenCompactedOnDisk(request.revision) : null) ?? response;
   }
 
-  /** Also asking for them goes through the log: it sees what was raised before. */
+  /** Listing alarms also goes through the log, so that it sees every alarm raised earlier. */
   alarm(request: AlarmRequest): Promise<Result<AlarmResponse>> {
     return this.#write({ alarm: request }, "alarm");
   }
 
-  /** Of this member's own contents: nobody else is asked. */
+  /** Hashes this member's own data, without consulting its peers. */
   async hashKv({ revision }: HashKVRequest): Promise<Result<HashKVResponse>> {
     return (await this.#member.whenServing()) ?? this.hashOwn(revision);
   }
 
-  /** The same for the other members, who may ask before clients may. */
+  /** Like `hashKv`, but does not wait until this member is serving. Used by the corruption check. */
   async hashOwn(revision: number): Promise<Result<HashKVResponse>> {
     const member = this.#member;
     const found = await member.store.hashByRevision(revision, () => member.pause());
@@ -203,7 +215,7 @@ export class KvService {
     return { header: member.makeHeader(member.store.revision), hash, compactRevision: compactedRevision, hashRevision };
   }
 
-  /** Of all that this member has stored: members that have applied and compacted alike agree. */
+  /** Hashes this member's whole backend. Members that have applied and compacted equally far agree. */
   async hash(): Promise<Result<HashResponse>> {
     const member = this.#member;
     const error = await member.whenServing();
@@ -223,7 +235,7 @@ export class KvService {
     return error ?? this.#member.backup(isWanted);
   }
 
-  /** To which version the cluster goes back; null: to none. */
+  /** Sets the cluster's downgrade target version, or cancels the downgrade if `target` is null. */
   async setDowngrade(target: string | null): Promise<EtcdError | null> {
     const outcome = await this.#member.write({ downgradeInfoSet: { enabled: target !== null, ver: target ?? "" } });
     return outcome.kind === "refused" ? outcome.error : null;
@@ -234,17 +246,17 @@ export class KvService {
     return typeof read === "function" ? read() : read;
   }
 
-  /** Null: there is room for a lease. */
+  /** Returns null if one more lease fits the quota. Otherwise raises NOSPACE and resolves with the error. */
   checkLeaseQuota(): Promise<EtcdError> | null {
     return this.#fits(LEASE_COST_BYTES) ? null : this.#raiseNoSpace();
   }
 
-  /** At the door and not in apply: members may differ in size (D1). */
+  /** Checks the quota before proposing rather than in apply, since store sizes may differ between members (D1). */
   #fits(cost: number): boolean {
     return cost === 0 || this.#quotaBytes === null || this.#member.store.sizeBytes + cost < this.#quotaBytes;
   }
 
-  /** And tells the cluster, so that every member refuses. */
+  /** Raises the NOSPACE alarm, so that every member rejects writes, and returns the error. */
   async #raiseNoSpace(): Promise<EtcdError> {
     const memberId = this.#member.status.identity.member;
     const alarm = { action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.NOSPACE };

@@ -1,6 +1,6 @@
 /**
- * Clients' requests about leases: granted and revoked through the log, renewed and looked at by whoever leads. Makes the member the
- * keeper of their time as long as it leads.
+ * The Lease service. Grants and revocations go through the log; keep-alives and time-to-live requests go to the leader.
+ * It also attaches the lessor to the member.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../env/clock.ts";
@@ -27,15 +27,18 @@ import { ANONYMOUS, type Caller, SERVER_CALLER } from "../model.ts";
 export interface LeaseServiceOptions {
   readonly clock: Clock;
   readonly electionMs: number;
-  /** How often what is left of long leases is recorded for the next leader. Default: 5 minutes, as in etcd. */
+  /**
+   * Interval at which the remaining TTL of long leases is persisted for the next leader. Default: 5 minutes, as in
+   * etcd.
+   */
   readonly checkpointSeconds?: number;
-  /** Not null: a lease finds no room any more. */
+  /** Returns an error if another lease would exceed the storage quota, otherwise null. */
   readonly checkQuota: () => Promise<EtcdError> | EtcdError | null;
 }
 
-/** Of an election time-out: a lease for less might run out while a leader is replaced. As in etcd. */
+/** Minimum TTL in election timeouts, as in etcd. A shorter lease could expire during a leader election. */
 const TTL_MIN_ELECTIONS = 1.5;
-/** Ids that are chosen here are tried so often: two members may give out the same ones. */
+/** Attempts to grant a lease under a generated id. Two members can generate the same one. */
 const ID_ATTEMPTS_MAX = 3;
 
 export class LeaseService {
@@ -90,7 +93,7 @@ export class LeaseService {
     return this.#lessor.counts;
   }
 
-  /** The id and the least time are chosen here, not where it is applied: members may differ in flags (D1). */
+  /** Grants a lease. The id and minimum TTL are fixed before proposing, since members may have different flags (D1). */
   async grant(request: LeaseGrantRequest): Promise<Result<LeaseGrantResponse>> {
     const error = await this.#options.checkQuota();
     if (error !== null) return error;
@@ -114,7 +117,7 @@ export class LeaseService {
     return outcome.response;
   }
 
-  /** Its time to live is 0 when there is no such lease. The header is of a moment before the renewal. */
+  /** Renews a lease. The response's TTL is 0 if it does not exist. The header predates the renewal. */
   async keepAlive({ id }: LeaseKeepAliveRequest, caller: Caller = ANONYMOUS): Promise<Result<LeaseKeepAliveResponse>> {
     const error = (await this.#member.whenServing()) ?? refuseLease(this.#member, caller, "write", id);
     if (error !== null) return error;
@@ -123,7 +126,7 @@ export class LeaseService {
     return typeof renewed === "number" ? { header, id, ttl: renewed } : renewed;
   }
 
-  /** Its time to live is -1 when there is no such lease. */
+  /** The response's TTL is -1 if the lease does not exist. */
   async timeToLive(
     { id, keys }: LeaseTimeToLiveRequest,
     caller: Caller = ANONYMOUS,
@@ -138,7 +141,10 @@ export class LeaseService {
     return { header: this.#header(), id, ttl: left.ttl, grantedTtl: left.grantedTtl, keys: left.keys };
   }
 
-  /** The leader's state may be newer than this member's: the caller is checked against one at least as new, and the keys it sent. */
+  /**
+   * Authorizes the caller for the keys that the leader returned, after a read barrier, since the leader's state may be
+   * newer.
+   */
   async #authorizeAfterBarrier(caller: Caller, keys: readonly Uint8Array[]): Promise<EtcdError | null> {
     const member = this.#member;
     const barrier = await member.read(false, () => ANONYMOUS);
@@ -153,7 +159,7 @@ export class LeaseService {
     return null;
   }
 
-  /** From this member's state, like a serializable read: the list is made when the client has room for it. */
+  /** Lists the leases from local state, like a serializable read. The list is built when the caller can send it. */
   list(caller: Caller = ANONYMOUS): Promise<EtcdError | (() => Result<LeaseLeasesResponse>)> {
     return this.#member.read(true, () => this.#list(caller));
   }
@@ -171,10 +177,10 @@ export class LeaseService {
     return this.#member.makeHeader(this.#member.store.revision);
   }
 
-  /** A request's id without its sign. */
+  /** Generates a positive lease id from a request id. */
   #chooseId(): bigint {
     const id = BigInt.asUintN(63, this.#member.newId());
-    assert(id !== NO_LEASE, "ids of requests count from the time");
+    assert(id !== NO_LEASE, "a generated lease id is not 0");
     return id;
   }
 }

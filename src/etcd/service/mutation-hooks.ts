@@ -1,20 +1,21 @@
+/** The hooks through which a mutant (a deliberately broken server) alters the production server. */
 import type { Disk } from "../../env/disk.ts";
 import type { BackendDecisions } from "../backend/mutation-points.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberOptions } from "../member/options.ts";
 import type { KvService } from "./kv.ts";
 
-/** How a server broken on purpose differs from the healthy one: what it is made of is wrapped as it is handed over. */
+/** Each hook wraps or replaces one component as the server is assembled. */
 export interface MutationHooks {
   readonly disk?: (disk: Disk) => Disk;
-  /** Of the store's file: the simulator has none. */
+  /** Mutation points of the store's file. Unused in the simulator, which has no such file. */
   readonly backend?: BackendDecisions;
-  /** Also sees what the log gave back at the start. */
+  /** Wraps the member's options, including the storage with the entries recovered from the WAL. */
   readonly member?: (options: MemberOptions) => MemberOptions;
   readonly requests?: (requests: ClientRequests) => ClientRequests;
-  /** The member as those see it who count the time of leases. */
+  /** Wraps the member as seen by the lease service. */
   readonly lessor?: (member: Member) => Member;
 }
 
-/** What clients may ask of a member. */
+/** The client requests that a mutant can intercept. */
 export type ClientRequests = Pick<KvService, "range" | "put" | "deleteRange" | "txn" | "compact">;

@@ -163,7 +163,7 @@ test("a store that lacks what the log begins behind is refused", async () => {
   await disk.remove("snap/db");
   await assert.rejects(
     open(disk),
-    /^WalError: snap\/db: the store has entries up to 0 only, and the log begins behind \d+/,
+    /^WalError: snap\/db: the store has entries up to 0 only, but the log is compacted up to \d+/,
   );
 });
 

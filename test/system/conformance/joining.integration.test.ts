@@ -159,7 +159,7 @@ test("a founder that has lost its data is not let back in under its old id", asy
     const amnesiac = new ServerProcess(context, { name: "b", clientPort: another, peerPort: peerB, cluster, flags });
     amnesiac.start();
     assert.equal(await amnesiac.exited(), 69);
-    assert.match(amnesiac.log, /member [0-9a-f]+ has already been bootstrapped, and its data is not here/);
+    assert.match(amnesiac.log, /member [0-9a-f]+ has already been bootstrapped, but its data is missing/);
   }
 });
 
