@@ -118,7 +118,7 @@ test("status says of a damaged or absent file what it is", async (context) => {
   const absent = await status();
   assert.deepEqual([absent.exit, /ENOENT/.test(absent.stderr)], [1, true]);
   writeFileSync(path, Buffer.concat([STORE, STORE.subarray(0, 32)]));
-  assert.deepEqual(await status(), failure(`${path}: damaged: its sha256 is not that of its bytes`, 1));
+  assert.deepEqual(await status(), failure(`${path}: damaged: sha256 mismatch`, 1));
   writeFileSync(path, "");
   assert.deepEqual(await status(), failure(`${path}: empty`, 1));
   writeFileSync(path, Buffer.concat([STORE, SUM]));

@@ -1,7 +1,7 @@
 /**
- * Limits the work that a write transaction causes on every member and on replay: its compares and range deletions. They
- * decide what is written, so apply cannot cut them short. Instead a transaction with many of them is priced before it is
- * proposed, over all its branches.
+ * Admission control for write transactions. Their compares and range deletions run on every member and on replay, and
+ * apply cannot cut them short, because they determine what is written. So the cost of a transaction with many of them
+ * is estimated, over all branches, before it is proposed.
  */
 import type { Compare, DeleteRangeRequest, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
@@ -10,9 +10,9 @@ import { NEWEST, type StoreView } from "../mvcc/store.ts";
 import { holds } from "./compare.ts";
 import { ReadBudget } from "./read-budget.ts";
 
-/** Up to here a transaction is proposed unpriced: it passes over the store a few times at worst. */
-const UNPRICED_RANGES = 8;
-const UNPRICED_COMPARES = 128;
+/** Transactions within these limits skip the estimate: at worst they scan the store a few times. */
+const UNCHECKED_RANGES_MAX = 8;
+const UNCHECKED_COMPARES_MAX = 128;
 
 interface Work {
   readonly compares: Compare[];
@@ -20,19 +20,21 @@ interface Work {
   puts: number;
 }
 
-/** Whether `admit` has to be asked; looks only at the request. */
+/** Whether the transaction is large enough to need `admit`. Does not read the store. */
 export function needsAdmission(request: TxnRequest): boolean {
   const { compares, rangeDeletions } = workOf(request);
   let ranges = rangeDeletions.length;
   for (const { rangeEnd } of compares) if (rangeEnd.length > 0) ranges++;
-  return ranges > UNPRICED_RANGES || compares.length > UNPRICED_COMPARES;
+  return ranges > UNCHECKED_RANGES_MAX || compares.length > UNCHECKED_COMPARES_MAX;
 }
 
-/** Null if its compares and deletions read no more than `readMaxBytes` of the present state. */
+/**
+ * Returns an error if the compares and deletions would read more than `readMaxBytes` of the current state, else null.
+ */
 export function admit(view: StoreView, request: TxnRequest, readMaxBytes: number): EtcdError | null {
   const { compares, rangeDeletions, puts } = workOf(request);
   const reads = new ReadBudget(view, readMaxBytes);
-  // Each deletion may also pass over the keys that the transaction itself adds.
+  // Each deletion may also scan the keys that the transaction itself adds.
   reads.visit(puts * rangeDeletions.length);
   for (const compare of compares) holds(reads, compare);
   for (const { key, rangeEnd } of rangeDeletions) reads.count(keyRange(key, rangeEnd), NEWEST);

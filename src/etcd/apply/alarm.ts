@@ -1,9 +1,10 @@
+/** Enforces the CORRUPT and NOSPACE alarms when a command is applied. */
 import { AlarmType, type InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { AlarmsView } from "../cluster/alarms.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { costOfTxn } from "./quota.ts";
 
-/** Why a command may not run while alarms are raised; null when it may. */
+/** Returns the error for a command that an active alarm forbids, or null if it may run. */
 export function alarmRefusal(alarms: AlarmsView, command: InternalRaftRequest): EtcdError | null {
   if (alarms.raised.length === 0) return null;
   const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke } = command;

@@ -1,12 +1,14 @@
 /**
- * The only writer of state: runs committed commands, one at a time, in log order. Uses nothing but the command and the state,
- * so that every member that ran the same commands holds the same state (D1).
+ * The state machine: applies committed commands one at a time, in log order, and is the only writer of state. It
+ * depends only on the command and the state, so all members that applied the same commands have the same state (D1).
  *
- *   const applier = new Applier({ store, leases, alarms, users, cluster, makeHeader })
- *   const { outcome, events } = applier.apply(command, index, reads)
- *   outcome.kind: the command's with its `response`, "none" for commands without answer, "refused" with `error`,
- *                 "over-budget" for one that was applied in full but whose response exceeds `reads`
- *   events: what one new revision changed, for the watch hub (`store.revision` is that revision); empty when nothing did
+ * `apply` returns an outcome and events. The outcome's kind is one of:
+ * - the command's own kind, with its `response`
+ * - "none": the command has no response
+ * - "refused": the command failed with `error` and had no effect
+ * - "over-budget": the command was applied in full, but its response exceeds the read budget
+ *
+ * The events are the changes of the new revision, for the watch hub. They are empty if no key changed.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId } from "../../base/ids.ts";
@@ -39,11 +41,11 @@ import { READ_MAX_BYTES, ReadBudget } from "./read-budget.ts";
 import { applyTxn } from "./txn.ts";
 import { applyDeleteRange, applyPut, type HasLease } from "./write.ts";
 
-/** The cluster's membership as commands change it. */
+/** The part of the cluster membership that commands modify. */
 export interface ClusterState {
-  /** A member publishes its name and client URLs. Unknown and removed members are ignored. */
+  /** Records a member's published name and client URLs. Unknown and removed members are ignored. */
   setAttributes(member: MemberId, name: string, clientUrls: readonly string[]): void;
-  /** To which version the cluster goes back; null: to none. */
+  /** Sets the downgrade's target version; null cancels the downgrade. */
   setDowngrade(target: string | null): void;
 }
 
@@ -55,7 +57,7 @@ export type Outcome =
   | { readonly kind: "leaseGrant"; readonly response: LeaseGrantResponse }
   | { readonly kind: "leaseRevoke"; readonly response: LeaseRevokeResponse }
   | { readonly kind: "alarm"; readonly response: AlarmResponse }
-  /** Of users and roles: all answer with a header alone. */
+  /** Any change to users or roles. Their responses all consist of just a header. */
   | { readonly kind: "auth"; readonly response: AuthUserAddResponse }
   | { readonly kind: "authenticate"; readonly response: AuthenticateResponse }
   | { readonly kind: "none" }
@@ -73,7 +75,7 @@ export interface ApplierOptions {
   readonly alarms: Alarms;
   readonly users: Users;
   readonly cluster: ClusterState;
-  /** For the answers only: nothing of it becomes state. */
+  /** Builds response headers. These never become part of the state. */
   readonly makeHeader: MakeHeader;
 }
 
@@ -88,7 +90,10 @@ export class Applier {
     this.#hasLease = (id) => options.leases.get(id) !== null;
   }
 
-  /** `index`: of the command's entry. `reads` limits the response of a transaction or deletion, and never its effect. */
+  /**
+   * Applies the command of the entry at `index`. `reads` limits the response of a transaction or deletion, never its
+   * effect.
+   */
   apply(
     command: InternalRaftRequest,
     index: LogIndex,
@@ -100,14 +105,14 @@ export class Applier {
     const events = store.commit();
     if (leases.size > 0) for (const { kv } of events) leases.attach(keyName(kv.key), kv.lease);
     assert(outcome.kind !== "refused" || events.length === 0, "a refused command has no effect");
-    assert(store.revision === revision + (events.length > 0 ? 1 : 0), "one command is at most one revision");
+    assert(store.revision === revision + (events.length > 0 ? 1 : 0), "a command creates at most one revision");
     return { outcome, events };
   }
 
   #run(command: InternalRaftRequest, index: LogIndex, reads: ReadBudget): Outcome {
     const { store, leases, alarms, makeHeader } = this.#options;
-    const refusal = alarmRefusal(alarms, command) ?? refuseCommand(this.#options, command);
-    if (refusal !== null) return { kind: "refused", error: refusal };
+    const error = alarmRefusal(alarms, command) ?? refuseCommand(this.#options, command);
+    if (error !== null) return { kind: "refused", error };
     if (command.put !== null) {
       const result = applyPut(store, this.#hasLease, command.put, makeHeader);
       return isEtcdError(result) ? { kind: "refused", error: result } : { kind: "put", response: result };
@@ -166,10 +171,10 @@ export class Applier {
       if (isEtcdError(result)) return { kind: "refused", error: result };
       return { kind: "authenticate", response: { header, ...result } };
     }
-    const refusal = applyAuth(users, command);
-    if (refusal === null) return { kind: "auth", response: { header } };
-    if (refusal !== undefined) return { kind: "refused", error: refusal };
-    // Every member must do the same with it, and this one does not know what: going on would part its state from the others'.
+    const error = applyAuth(users, command);
+    if (error === null) return { kind: "auth", response: { header } };
+    if (error !== undefined) return { kind: "refused", error };
+    // Skipping an unknown command would make this member diverge from those that apply it, so crash instead.
     assert(false, "a committed command is of a kind this server knows", { id: command.header?.id ?? command.id });
   }
 }

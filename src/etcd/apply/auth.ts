@@ -1,13 +1,14 @@
+/** Applies the commands that change users and roles, and simple-token logins. */
 import type { LogIndex } from "../../base/ids.ts";
 import type { AuthenticateResponse, InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { Users } from "../auth/users.ts";
 import type { EtcdError } from "../errors.ts";
 
-/** Carries out a command about users and roles: null, or why not; undefined: it is about something else. */
+/** Returns null on success, an error on failure, or undefined if the command is not an auth command. */
 export function applyAuth(users: Users, command: InternalRaftRequest): EtcdError | null | undefined {
-  const refusal = change(users, command);
-  if (refusal === null) users.announce(command);
-  return refusal;
+  const error = change(users, command);
+  if (error === null) users.announce(command);
+  return error;
 }
 
 function change(users: Users, command: InternalRaftRequest): EtcdError | null | undefined {
@@ -35,7 +36,9 @@ function change(users: Users, command: InternalRaftRequest): EtcdError | null | 
   return undefined;
 }
 
-/** A token ends with the place of its login in the log: a member that has not come so far cannot know it yet. */
+/**
+ * Applies a login. The token ends with the entry's log index, so a lagging member can tell that it must catch up first.
+ */
 export function applyLogin(
   users: Users,
   { name, simpleToken }: NonNullable<InternalRaftRequest["authenticate"]>,

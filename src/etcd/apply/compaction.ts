@@ -1,6 +1,6 @@
 /**
- * Compact: takes effect at once, makes no revision, and its answer carries the current one. What it leaves to remove goes in steps
- * between entries; a request that is `physical` waits for that: `store.whenCompacted`, after the entry was applied.
+ * Applies a Compact request. It takes effect at once and creates no revision. Obsolete versions are removed in steps
+ * between later entries; a `physical` request waits for that with `store.whenCompacted`.
  */
 import type { CompactionRequest, CompactionResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { EtcdError } from "../errors.ts";

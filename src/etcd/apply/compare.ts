@@ -5,8 +5,8 @@ import { keyRange } from "../mvcc/key.ts";
 import type { ReadBudget } from "./read-budget.ts";
 
 /**
- * Whether a compare holds for every key it names; an absent key counts as one of zeros, but has no value to compare.
- * Meaningless once `reads` is exceeded.
+ * Whether a compare holds for every key in its range. An absent key has version, revisions and lease 0, and fails any
+ * value compare. The result is meaningless once `reads` is exceeded.
  */
 export function holds(reads: ReadBudget, compare: Compare): boolean {
   const { key, rangeEnd, target } = compare;
@@ -46,11 +46,11 @@ function holdsFor(compare: Compare, kv: typeof ABSENT): boolean {
     case CompareResult.LESS:
       return order < 0;
     default:
-      return true; // as etcd does with a result it does not know
+      return true; // as in etcd, an unknown operator is true
   }
 }
 
-/** Negative, zero or positive: how the key's field stands to the given one. A union of another target counts as 0 or empty. */
+/** Three-way comparison of the key's field with the operand. An operand of the wrong type counts as 0 or empty. */
 function orderOf({ target, targetUnion: given }: Compare, kv: typeof ABSENT): number {
   switch (target) {
     case CompareTarget.VERSION:

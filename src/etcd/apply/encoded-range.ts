@@ -1,6 +1,6 @@
 /**
- * A range in the order of its keys needs no look at what it answers: the response is put together of bytes as they are stored. All but
- * transactions, orders, filters and single keys go this way.
+ * The fast path for ranges in key order: the response is assembled from the stored bytes, without decoding them. It
+ * serves all ranges except single keys, sorted or filtered ranges, and ranges inside transactions.
  */
 import type { BlockMemory } from "../../base/block-memory.ts";
 import type { Pieces } from "../../base/codec.ts";
@@ -18,17 +18,17 @@ import { NEWEST, type StoreView } from "../mvcc/store.ts";
 import type { MakeHeader } from "./header.ts";
 import { checkRevision, isFiltered } from "./range.ts";
 
-/** A response whose bytes are there already, in pieces that nobody need put together. */
+/** An already encoded RangeResponse, in pieces that are sent without being concatenated. */
 export class EncodedRange implements RangeResponse, Pieces {
   readonly header: ResponseHeader | null;
   readonly more: boolean;
   readonly count: number;
-  /** Of one message: its key-values as they were given, and behind them all else. */
+  /** The encoded message: the key-values, followed by one piece with all other fields. */
   readonly pieces: readonly Uint8Array[];
   readonly length: number;
   readonly done: Pieces["done"];
 
-  /** `kvs`: encoded responses of nothing but key-values, in that memory, if in any. */
+  /** `kvs` are pieces of the encoded `kvs` field. `memory` is the pool that they were allocated from, if any. */
   constructor(
     header: ResponseHeader | null,
     more: boolean,
@@ -44,23 +44,23 @@ export class EncodedRange implements RangeResponse, Pieces {
     this.done = memory === null ? null : (piece) => memory.done(piece);
   }
 
-  /** For whoever looks at it in this process; made anew each time. */
+  /** Decodes the key-values for in-process callers, on every access. */
   get kvs(): RangeResponse["kvs"] {
     return RangeResponse.decode(Buffer.concat(this.pieces)).kvs;
   }
 }
 
-/** Several key-values, in the order of their keys and none left out. */
-export function isPassedOn(request: RangeRequest): boolean {
+/** Whether the request can take the fast path: a multi-key range in key order, without filters. */
+export function canSkipDecoding(request: RangeRequest): boolean {
   const { rangeEnd, countOnly, sortOrder, sortTarget } = request;
   const isInKeyOrder = sortOrder === SortOrder.NONE && sortTarget === SortTarget.KEY;
   return rangeEnd.length > 0 && !countOnly && isInKeyOrder && !isFiltered(request);
 }
 
-/** As `answerRange` would answer a request that `isPassedOn`. */
+/** Like `answerRange`, for a request that satisfies `canSkipDecoding`. */
 export function encodeRange(view: StoreView, request: RangeRequest, makeHeader: MakeHeader): RangeResponse | EtcdError {
-  const refusal = checkRevision(view, request.revision, view.revision);
-  if (refusal !== null) return refusal;
+  const error = checkRevision(view, request.revision, view.revision);
+  if (error !== null) return error;
   const at = request.revision <= 0 ? NEWEST : (request.revision as Revision);
   const range = keyRange(request.key, request.rangeEnd);
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;

@@ -1,38 +1,39 @@
 /**
- * The first key-values of a range in the order that its request names, when they come in the order of their keys and there may be
- * millions: what cannot be answered any more is dropped without being copied, and what is kept is sorted in slices.
+ * Top-k selection for large sorted ranges. It receives up to millions of key-values in key order and keeps the first
+ * ones in the requested order. Those that cannot be in the result are dropped without copying, and sorting yields to
+ * the event loop.
  */
 import { type RangeRequest, SortOrder } from "../../proto/gen/etcdserverpb.ts";
 import type { StoredKeyValue } from "../model.ts";
 import { copyOf, orderOf, type RangeOrder, type SortKey } from "./range.ts";
 
-interface Kept {
+interface Candidate {
   readonly kv: StoredKeyValue;
   readonly by: SortKey;
 }
 
-/** What is compared at once. */
-const SLICE_SORTED = 2000;
+/** Number of items to sort or merge between pauses. */
+const SORT_SLICE_ITEMS = 2000;
 
 export class FirstInOrder {
   readonly #wanted: number;
-  /** Null: in the order of keys. */
+  /** Null means key order. */
   readonly #order: RangeOrder | null;
   readonly #isBackwards: boolean;
-  /** False: the state that is read is gone. */
+  /** Resolves with false if the store was replaced, which aborts the sort. */
   readonly #pause: () => Promise<boolean>;
-  #kept: Kept[] = [];
-  /** So many are in order and as many as are wanted: whatever does not come before the last of them is not wanted. */
-  #last: Kept | null = null;
+  #kept: Candidate[] = [];
+  /** The last item of a full sorted result. Anything that does not sort before it can be dropped. */
+  #last: Candidate | null = null;
 
-  constructor(request: RangeRequest, wanted: number, pause: () => Promise<boolean>) {
-    this.#wanted = wanted;
+  constructor(request: RangeRequest, limit: number, pause: () => Promise<boolean>) {
+    this.#wanted = limit;
     this.#order = orderOf(request);
     this.#isBackwards = this.#order === null && request.sortOrder === SortOrder.DESCEND;
     this.#pause = pause;
   }
 
-  /** Copies what it keeps. */
+  /** Adds a candidate, and copies it if it is kept. */
   add(kv: StoredKeyValue): void {
     if (this.#order === null) this.#kept.push({ kv: copyOf(kv), by: 0 });
     else {
@@ -43,12 +44,12 @@ export class FirstInOrder {
     }
   }
 
-  /** `arrange` should be called before more is added. */
+  /** Whether the caller should call `arrange` before adding more. */
   get isFull(): boolean {
-    return this.#kept.length >= 2 * Math.max(this.#wanted, SLICE_SORTED);
+    return this.#kept.length >= 2 * Math.max(this.#wanted, SORT_SLICE_ITEMS);
   }
 
-  /** Puts what is kept in order, and drops what is not wanted. False: the state is gone. */
+  /** Sorts the candidates and drops those beyond the limit. Resolves with false if `pause` aborted the sort. */
   async arrange(): Promise<boolean> {
     const sorted = this.#order === null ? this.#kept : await this.#sort(this.#kept, this.#order.compare);
     if (sorted === null) return false;
@@ -57,23 +58,23 @@ export class FirstInOrder {
     return true;
   }
 
-  /** As of the last `arrange`. */
+  /** Returns the result of the last `arrange`. */
   taken(): readonly StoredKeyValue[] {
     const kvs = this.#kept.map(({ kv }) => kv);
     return this.#isBackwards ? kvs.reverse() : kvs;
   }
 
-  /** Merge sort, stable, from sorted runs upwards. */
-  async #sort(items: readonly Kept[], compare: RangeOrder["compare"]): Promise<Kept[] | null> {
-    let runs: Kept[][] = [];
-    for (let at = 0; at < items.length; at += SLICE_SORTED) {
-      runs.push(items.slice(at, at + SLICE_SORTED).sort((a, b) => compare(a.by, b.by)));
+  /** A stable bottom-up merge sort that pauses between slices. */
+  async #sort(items: readonly Candidate[], compare: RangeOrder["compare"]): Promise<Candidate[] | null> {
+    let runs: Candidate[][] = [];
+    for (let at = 0; at < items.length; at += SORT_SLICE_ITEMS) {
+      runs.push(items.slice(at, at + SORT_SLICE_ITEMS).sort((a, b) => compare(a.by, b.by)));
       if (!(await this.#pause())) return null;
     }
     while (runs.length > 1) {
-      const merged: Kept[][] = [];
+      const merged: Candidate[][] = [];
       for (let i = 0; i < runs.length; i += 2) {
-        const run = await this.#merge(runs[i] as Kept[], runs[i + 1] ?? [], compare);
+        const run = await this.#merge(runs[i] as Candidate[], runs[i + 1] ?? [], compare);
         if (run === null) return null;
         merged.push(run);
       }
@@ -82,22 +83,22 @@ export class FirstInOrder {
     return runs[0] ?? [];
   }
 
-  async #merge(a: Kept[], b: Kept[], compare: RangeOrder["compare"]): Promise<Kept[] | null> {
+  async #merge(a: Candidate[], b: Candidate[], compare: RangeOrder["compare"]): Promise<Candidate[] | null> {
     if (b.length === 0) return a;
-    const merged: Kept[] = [];
+    const merged: Candidate[] = [];
     let i = 0;
     let j = 0;
     while (i < a.length || j < b.length) {
       const left = a[i];
       const right = b[j];
       if (right === undefined || (left !== undefined && compare(left.by, right.by) <= 0)) {
-        merged.push(left as Kept);
+        merged.push(left as Candidate);
         i++;
       } else {
         merged.push(right);
         j++;
       }
-      if (merged.length % SLICE_SORTED === 0 && !(await this.#pause())) return null;
+      if (merged.length % SORT_SLICE_ITEMS === 0 && !(await this.#pause())) return null;
     }
     return merged;
   }

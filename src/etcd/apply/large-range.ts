@@ -1,10 +1,7 @@
 /**
- * A range over more keys than one turn of the event loop should look at: read at one revision in slices, with pauses in which other
- * requests go on, and encoded slice by slice. Compactions wait with what they remove until the range is done; when a snapshot takes
- * the place of the state meanwhile, the range begins anew.
- *
- *   isLargeRange(view, request)                                     cheap: looks at no more keys than a slice has
- *   answerLargeRange(view, request, makeHeader, pause)              as `answerRange` would answer
+ * Serves ranges that are too large for one event loop turn. They are read and encoded in slices at one revision, with
+ * pauses for other requests. The revision is pinned against compaction until the range is done. If a snapshot replaces
+ * the store meanwhile, the range restarts.
  */
 import { BlockMemory } from "../../base/block-memory.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -18,24 +15,25 @@ import { FirstInOrder } from "./first-in-order.ts";
 import type { MakeHeader } from "./header.ts";
 import { checkRevision, cutRange, passesFilters, readLimit } from "./range.ts";
 
-/** A range up to this many keys is no burden. */
+/** Ranges of up to this many keys are served in one turn. */
 const SMALL_KEYS = 2000;
 
-/** A slice that was read. */
-interface Taken {
+/** The result of reading one slice. */
+interface SliceResult {
   readonly keys: number;
-  /** The first name behind it; null: there is none. */
+  /** The key at which the next slice starts, or null at the end. */
   readonly next: string | null;
-  /** To be awaited before the next one; false: the state is gone. */
+  /** Work to await before the next slice. Resolves with false if the store was replaced. */
   readonly ready: Promise<boolean> | null;
 }
 
+/** A cheap test that examines at most SMALL_KEYS keys. */
 export function isLargeRange(view: StoreView, request: RangeRequest): boolean {
   if (request.rangeEnd.length === 0 || view.contents === null) return false;
   return view.countSome(keyRange(request.key, request.rangeEnd), NEWEST, SMALL_KEYS).next !== null;
 }
 
-/** The request has passed `validateRange`, the view is as new as it must be. */
+/** Like `answerRange`, in slices. The request must have passed `validateRange` and any read barrier. */
 export async function answerLargeRange(
   view: StoreView,
   request: RangeRequest,
@@ -45,8 +43,8 @@ export async function answerLargeRange(
   for (;;) {
     const { contents } = view;
     if (contents !== null) {
-      const refusal = checkRevision(view, request.revision, view.revision);
-      if (refusal !== null) return refusal;
+      const error = checkRevision(view, request.revision, view.revision);
+      if (error !== null) return error;
       const at = request.revision > 0 ? (request.revision as Revision) : view.revision;
       const unpin = view.pin();
       const reading = new LargeRange(view, request, at, makeHeader(view.revision), async () => {
@@ -60,13 +58,13 @@ export async function answerLargeRange(
   }
 }
 
-/** One attempt. Every method answers null when the state is gone. */
+/** One attempt at the range. Every method resolves with null if the store is replaced meanwhile. */
 class LargeRange {
   readonly #view: StoreView;
   readonly #request: RangeRequest;
   readonly #at: Revision;
   readonly #header: ResponseHeader;
-  /** False: the state is gone. */
+  /** Resolves with false if the store was replaced. */
   readonly #pause: () => Promise<boolean>;
 
   constructor(
@@ -88,10 +86,10 @@ class LargeRange {
       const count = await this.#count(this.#range);
       return count === null ? null : { header: this.#header, kvs: [], more: false, count };
     }
-    return await (isPassedOn(this.#request) ? this.#inOrder() : this.#arranged());
+    return await (isPassedOn(this.#request) ? this.#inOrder() : this.#sortedOrFiltered());
   }
 
-  /** What needs no look is passed on as it is stored. */
+  /** Serves a range in key order from the stored bytes, without decoding them. */
   async #inOrder(): Promise<RangeResponse | null> {
     const limit = this.#request.limit > 0 ? this.#request.limit : Number.POSITIVE_INFINITY;
     const { keysOnly } = this.#request;
@@ -105,12 +103,14 @@ class LargeRange {
     return count === null ? null : new EncodedRange(this.#header, count > limit, count, parts, memory);
   }
 
-  /** Filters and orders need a look at everything first; what is kept of it is little more than what will be answered. */
-  async #arranged(): Promise<RangeResponse | null> {
+  /**
+   * Serves a filtered or sorted range. Every key-value is examined, but little more than the result is kept in memory.
+   */
+  async #sortedOrFiltered(): Promise<RangeResponse | null> {
     const { limit, sortTarget } = this.#request;
-    // One more than is answered, to know whether there are more.
+    // Keep one more than the limit, to compute `more`.
     const first = new FirstInOrder(this.#request, limit > 0 ? limit + 1 : Number.POSITIVE_INFINITY, this.#pause);
-    // A value is needed to sort by it, even where the answer leaves it out.
+    // Sorting by value needs the values, even for a keys-only response.
     const keysOnly = this.#request.keysOnly && sortTarget !== SortTarget.VALUE;
     const count = await this.#read(readLimit(this.#request) || Number.POSITIVE_INFINITY, keysOnly, (range, slice) => {
       let keys = 0;
@@ -132,18 +132,18 @@ class LargeRange {
     return new EncodedRange(this.#header, cut.more, cut.count, parts);
   }
 
-  /** Has at most `limit` key-values read, a slice at a time, and counts them all. */
+  /** Reads up to `limit` key-values, one slice at a time. Resolves with the number of keys in the whole range. */
   async #read(
     limit: number,
     keysOnly: boolean,
-    readSlice: (range: KeyRange, slice: SliceOptions) => Taken,
+    readSlice: (range: KeyRange, slice: SliceOptions) => SliceResult,
   ): Promise<number | null> {
     const { from: first, to } = this.#range;
     let from: string | null = first;
     let read = 0;
     while (from !== null && read < limit) {
       const slice = { ...READ_SLICE, at: this.#at, limit: Math.min(READ_SLICE.limit, limit - read), keysOnly };
-      const { keys, next, ready }: Taken = readSlice({ from, to }, slice);
+      const { keys, next, ready }: SliceResult = readSlice({ from, to }, slice);
       if ((await ready) === false) return null;
       read += keys;
       from = next;

@@ -1,4 +1,4 @@
-/** Grant, revoke and checkpoint of leases; the caller commits what a revocation deletes as one revision. */
+/** Applies lease grants, revocations and checkpoints. The caller commits a revocation's deletes as one revision. */
 import type {
   LeaseCheckpointRequest,
   LeaseGrantRequest,
@@ -17,11 +17,11 @@ export function applyLeaseGrant(
   { id, ttl }: LeaseGrantRequest,
   makeHeader: MakeHeader,
 ): LeaseGrantResponse | EtcdError {
-  const refusal = leases.grant(id, ttl);
-  return refusal ?? { header: makeHeader(store.revision), id, ttl, error: "" };
+  const error = leases.grant(id, ttl);
+  return error ?? { header: makeHeader(store.revision), id, ttl, error: "" };
 }
 
-/** Deletes the keys that hang on it, in order of bytes. */
+/** Revokes a lease and deletes its attached keys in key order. */
 export function applyLeaseRevoke(
   store: MvccStore,
   leases: Leases,

@@ -1,4 +1,7 @@
-/** What a request may add to the store, as etcd estimates it for its quota; 0: nothing, it is never refused for space. */
+/**
+ * Estimates how many bytes a request adds to the store, as etcd does for its quota. A request of cost 0 is never
+ * rejected for lack of space.
+ */
 import type { PutRequest, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 
 const KEY_OVERHEAD_BYTES = 256;
@@ -8,7 +11,7 @@ export function costOfPut({ key, value }: PutRequest): number {
   return KEY_OVERHEAD_BYTES + key.length + value.length;
 }
 
-/** Of the costlier of its branches. */
+/** The cost of the transaction's more expensive branch. */
 export function costOfTxn({ success, failure }: TxnRequest): number {
   return Math.max(costOfOperations(success), costOfOperations(failure));
 }

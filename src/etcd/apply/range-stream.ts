@@ -1,10 +1,10 @@
 /**
- * RangeStream (etcd 3.7): one range in chunks, each read when there is room for it, all at the revision of the first. What nobody
- * fetches takes no memory: nothing is held between two chunks but where the next one begins. A compaction may overtake a slow
- * reader: then the next chunk is refused, as in etcd. So is one that is asked for while a snapshot takes the place of the state,
- * with an error after which clients ask again. Keys that are only counted are counted in slices, with pauses between them.
+ * RangeStream (etcd 3.7): one range in chunks, all at the revision of the first. A chunk is read only when the client
+ * can take it, and only the next key is kept between chunks, so a slow client costs no memory. If a compaction
+ * overtakes the reader, the next chunk fails, as in etcd. While a snapshot is being installed, it fails with an error
+ * that clients retry. Keys that are only counted are counted in slices.
  *
- * What is to be sorted by something else than its keys has to be there as a whole before its first chunk can be: sorted-streams.ts.
+ * Ranges in any order other than by key must be read in full first: see sorted-streams.ts.
  */
 import type { Revision } from "../../base/ids.ts";
 import type { RangeRequest } from "../../proto/gen/etcdserverpb.ts";
@@ -17,27 +17,27 @@ import type { MakeHeader } from "./header.ts";
 import { checkRevision } from "./range.ts";
 
 export interface RangeChunk {
-  /** Header, `more` and `count` only in the last. */
+  /** Only the last chunk has the header, `more` and `count`. */
   readonly response: EncodedRange;
   readonly isLast: boolean;
 }
 
 export interface RangeChunks {
-  /** Lets others go first: to be awaited before a chunk is asked for when it follows another at once. */
+  /** Yields to the event loop. Await it between consecutive calls of `next`. */
   turn(): Promise<void>;
   /**
-   * The next chunk, or why there is none; null: keys are still being counted, ask again. Not to be called after the last
-   * chunk or an error.
+   * Returns the next chunk or an error. Null means that keys are still being counted: call it again. Do not call it
+   * after the last chunk or an error.
    */
   next(): RangeChunk | EtcdError | null;
-  /** Releases what is held for the stream, however it ended. */
+  /** Releases the stream's memory. Call it however the stream ended. */
   close(): void;
 }
 
 export interface RangeStreamOptions {
-  /** What a chunk comes near to. */
+  /** The target size of a chunk. */
   readonly chunkBytes: number;
-  /** Lets others go first. */
+  /** Yields to the event loop. */
   readonly pause: () => Promise<void>;
 }
 
@@ -50,15 +50,15 @@ export class RangeStream implements RangeChunks {
   readonly #makeHeader: MakeHeader;
   readonly #options: RangeStreamOptions;
   readonly #revision: Revision;
-  /** What all chunks read. */
+  /** The revision at which all chunks are read. */
   readonly #at: Revision;
   #from: string;
   #limit = FIRST_CHUNK_KEYS;
   #sent = 0;
-  /** The keys beyond the limit, as far as they are counted; `from` null: all are. */
+  /** The running count of the keys beyond the limit. `from` is null once all are counted. */
   #rest: { from: string | null; count: number } | null = null;
 
-  /** The request has passed `validateRangeStream`, the view is as new as it must be. */
+  /** The request must have passed `validateRangeStream` and any read barrier. */
   constructor(view: StoreView, request: RangeRequest, makeHeader: MakeHeader, options: RangeStreamOptions) {
     this.#view = view;
     this.#request = request;
@@ -76,8 +76,8 @@ export class RangeStream implements RangeChunks {
   close(): void {}
 
   next(): RangeChunk | EtcdError | null {
-    const refusal = this.#refusal();
-    if (refusal !== null) return refusal;
+    const error = this.#checkReadable();
+    if (error !== null) return error;
     const { key, rangeEnd, keysOnly, countOnly, limit } = this.#request;
     const { to } = keyRange(key, rangeEnd);
     if (countOnly || this.#rest !== null) {
@@ -92,7 +92,8 @@ export class RangeStream implements RangeChunks {
     const { kvs, keys, next } = this.#view.encoded({ from: this.#from, to }, options);
     if (next === null) return this.#last(kvs, false, this.#sent + keys);
     if (keys === left) {
-      // If counting takes more slices, this chunk is dropped and read again then: a waiting stream holds nothing.
+      // If counting needs more slices, this chunk is dropped and read again later, so that a waiting stream holds no
+      // data.
       const rest = this.#countRest(next, to);
       return rest === null ? null : this.#last(kvs, true, limit + rest);
     }
@@ -102,12 +103,15 @@ export class RangeStream implements RangeChunks {
     return { response: new EncodedRange(null, false, 0, [kvs]), isLast: false };
   }
 
-  #refusal(): EtcdError | null {
+  #checkReadable(): EtcdError | null {
     if (this.#view.contents === null) return ETCD_ERRORS.timeout;
     return checkRevision(this.#view, this.#at, this.#view.revision);
   }
 
-  /** Counts one more slice of the keys that are not sent, from `start` at the first call. Null while there are more. */
+  /**
+   * Counts one more slice of the unsent keys, from `start` on the first call. Returns the total, or null if more
+   * remain.
+   */
   #countRest(start: string, to: string | null): number | null {
     this.#rest ??= { from: start, count: 0 };
     const rest = this.#rest;
@@ -124,7 +128,9 @@ export class RangeStream implements RangeChunks {
   }
 }
 
-/** As many keys as come near to `bytes`: twice or half as many as before, unless those were near already. */
+/**
+ * Doubles or halves the number of keys per chunk if the last chunk's `size` was not within a factor of 2 of `bytes`.
+ */
 function nextLimit(limit: number, size: number, bytes: number): number {
   if (size < bytes / 2) return limit * 2;
   return size > bytes * 2 ? Math.max(1, limit >> 1) : limit;

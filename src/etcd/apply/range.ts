@@ -1,8 +1,6 @@
 /**
- * Answers a RangeRequest from the store as it is now. Both read modes end here: a serializable read at once, a linearizable
- * one after the member has applied up to its read index. The request has passed `validateRange`.
- *
- *   answerRange(view, request, makeHeader): RangeResponse | EtcdError
+ * Serves a validated RangeRequest from the current store. Both read modes end here: a serializable read immediately, a
+ * linearizable one after the member has applied up to its read index.
  */
 import type { Revision } from "../../base/ids.ts";
 import { type RangeRequest, type RangeResponse, SortOrder, SortTarget } from "../../proto/gen/etcdserverpb.ts";
@@ -15,7 +13,7 @@ import type { MakeHeader } from "./header.ts";
 const NO_BYTES = new Uint8Array(0);
 const NO_KEY_VALUES: readonly StoredKeyValue[] = [];
 
-/** What a range needs of the store. */
+/** The subset of the store that a range reads. */
 export type RangeSource = Pick<StoreView, "get" | "count" | "range" | "writeRevision" | "compactedRevision">;
 
 export function answerRange(
@@ -23,8 +21,8 @@ export function answerRange(
   request: RangeRequest,
   makeHeader: MakeHeader,
 ): RangeResponse | EtcdError {
-  const refusal = checkRevision(view, request.revision, view.writeRevision);
-  if (refusal !== null) return refusal;
+  const error = checkRevision(view, request.revision, view.writeRevision);
+  if (error !== null) return error;
   const at = request.revision <= 0 ? NEWEST : (request.revision as Revision);
   const header = makeHeader(view.writeRevision);
   if (request.countOnly) {
@@ -36,7 +34,7 @@ export function answerRange(
       ? { header, kvs: NO_KEY_VALUES, more: false, count: 0 }
       : { header, kvs: [kv], more: false, count: 1 };
   }
-  // A value is needed to sort by it, even where the answer leaves it out.
+  // Sorting by value needs the values, even for a keys-only response.
   const keysOnly = request.keysOnly && request.sortTarget !== SortTarget.VALUE;
   const range = keyRange(request.key, request.rangeEnd);
   const found = view.range(range, { at, limit: readLimit(request), keysOnly });
@@ -49,7 +47,7 @@ export interface RangeFound {
   readonly count: number;
 }
 
-/** What remains of the request when everything is filtered and in order. */
+/** The last step, after filtering and sorting: applies the limit, and strips values that were read only for sorting. */
 export function cutRange(request: RangeRequest, found: Omit<RangeFound, "more">): RangeFound {
   let { kvs } = found;
   const more = request.limit > 0 && kvs.length > request.limit;
@@ -58,7 +56,7 @@ export function cutRange(request: RangeRequest, found: Omit<RangeFound, "more">)
   return { kvs, more, count: found.count };
 }
 
-/** Null when `revision` can be read while `current` is the newest; at most 0 means the newest. */
+/** Returns an error if `revision` is compacted or above `current`, else null. A revision <= 0 means the newest. */
 export function checkRevision(view: RangeSource, revision: number, current: Revision): EtcdError | null {
   if (revision > current) return ETCD_ERRORS.futureRevision;
   if (revision > 0 && revision < view.compactedRevision) return ETCD_ERRORS.compacted;
@@ -66,8 +64,9 @@ export function checkRevision(view: RangeSource, revision: number, current: Revi
 }
 
 /**
- * How many key-values to read: one past the limit, to know whether there are more. Another order than the keys' own or a filter needs all of
- * them; a sort target without an order does not (an etcd quirk that clients can see: it cuts by key first, then sorts).
+ * Returns how many key-values to read: one past the limit, to compute `more`, or 0 (all) for a sorted or filtered
+ * range. A sort target without a sort order is limited by key first and sorted afterwards, an etcd quirk that clients
+ * can see.
  */
 export function readLimit(request: RangeRequest): number {
   const { sortOrder, sortTarget, limit } = request;
@@ -75,7 +74,7 @@ export function readLimit(request: RangeRequest): number {
   return isCutByKey && limit > 0 && !isFiltered(request) ? limit + 1 : 0;
 }
 
-/** By revisions of creation or change. */
+/** Whether the request filters by create or mod revision. */
 export function isFiltered(request: RangeRequest): boolean {
   return (
     request.minModRevision !== 0 ||
@@ -85,7 +84,7 @@ export function isFiltered(request: RangeRequest): boolean {
   );
 }
 
-/** What a key-value is put in order by. */
+/** The value by which a key-value is sorted. */
 export type SortKey = number | Uint8Array;
 
 export interface RangeOrder {
@@ -93,7 +92,7 @@ export interface RangeOrder {
   readonly compare: (a: SortKey, b: SortKey) => number;
 }
 
-/** Null: the order of the keys, perhaps backwards. */
+/** Returns the request's sort order, or null if it sorts by key (in either direction). */
 export function orderOf({ sortTarget, sortOrder }: RangeRequest): RangeOrder | null {
   if (sortTarget === SortTarget.KEY) return null;
   const direction = sortOrder === SortOrder.DESCEND ? -1 : 1;
@@ -134,7 +133,7 @@ export function passesFilters(kv: StoredKeyValue, request: RangeRequest): boolea
   );
 }
 
-/** A key-value that `scan` has lent, with bytes of its own. */
+/** Copies a key-value from `scan`, whose bytes are otherwise valid only during the visit. */
 export function copyOf(kv: StoredKeyValue): StoredKeyValue {
   return { ...kv, key: kv.key.slice(), value: kv.value.slice() };
 }

@@ -1,7 +1,7 @@
 /**
- * The store as one request reads it, up to a limit. A transaction runs within one turn of the event loop and may name the
- * whole keyspace thousands of times, so both its time and its memory are charged, in bytes. Once the budget is exceeded,
- * every read returns nothing at once, and the caller discards what was read.
+ * Limits how much one request reads from the store. A transaction runs in one event loop turn and may cover the whole
+ * keyspace thousands of times, so both its time and its memory are charged, in bytes. Once the budget is exceeded,
+ * every read returns nothing, and the caller discards the results.
  */
 import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
@@ -13,10 +13,10 @@ import { copyOf, type RangeSource } from "./range.ts";
 /** The default of --max-txn-read-bytes. */
 export const READ_MAX_BYTES: number = 128 * 1024 ** 2;
 export const UNLIMITED: number = Number.MAX_SAFE_INTEGER;
-/** A limit that is exceeded before the first read. */
+/** A budget that is exceeded from the start, so nothing is read. */
 export const NO_READS = -1;
 
-/** Charged for each key that a range passes over in the index, deleted ones included. */
+/** The cost of each key that a range examines in the index, including deleted keys. */
 const VISIT_BYTES = 16;
 
 export class ReadBudget implements RangeSource {
@@ -50,7 +50,7 @@ export class ReadBudget implements RangeSource {
     if (!this.isExceeded) this.#spentBytes += KV_OVERHEAD_BYTES + sizeOf(kv);
   }
 
-  /** Charges passing over so many keys in the index. */
+  /** Charges for examining `keys` keys in the index. */
   visit(keys: number): void {
     this.#spentBytes += keys * VISIT_BYTES;
   }
@@ -77,14 +77,14 @@ export class ReadBudget implements RangeSource {
     return { kvs, count };
   }
 
-  /** The newest version of a key, for a compare: it is not held. */
+  /** Reads a key's newest version for a compare. No overhead is charged, because the result is not retained. */
   inspect(key: Uint8Array): StoredKeyValue | null {
     const kv = this.isExceeded ? null : this.#view.get(key, NEWEST);
     if (kv !== null) this.#spentBytes += sizeOf(kv);
     return kv;
   }
 
-  /** The same for a range; returns the number of its keys. The bytes of a key-value are valid only until `visit` returns. */
+  /** Like `inspect`, for a range. Returns the number of keys. A key-value's bytes are valid only during `visit`. */
   inspectAll(range: KeyRange, keysOnly: boolean, visit: (kv: StoredKeyValue) => void): number {
     const count = this.count(range, NEWEST);
     this.#scan(range, { at: NEWEST, limit: count, keysOnly }, visit);

@@ -1,7 +1,7 @@
 /**
- * RangeStreams that are sorted by something other than their keys. Such a result has to be read whole before its first
- * chunk, and stays in memory until its client has read it, outside any connection's queue. So a member builds one at a
- * time, and none while the unread ones exceed a limit.
+ * RangeStreams that are not in key order. Such a result must be read in full before its first chunk, and stays in
+ * memory, outside any connection's queue, until the client has read it. So a member builds one at a time, and rejects
+ * new ones while the unread results exceed a limit.
  */
 import { assert } from "../../base/assert.ts";
 import type { RangeResponse } from "../../proto/gen/etcdserverpb.ts";
@@ -20,7 +20,7 @@ export class SortedStreams {
     this.#pause = pause;
   }
 
-  /** The chunks of what `read` resolves to, its error, or `tooManyRequests`. */
+  /** Resolves with the chunks of `read`'s response, with its error, or with `tooManyRequests`. */
   open(read: () => Promise<RangeResponse | EtcdError>): Promise<RangeChunks | EtcdError> {
     const opened = this.#building.then(async () => {
       if (this.#heldBytes > HELD_MAX_BYTES) return ETCD_ERRORS.tooManyRequests;
@@ -29,13 +29,16 @@ export class SortedStreams {
       assert(result instanceof EncodedRange, "a sorted range is encoded");
       return this.#hold(result);
     });
-    // Only the order is kept here: the result must not be, and a rejection reaches the caller.
+    // The queue must not retain the result. A rejection reaches the caller through `opened`.
     const ignore = (): void => {};
     this.#building = opened.then(ignore, ignore);
     return opened;
   }
 
-  /** One chunk for each piece; the last piece holds only the fields that go into the last chunk. */
+  /**
+   * Sends one chunk per piece of key-values. The final piece (header, `more`, `count`) is re-encoded into the last
+   * chunk.
+   */
   #hold({ header, more, count, pieces, length }: EncodedRange): RangeChunks {
     let unsent = pieces.slice(0, -1).reverse();
     let heldBytes = length;

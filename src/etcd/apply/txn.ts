@@ -1,14 +1,10 @@
 /**
- * Transactions. All compares, nested ones included, are evaluated on the state before any operation runs; the path they choose
- * is checked as a whole, so that a failing operation leaves no effect; then its operations run in order and see each other's
- * writes.
+ * Transactions. All compares, including nested ones, are evaluated before any operation runs. The chosen path is then
+ * checked as a whole, so that a failing operation has no effect. Finally its operations run in order and see each
+ * other's writes.
  *
- * The response is read within a `ReadBudget`. Members differ in it (only the one where the client waits has any), so it
- * decides nothing but the response: compares, checks and writes are the same with any budget.
- *
- *   applyTxn(store, hasLease, request, makeHeader, reads)     the caller commits
- *   isReadOnlyTxn(request), isSerializableTxn(request)        how the API layer routes it
- *   answerTxn(store, request, makeHeader, readMaxBytes)       a read-only one, without going through raft
+ * The response is read within a `ReadBudget`. Only the member on which the client waits has a non-zero budget, so the
+ * budget must affect nothing but the response: compares, checks and writes are the same with any budget.
  */
 import { assert } from "../../base/assert.ts";
 import type { RangeResponse, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../../proto/gen/etcdserverpb.ts";
@@ -20,15 +16,18 @@ import { answerRange } from "./range.ts";
 import { ReadBudget, UNLIMITED } from "./read-budget.ts";
 import { applyDeleteRange, checkPut, type HasLease, runPut } from "./write.ts";
 
-/** The operations that will run, and under each nested transaction those of its own path. */
+/** The branch that the compares chose, with the chosen branches of its nested transactions. */
 interface Path {
   readonly succeeded: boolean;
   readonly operations: readonly RequestOp[];
-  /** One for each nested transaction among the operations, in order. */
+  /** One path per nested transaction in `operations`, in order. */
   readonly nested: readonly Path[];
 }
 
-/** The response is incomplete, and must not be sent, if `reads` is exceeded afterwards. */
+/**
+ * Runs a transaction; the caller commits. If `reads` is exceeded afterwards, the response is incomplete: do not send
+ * it.
+ */
 export function applyTxn(
   store: MvccStore,
   hasLease: HasLease,
@@ -40,17 +39,20 @@ export function applyTxn(
   return checkPath(store, hasLease, path) ?? respond(store, path, makeHeader, reads);
 }
 
-/** Only ranges in both branches (or nothing): it is answered like a range, and a quorum round serves it as well as a log entry. */
+/** Whether both branches contain only ranges. Such a transaction needs a read index instead of a log entry. */
 export function isReadOnlyTxn(request: TxnRequest): boolean {
   return everyOperation(request, ({ request }) => request?.kind === "requestRange");
 }
 
-/** A read-only one that needs no quorum round either. */
+/** Whether both branches contain only serializable ranges, so that no quorum is needed. */
 export function isSerializableTxn(request: TxnRequest): boolean {
   return everyOperation(request, ({ request }) => request?.kind === "requestRange" && request.value.serializable);
 }
 
-/** Nothing depends on a read-only transaction's path, so its compares count against the limit too. */
+/**
+ * Serves a read-only transaction without Raft. No state depends on its path, so its compares count against the limit
+ * too.
+ */
 export function answerTxn(
   store: MvccStore,
   request: TxnRequest,
@@ -86,16 +88,19 @@ function choosePath(reads: ReadBudget, request: TxnRequest): Path {
 function checkPath(view: StoreView, hasLease: HasLease, path: Path): EtcdError | null {
   let nested = 0;
   for (const { request } of path.operations) {
-    let refusal: EtcdError | null = null;
-    if (request?.kind === "requestRange") refusal = checkRangeInTxn(view, request.value.revision);
-    else if (request?.kind === "requestPut") refusal = checkPut(view, hasLease, request.value);
-    else if (request?.kind === "requestTxn") refusal = checkPath(view, hasLease, path.nested[nested++] as Path);
-    if (refusal !== null) return refusal;
+    let error: EtcdError | null = null;
+    if (request?.kind === "requestRange") error = checkRangeInTxn(view, request.value.revision);
+    else if (request?.kind === "requestPut") error = checkPut(view, hasLease, request.value);
+    else if (request?.kind === "requestTxn") error = checkPath(view, hasLease, path.nested[nested++] as Path);
+    if (error !== null) return error;
   }
   return null;
 }
 
-/** Against the state before the transaction. Unlike in a range of its own, a negative revision is not the newest here. */
+/**
+ * Checks a revision against the state before the transaction. Unlike in a plain range, a negative one is not the
+ * newest.
+ */
 function checkRangeInTxn(view: StoreView, revision: number): EtcdError | null {
   if (revision === 0) return null;
   if (revision > view.revision) return ETCD_ERRORS.futureRevision;
@@ -132,7 +137,7 @@ function runPath(store: MvccStore, path: Path, reads: ReadBudget): readonly Resp
 
 const NO_RESPONSE: ResponseOp = { response: null };
 
-/** A nested transaction's own header is there but empty. */
+/** As in etcd, a nested transaction's header is present but empty. */
 const EMPTY_HEADER = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
 function checked(result: RangeResponse | EtcdError): RangeResponse {

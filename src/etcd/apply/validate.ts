@@ -1,6 +1,6 @@
 /**
- * What the API layer refuses before a request is proposed or read: malformed whatever the state. Each function answers null
- * for a request that may go on.
+ * Stateless request validation, done by the API layer before a request is proposed or read. Each function returns null
+ * for a valid request, or else the error.
  */
 import {
   type DeleteRangeRequest,
@@ -15,9 +15,11 @@ import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { keyName, keyRange } from "../mvcc/key.ts";
 import { isFiltered } from "./range.ts";
 
-/** etcd's --max-txn-ops. */
+/** The default of etcd's --max-txn-ops. */
 export const TXN_OPERATIONS_MAX = 128;
-/** Levels of nested transactions: what etcd's default --max-txn-ops allows. A larger value of that flag does not raise it. */
+/**
+ * Maximum nesting depth of transactions: what etcd's default --max-txn-ops allows. Raising that flag does not raise it.
+ */
 export const TXN_DEPTH_MAX = 128;
 
 const SORT_ORDERS: ReadonlySet<number> = new Set(Object.values(SortOrder));
@@ -30,13 +32,13 @@ export function validateRange(request: RangeRequest): EtcdError | null {
   return null;
 }
 
-/** A range whose answer comes in chunks: in order of the keys, and everything in the range. */
+/** RangeStream supports only ascending key order, and no revision filters. */
 export function validateRangeStream(request: RangeRequest): EtcdError | null {
   const { sortOrder, sortTarget } = request;
   const isInKeyOrder =
     sortOrder === SortOrder.NONE || (sortOrder === SortOrder.ASCEND && sortTarget === SortTarget.KEY);
-  const refusal = validateRange(request);
-  if (refusal !== null || isInKeyOrder) return refusal ?? (isFiltered(request) ? ETCD_ERRORS.rangeStreamFilter : null);
+  const error = validateRange(request);
+  if (error !== null || isInKeyOrder) return error ?? (isFiltered(request) ? ETCD_ERRORS.rangeStreamFilter : null);
   return ETCD_ERRORS.rangeStreamSort;
 }
 
@@ -52,13 +54,15 @@ export function validateDeleteRange(request: DeleteRangeRequest): EtcdError | nu
 }
 
 export function validateTxn(request: TxnRequest, operationsMax: number = TXN_OPERATIONS_MAX): EtcdError | null {
-  const refusal = validateShape(request, operationsMax, 0);
-  if (refusal !== null) return refusal;
+  const error = validateShape(request, operationsMax, 0);
+  if (error !== null) return error;
   const unique = footprint(request.success) !== null && footprint(request.failure) !== null;
   return unique ? null : ETCD_ERRORS.duplicateKey;
 }
 
-/** How deeply protobuf messages nest inside a transaction: an operation and its request are two levels, a compare one. */
+/**
+ * Returns the protobuf nesting depth inside a transaction. An operation with its request is two levels, a compare one.
+ */
 export function nestingOf({ compare, success, failure }: TxnRequest): number {
   let deepest = compare.length > 0 ? 1 : 0;
   for (const branch of [success, failure])
@@ -67,15 +71,15 @@ export function nestingOf({ compare, success, failure }: TxnRequest): number {
   return deepest;
 }
 
-/** A nested transaction may use what its parent's longest list leaves of the budget. */
+/** As in etcd, a nested transaction's limit is its parent's limit minus the length of the parent's longest list. */
 function validateShape(request: TxnRequest, operationsMax: number, depth: number): EtcdError | null {
   const operations = Math.max(request.compare.length, request.success.length, request.failure.length);
   if (operations > operationsMax || depth > TXN_DEPTH_MAX) return ETCD_ERRORS.tooManyOperations;
   if (request.compare.some((compare) => compare.key.length === 0)) return ETCD_ERRORS.keyNotProvided;
   for (const branch of [request.success, request.failure]) {
     for (const operation of branch) {
-      const refusal = validateOperation(operation, operationsMax - operations, depth);
-      if (refusal !== null) return refusal;
+      const error = validateOperation(operation, operationsMax - operations, depth);
+      if (error !== null) return error;
     }
   }
   return null;
@@ -101,22 +105,22 @@ interface Deletion {
   readonly to: string | null;
 }
 
-/** What a list of operations may write, whichever branches its nested transactions take. */
+/** The keys that a list of operations may write, over all branches of its nested transactions. */
 interface Footprint {
   readonly puts: ReadonlySet<string>;
   readonly deletions: readonly Deletion[];
 }
 
-/** The list's own operations, beside those of its nested transactions, which are numbered in order. */
+/** Owner numbers for a list's direct operations. Its nested transactions are numbered 0, 1, ... in between. */
 const OWN_DELETION = -1;
 const OWN_PUT = Number.POSITIVE_INFINITY;
 
 /**
- * Null when two operations of the list write one key and one of them is a put; two deletions may overlap. The branches of a
- * nested transaction exclude each other, so they may share keys, but each conflicts with the operations beside it.
+ * Returns null if two operations write the same key and at least one is a put; deletions may overlap. The two branches
+ * of a nested transaction are exclusive, so they may share keys, but both conflict with their sibling operations.
  *
- * Two of etcd's ways are kept, as clients can see them: a deletion in a nested transaction does not conflict with the puts of nested
- * transactions before it, and a deletion of everything from a key on (range end "\0") conflicts with nothing.
+ * Two etcd quirks are kept, because clients can see them: a deletion in a nested transaction does not conflict with
+ * puts in earlier nested transactions, and an open-ended deletion (range end "\0") conflicts with nothing.
  */
 function footprint(operations: readonly RequestOp[]): Footprint | null {
   const owners = new Map<string, number>();
@@ -160,14 +164,15 @@ function footprintOf({ request }: RequestOp): Footprint | null {
   }
 }
 
-/** Whether a put lies in a deletion of an owner before its own. Sweeps both in key order. */
+/** Whether a put falls in a deletion with a lower owner number. Sweeps puts and deletions in key order. */
 function isPutUnderDeletion(
   owners: ReadonlyMap<string, number>,
   deletions: readonly (Deletion & { readonly owner: number })[],
 ): boolean {
   const puts = [...owners].sort(([a], [b]) => (a < b ? -1 : 1));
   const begun = deletions.toSorted((a, b) => (a.from < b.from ? -1 : a.from > b.from ? 1 : 0));
-  // Of the deletions begun, those that matter: a later owner's only if it reaches further. Ascending in both.
+  // The active deletions, ascending in both owner and end: a higher owner's deletion matters only if it reaches
+  // further.
   const open: { readonly owner: number; readonly to: string }[] = [];
   let next = 0;
   for (const [key, owner] of puts) {
@@ -178,7 +183,7 @@ function isPutUnderDeletion(
       if (at > 0 && (open[at - 1] as { to: string }).to >= deletion.to) continue;
       let end = at;
       while (end < open.length && (open[end] as { to: string }).to <= deletion.to) end++;
-      // One of the same owner may reach further.
+      // Skip this deletion if one with the same owner reaches further.
       if (end < open.length && open[end]?.owner === deletion.owner) continue;
       open.splice(at, end - at, deletion);
     }

@@ -1,4 +1,4 @@
-/** Put and DeleteRange against the open revision of the store; the caller commits. */
+/** Applies Put and DeleteRange to the store's open revision; the caller commits. */
 import type { DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { NO_LEASE } from "../lease/leases.ts";
@@ -11,7 +11,7 @@ import type { ReadBudget } from "./read-budget.ts";
 /** Whether a lease exists. */
 export type HasLease = (id: bigint) => boolean;
 
-/** What only the state can refuse; null when the put may run. */
+/** The checks that depend on the state. Returns null if the put may run. */
 export function checkPut(view: StoreView, hasLease: HasLease, request: PutRequest): EtcdError | null {
   if (request.lease !== NO_LEASE && !hasLease(request.lease)) return ETCD_ERRORS.leaseNotFound;
   const needsPrevious = request.ignoreValue || request.ignoreLease;
@@ -28,8 +28,8 @@ export function applyPut(
 }
 
 /**
- * A put that was checked before. Its transaction may have deleted the key since: then there is nothing to keep, and it is as if that
- * were empty (Go etcd ends itself over such a transaction).
+ * Runs a put that passed `checkPut`. If its transaction has deleted the key since, `ignoreValue` and `ignoreLease` keep
+ * an empty value and no lease (Go etcd panics on such a transaction).
  */
 export function runPut(store: MvccStore, request: PutRequest, makeHeader: MakeHeader): PutResponse {
   let { value, lease } = request;
@@ -42,7 +42,7 @@ export function runPut(store: MvccStore, request: PutRequest, makeHeader: MakeHe
   return { header: makeHeader(store.writeRevision), prevKv: request.prevKv ? previous : null };
 }
 
-/** Deletes whatever the budget: the previous key-values are only charged to it. */
+/** The deletion always happens in full. The budget limits only the previous key-values in the response. */
 export function applyDeleteRange(
   store: MvccStore,
   request: DeleteRangeRequest,

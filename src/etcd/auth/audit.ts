@@ -1,4 +1,7 @@
-/** Log lines for failed logins and for changes to users, roles and the auth state. Passwords, hashes and tokens never appear. */
+/**
+ * Log lines for failed logins and for changes to users, roles and the auth state. Passwords, hashes and tokens never
+ * appear.
+ */
 import type { Clock } from "../../env/clock.ts";
 import { rateLimited } from "../../env/rate-limited-trace.ts";
 import type { Trace, TraceFields } from "../../env/trace.ts";
@@ -7,15 +10,15 @@ import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import { nameOfValue } from "../../proto/wire.ts";
 import type { EtcdError } from "../errors.ts";
 
-/** Any client can fail at will, so failures are rate-limited. Applied changes never are. */
+/** Any client can cause failures at will, so their log lines are rate-limited. Applied changes are always logged. */
 const FAILURES_PER_SECOND = 10;
-/** Of a name or key that a client chose. */
+/** Client-chosen names and keys are truncated to this length. */
 const TEXT_MAX_CHARACTERS = 256;
 
 export class AuditLog {
   readonly #trace: Trace;
   readonly #failedLogins: Pick<Trace, "warn">;
-  /** Limited separately: a flood of logins must not hide these. */
+  /** Has its own rate limit, so that a flood of failed logins cannot hide failed changes. */
   readonly #failedChanges: Pick<Trace, "warn">;
 
   constructor(trace: Trace, clock: Clock) {
@@ -24,19 +27,19 @@ export class AuditLog {
     this.#failedChanges = rateLimited(trace, clock, FAILURES_PER_SECOND, 1_000);
   }
 
-  /** On every member, when it applies the change. */
+  /** Logs an auth change. Every member calls this when it applies the change. */
   changed(command: InternalRaftRequest): void {
     const [message, fields] = describe(command);
     this.#trace.info(message, { ...fields, "requested-by": clip(command.header?.username ?? "") });
   }
 
-  /** On the member that the client called. */
+  /** Logs a rejected auth change, only on the member that the client called. */
   changeFailed(request: string, username: string, remote: string, error: EtcdError): void {
     const fields = { request, "requested-by": clip(username), "remote-addr": remote, error: error.message };
     this.#failedChanges.warn("failed to change users or roles", fields);
   }
 
-  /** On the member that the client called. */
+  /** Logs a failed login, only on the member that the client called. */
   loginFailed(name: string, remote: string, error: EtcdError): void {
     this.#failedLogins.warn("invalid authentication was requested", {
       user: clip(name),

@@ -1,17 +1,19 @@
-/** Users and roles lie in three buckets of etcd's, and in one of ours behind the names of those. */
+/**
+ * etcd stores auth data in three buckets. We store it in the one bucket `auth`, with etcd's bucket name as key prefix.
+ */
 export const AUTH_BUCKETS = ["auth", "authRoles", "authUsers"] as const;
 export type AuthBucket = (typeof AUTH_BUCKETS)[number];
 
-/** Of users and roles, whose names etcd does not limit: with what stands before them our store takes so much. */
+/** Maximum length of a user or role name. etcd has no limit; ours keeps the prefixed key within the backend's. */
 export const NAME_MAX_BYTES = 1000;
 
-/** Where a bucket of etcd's lies in our `auth`: behind `from`, its name and a slash. */
+/** Returns the key range of an etcd bucket within our `auth` bucket. `from` is the prefix: the name and a slash. */
 export function authRange(bucket: AuthBucket): { readonly from: Uint8Array; readonly to: Uint8Array } {
   const [from, to] = [Buffer.from(`${bucket}/`), Buffer.from(`${bucket}0`)];
   return { from, to };
 }
 
-/** A row of etcd's bucket, as ours has it. */
+/** Returns our key for a row of an etcd auth bucket. */
 export function authKey(bucket: AuthBucket, name: string): Uint8Array {
   return Buffer.from(`${bucket}/${name}`);
 }

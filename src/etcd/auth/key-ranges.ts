@@ -1,8 +1,9 @@
+/** Interval sets for permission checks. */
 import { isEmptyRange, type KeyRange } from "../mvcc/key.ts";
 
-/** What several ranges of keys cover together. */
+/** The union of several key ranges. */
 export class KeyRanges {
-  /** In order, and none touches the next. */
+  /** Sorted and merged, so that no two ranges overlap or touch. */
   readonly #ranges: readonly KeyRange[];
 
   constructor(ranges: readonly KeyRange[]) {
@@ -17,9 +18,9 @@ export class KeyRanges {
     this.#ranges = merged;
   }
 
-  /** Whether every key of `range` is covered; of one without keys, whether its first would be. */
+  /** Whether every key of the range is covered. For an empty range, whether its start key is. */
   cover({ from, to }: KeyRange): boolean {
-    // The last that begins no later.
+    // Binary search for the last range that starts at or before `from`.
     let [low, high] = [0, this.#ranges.length];
     while (low < high) {
       const middle = (low + high) >> 1;

@@ -1,22 +1,24 @@
-/** Passwords as etcd keeps them: bcrypt hashes (Provos and Mazières, 1999), which are slow to make and to compare by design. */
+/**
+ * Hashes and verifies passwords with bcrypt, as etcd does. bcrypt is slow by design, so jobs wait in a bounded queue.
+ */
 import { compare, hash } from "bcrypt";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { Cancellable } from "../model.ts";
 
-/** bcrypt reads no more, so longer passwords would collide. */
+/** bcrypt ignores further bytes, so longer passwords would collide. */
 const PASSWORD_MAX_BYTES = 72;
-/** Older releases of Go etcd accepted longer passwords, so a login may bring one. The limit bounds the queue's memory. */
+/** Older Go etcd releases accepted longer passwords, so a login may use one. The limit bounds the queue's memory. */
 const LOGIN_PASSWORD_MAX_BYTES = 16 * 1024;
 const QUEUE_MAX = 1_000;
 
-/** Runs one bcrypt job at a time: the jobs share Node's thread pool with the log's syncs. */
+/** Runs one bcrypt job at a time, because the jobs share Node's thread pool with the WAL's fsyncs. */
 export class Passwords {
   readonly #cost: number;
-  /** In order of arrival, without the running job. */
+  /** Waiting jobs in arrival order, excluding the running job. */
   readonly #queue = new Set<() => void>();
   #isRunning = false;
 
-  /** `cost`: 2 to that many rounds. */
+  /** `cost` is bcrypt's work factor: 2^cost rounds. */
   constructor(cost: number) {
     this.#cost = cost;
   }
@@ -26,10 +28,10 @@ export class Passwords {
     return this.#run(call, () => hash(password, this.#cost));
   }
 
-  /** Whether it is the password that was hashed. */
+  /** Whether `password` matches the hash. Resolves with an error if the queue is full or the call is cancelled. */
   async matches(password: string, hashed: Uint8Array, call: Cancellable): Promise<boolean | EtcdError> {
     if (Buffer.byteLength(password) > LOGIN_PASSWORD_MAX_BYTES) return false;
-    // Go ignores the minor version, such as the $2y$ of htpasswd and PHP. $2b$ names the algorithm that it runs for all of them.
+    // Go ignores the minor version, such as the $2y$ of htpasswd and PHP, and always runs the $2b$ algorithm.
     const text = Buffer.from(hashed)
       .toString("latin1")
       .replace(/^\$2[a-z]\$/, "$2b$");
@@ -53,7 +55,7 @@ export class Passwords {
     }
   }
 
-  /** False if the call was cancelled first. */
+  /** Waits in the queue. Resolves with false if the call is cancelled first. */
   #turn(call: Cancellable): Promise<boolean> {
     return new Promise((resolve) => {
       const leave = (isTurn: boolean): void => {

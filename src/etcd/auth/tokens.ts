@@ -1,9 +1,10 @@
+/** The interface for auth tokens, and etcd's simple tokens. JSON Web Tokens are in jwt/. */
 import type { Clock } from "../../env/clock.ts";
 import type { EtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
 import type { UserWatcher } from "./users.ts";
 
-/** What clients show instead of a password, once they have logged in. */
+/** Maps the token that a client got at login to its user. */
 export interface Tokens {
   /**
    * Present if tokens need asynchronous verification, which must then precede `callerOf`. Returns null if the outcome
@@ -15,33 +16,33 @@ export interface Tokens {
   callerOf(token: string, holder: object): Caller | null;
 }
 
-/** Who logs in gets one that he cannot use: where nobody but certificates say who calls. */
+/** Rejects every token. Used when tokens are disabled and only client certificates identify users. */
 export const NO_TOKENS: Tokens = { callerOf: () => null };
 
-/** Shared by all requests that showed one token, so that those still waiting see its end. */
-interface TokenHolder {
+/** One object is shared by all requests with the same token, so that waiting requests see its revocation. */
+interface TokenCaller {
   username: string;
   readonly authRevision: number;
   isRevoked: boolean;
 }
 
 interface Login {
-  readonly caller: TokenHolder;
-  readonly untilMs: number;
+  readonly caller: TokenCaller;
+  readonly expiresAtMs: number;
 }
 
 /**
- * etcd's simple tokens: random names, known to every member because the login went through the log, and forgotten when it starts anew.
- * Each is good until it was not used for a while.
+ * etcd's simple tokens: random strings that every member knows because the login went through the Raft log. They are
+ * kept in memory only, and expire after going unused for the TTL.
  */
 export class SimpleTokens implements Tokens, UserWatcher {
   readonly #clock: Clock;
   readonly #ttlMs: number;
   readonly #revision: () => number;
-  /** The next to run out first. */
+  /** Logins by token, in order of expiry. */
   readonly #logins = new Map<string, Login>();
 
-  /** `revision`: of users and roles, as of now. */
+  /** `revision` returns the current auth revision. */
   constructor(clock: Clock, ttlMs: number, revision: () => number) {
     this.#clock = clock;
     this.#ttlMs = ttlMs;
@@ -49,7 +50,7 @@ export class SimpleTokens implements Tokens, UserWatcher {
   }
 
   callerOf(token: string): Caller | null {
-    this.#forgetOld();
+    this.#expireTokens();
     const login = this.#logins.get(token);
     if (login === undefined) return null;
     this.#logins.delete(token);
@@ -58,7 +59,7 @@ export class SimpleTokens implements Tokens, UserWatcher {
   }
 
   loggedIn(username: string, token: string): void {
-    this.#forgetOld();
+    this.#expireTokens();
     const revision = this.#revision;
     this.#add(token, {
       username,
@@ -74,26 +75,28 @@ export class SimpleTokens implements Tokens, UserWatcher {
       if (name === null || caller.username === name) this.#revoke(token, caller);
   }
 
-  #revoke(token: string, caller: TokenHolder): void {
+  #revoke(token: string, caller: TokenCaller): void {
     this.#logins.delete(token);
     caller.username = "";
     caller.isRevoked = true;
   }
 
-  #add(token: string, caller: TokenHolder): void {
-    this.#logins.set(token, { caller, untilMs: this.#clock.monotonicMs() + this.#ttlMs });
+  #add(token: string, caller: TokenCaller): void {
+    this.#logins.set(token, { caller, expiresAtMs: this.#clock.monotonicMs() + this.#ttlMs });
   }
 
-  #forgetOld(): void {
+  #expireTokens(): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const [token, { caller, untilMs }] of this.#logins) {
-      if (untilMs > nowMs) return;
+    for (const [token, { caller, expiresAtMs }] of this.#logins) {
+      if (expiresAtMs > nowMs) return;
       this.#revoke(token, caller);
     }
   }
 }
 
-/** Known by something that does not grow old as users and roles change: the revision is looked up when it is needed. */
+/**
+ * A caller identified by name only, such as a certificate's common name. Its auth revision is always the current one.
+ */
 export function namedCaller(username: string, revision: () => number): Caller {
   return {
     username,

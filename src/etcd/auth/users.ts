@@ -1,10 +1,8 @@
 /**
- * Users and roles as the log made them, in etcd's own encoding: state and nothing else, so that every member that applied the same
- * entries decides alike (D1). While authentication is disabled they are kept, and ask nothing of anybody.
+ * The auth store: users and roles in etcd's encoding. It is pure replicated state, so all members that applied the same
+ * entries make the same decisions (D1). While auth is disabled, users and roles are kept but not enforced.
  *
- *   enable, disable, addUser ...    written by apply alone; null, or why not
- *   check, isAdmin                  what a caller may do
- *   load                            at start and after an installed snapshot
+ * Only the applier calls the mutating methods (`enable`, `addUser`, ...). They return null on success, or an error.
  */
 import { PermissionType, Role, User } from "../../proto/gen/authpb.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
@@ -21,14 +19,16 @@ export type UserStorage = Pick<BucketReader, "range"> & {
   delete(bucket: Bucket, key: Uint8Array): void;
 };
 
-/** Told of what ends or begins somebody's login, in order, while it is applied. */
+/** Notified of logins and token revocations, in log order, as they are applied. */
 export interface UserWatcher {
   loggedIn(name: string, token: string): void;
-  /** Of that user, or of everybody: null. */
+  /** Revokes the tokens of one user, or of all users if `name` is null. */
   loggedOut(name: string | null): void;
 }
 
-/** Called with each applied change to users, roles or the auth state; with null when a snapshot has replaced them all. */
+/**
+ * Called with each applied change to users, roles or the auth state; with null when a snapshot has replaced them all.
+ */
 export type ChangeListener = (command: InternalRaftRequest | null) => void;
 
 export type Permission = Role["keyPermission"][number];
@@ -37,7 +37,7 @@ type Access = "read" | "write";
 const BUCKET: Bucket = "auth";
 const ENABLED = authKey("auth", "authEnabled");
 const REVISION = authKey("auth", "authRevision");
-/** As the role `root` is shown: it needs no permission. */
+/** The permission reported for the role `root`, which may access all keys. */
 const ALL_KEYS: Permission = {
   permType: PermissionType.READWRITE,
   key: new Uint8Array(0),
@@ -48,14 +48,14 @@ export class Users {
   #storage: UserStorage | null;
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, Role>();
-  /** What each user's roles come to, as far as it was asked for since the last change. */
+  /** Cache of each user's merged permissions, cleared on every change. */
   readonly #access = new Map<string, Readonly<Record<Access, KeyRanges>>>();
   readonly #listeners = new Set<ChangeListener>();
   #isEnabled = false;
   #revision = 1;
   #watcher: UserWatcher | null = null;
 
-  /** Null: kept nowhere, whoever owns it applies the whole log again after a restart. */
+  /** With a null `storage` nothing is persisted, and the owner must replay the whole log after a restart. */
   constructor(storage: UserStorage | null) {
     this.#storage = storage;
   }
@@ -70,12 +70,12 @@ export class Users {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Called by apply after each successful change. */
+  /** Notifies the listeners. The applier calls this after each successful change. */
   announce(command: InternalRaftRequest | null): void {
     for (const listener of this.#listeners) listener(command);
   }
 
-  /** Forgets everything and takes what `storage` holds. */
+  /** Replaces all state with the contents of `storage`, at start-up and after a snapshot is installed. */
   load(storage: UserStorage): void {
     this.#storage = storage;
     this.#users.clear();
@@ -94,19 +94,18 @@ export class Users {
     this.#isEnabled = settings.get(textOf(ENABLED))?.[0] === 1;
     const revision = settings.get(textOf(REVISION));
     this.#revision = revision === undefined ? 1 : Math.max(1, Number(Buffer.from(revision).readBigUInt64BE()));
-    // Passwords may have changed in between.
+    // Revoke all tokens, because passwords may have changed in the entries that a snapshot skips.
     this.#watcher?.loggedOut(null);
     this.announce(null);
   }
 
-  // ------------------------------------------------------------------------------------------------------------- a look
 
-  /** False: everybody may do everything. */
+  /** While auth is disabled, every request is allowed. */
   get isEnabled(): boolean {
     return this.#isEnabled;
   }
 
-  /** One step for each change of users, roles and permissions, and when authentication is disabled. */
+  /** The auth revision. It increases with each change to users, roles or permissions, and when auth is disabled. */
   get revision(): number {
     return this.#revision;
   }
@@ -115,7 +114,7 @@ export class Users {
     return this.#users.get(name) ?? null;
   }
 
-  /** Null: there is none of that name. */
+  /** Returns null if the role does not exist. */
   permissionsOf(role: string): readonly Permission[] | null {
     const found = this.#roles.get(role);
     if (found === undefined) return null;
@@ -130,9 +129,8 @@ export class Users {
     return sorted(this.#roles.keys());
   }
 
-  // -------------------------------------------------------------------------------------------------------- permissions
 
-  /** Why a caller may not read or write all of a range; null: it may. */
+  /** Returns null if the caller may read or write the whole range, or else the error. */
   check({ username, authRevision, isRevoked }: Caller, access: Access, range: KeyRange): EtcdError | null {
     if (!this.#isEnabled) return null;
     if (isRevoked) return ETCD_ERRORS.invalidAuthToken;
@@ -144,7 +142,7 @@ export class Users {
     return this.#accessOf(username, user)[access].cover(range) ? null : ETCD_ERRORS.permissionDenied;
   }
 
-  /** Why a caller may not do what takes the role `root`; null: it may. */
+  /** Returns null if the caller has the role `root` or auth is disabled, or else the error. */
   checkAdmin({ username, isRevoked }: Caller): EtcdError | null {
     if (!this.#isEnabled) return null;
     if (isRevoked) return ETCD_ERRORS.invalidAuthToken;
@@ -169,7 +167,6 @@ export class Users {
     return access;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ changes
 
   enable(): EtcdError | null {
     if (this.#isEnabled) return null;
@@ -189,7 +186,7 @@ export class Users {
     return this.#changed();
   }
 
-  /** The password was checked where the login came in. */
+  /** Registers a simple token. The member that received the login has already checked the password. */
   logIn(name: string, token: string): EtcdError | null {
     if (!this.#isEnabled) return ETCD_ERRORS.authNotEnabled;
     const user = this.#users.get(name);
@@ -198,13 +195,13 @@ export class Users {
     return null;
   }
 
-  /** `password` null: nobody logs in by one. */
+  /** A null `password` creates a user who cannot log in with a password. */
   addUser(name: string, password: Uint8Array | null): EtcdError | null {
     if (name === "") return ETCD_ERRORS.userEmpty;
     if (isTooLong(name)) return ETCD_ERRORS.requestTooLarge;
     if (this.#users.has(name)) return ETCD_ERRORS.userExists;
     const options = { noPassword: password === null };
-    this.#keepUser(name, User.create({ name: Buffer.from(name), password: password ?? new Uint8Array(0), options }));
+    this.#saveUser(name, User.create({ name: Buffer.from(name), password: password ?? new Uint8Array(0), options }));
     return this.#changed();
   }
 
@@ -219,7 +216,7 @@ export class Users {
   changePassword(name: string, password: Uint8Array): EtcdError | null {
     const user = this.#users.get(name);
     if (user === undefined) return ETCD_ERRORS.userNotFound;
-    this.#keepUser(name, { ...user, password: user.options?.noPassword ? new Uint8Array(0) : password });
+    this.#saveUser(name, { ...user, password: user.options?.noPassword ? new Uint8Array(0) : password });
     this.#watcher?.loggedOut(name);
     return this.#changed();
   }
@@ -229,7 +226,7 @@ export class Users {
     if (user === undefined) return ETCD_ERRORS.userNotFound;
     if (role !== ROOT && !this.#roles.has(role)) return ETCD_ERRORS.roleNotFound;
     if (user.roles.includes(role)) return null;
-    this.#keepUser(name, { ...user, roles: sorted([...user.roles, role]) });
+    this.#saveUser(name, { ...user, roles: sorted([...user.roles, role]) });
     return this.#changed();
   }
 
@@ -238,7 +235,7 @@ export class Users {
     const user = this.#users.get(name);
     if (user === undefined) return ETCD_ERRORS.userNotFound;
     if (!user.roles.includes(role)) return ETCD_ERRORS.roleNotGranted;
-    this.#keepUser(name, without(user, role));
+    this.#saveUser(name, without(user, role));
     return this.#changed();
   }
 
@@ -246,7 +243,7 @@ export class Users {
     if (name === "") return ETCD_ERRORS.roleEmpty;
     if (isTooLong(name)) return ETCD_ERRORS.requestTooLarge;
     if (this.#roles.has(name)) return ETCD_ERRORS.roleExists;
-    this.#keepRole(name, Role.create({ name: Buffer.from(name) }));
+    this.#saveRole(name, Role.create({ name: Buffer.from(name) }));
     return this.#changed();
   }
 
@@ -254,44 +251,44 @@ export class Users {
     if (this.#isEnabled && name === ROOT) return ETCD_ERRORS.invalidAuthManagement;
     if (!this.#roles.delete(name)) return ETCD_ERRORS.roleNotFound;
     this.#storage?.delete(BUCKET, authKey("authRoles", name));
-    for (const [user, each] of this.#users) if (each.roles.includes(name)) this.#keepUser(user, without(each, name));
+    for (const [user, each] of this.#users) if (each.roles.includes(name)) this.#saveUser(user, without(each, name));
     return this.#changed();
   }
 
-  /** A permission for the same keys is replaced. */
+  /** Replaces any existing permission for the same key range. */
   grantPermission(name: string, permission: Permission | null): EtcdError | null {
     if (permission === null) return ETCD_ERRORS.permissionNotGiven;
     const { key, rangeEnd } = permission;
     if (key.length === 0 || isEmptyRange(keyRange(key, rangeEnd))) return ETCD_ERRORS.invalidAuthManagement;
     const role = this.#roles.get(name);
     if (role === undefined) return ETCD_ERRORS.roleNotFound;
-    // Bytes that came with a request are views into it.
+    // Copy the keys: they are views into the request's buffer.
     const granted = { permType: permission.permType, key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) };
-    const at = role.keyPermission.findIndex((other) => isForSame(other, permission));
-    // Of the same key the older come first, as in etcd.
+    const at = role.keyPermission.findIndex((other) => hasSameRange(other, permission));
+    // The sort is stable, so older permissions with the same key come first, as in etcd.
     const keyPermission =
       at >= 0
         ? role.keyPermission.with(at, granted)
         : [...role.keyPermission, granted].sort((a, b) => Buffer.compare(a.key, b.key));
-    this.#keepRole(name, { ...role, keyPermission });
+    this.#saveRole(name, { ...role, keyPermission });
     return this.#changed();
   }
 
   revokePermission(name: string, keys: Pick<Permission, "key" | "rangeEnd">): EtcdError | null {
     const role = this.#roles.get(name);
     if (role === undefined) return ETCD_ERRORS.roleNotFound;
-    const keyPermission = role.keyPermission.filter((permission) => !isForSame(permission, keys));
+    const keyPermission = role.keyPermission.filter((permission) => !hasSameRange(permission, keys));
     if (keyPermission.length === role.keyPermission.length) return ETCD_ERRORS.permissionNotGranted;
-    this.#keepRole(name, { ...role, keyPermission });
+    this.#saveRole(name, { ...role, keyPermission });
     return this.#changed();
   }
 
-  #keepUser(name: string, user: User): void {
+  #saveUser(name: string, user: User): void {
     this.#users.set(name, user);
     this.#storage?.put(BUCKET, authKey("authUsers", name), User.encode(user));
   }
 
-  #keepRole(name: string, role: Role): void {
+  #saveRole(name: string, role: Role): void {
     this.#roles.set(name, role);
     this.#storage?.put(BUCKET, authKey("authRoles", name), Role.encode(role));
   }
@@ -310,7 +307,7 @@ function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString();
 }
 
-/** As etcd has them: by their bytes. */
+/** Sorts by UTF-8 bytes, as etcd does. */
 function sorted(names: Iterable<string>): readonly string[] {
   return [...names].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 }
@@ -323,6 +320,6 @@ function without(user: User, role: string): User {
   return { ...user, roles: user.roles.filter((each) => each !== role) };
 }
 
-function isForSame(a: Pick<Permission, "key" | "rangeEnd">, b: Pick<Permission, "key" | "rangeEnd">): boolean {
+function hasSameRange(a: Pick<Permission, "key" | "rangeEnd">, b: Pick<Permission, "key" | "rangeEnd">): boolean {
   return Buffer.compare(a.key, b.key) === 0 && Buffer.compare(a.rangeEnd, b.rangeEnd) === 0;
 }

@@ -1,17 +1,17 @@
 /**
- * What the store is kept in: buckets of ordered keys, and commits that are whole or not there. lmdb.ts is the real one, memory.ts
- * the simulator's; write-buffer.ts stands above either.
+ * The storage backend interface: buckets of ordered keys with atomic commits. lmdb.ts is the production backend and
+ * memory.ts the simulator's; write-buffer.ts batches writes in front of either.
  *
- * A commit carries the state of the log it stands for (D5): index, term and configuration are never of another moment than the
- * data. What was committed is visible at once when `visible` resolves, and survives a power cut when `durable` does; a crash before
- * that leaves the state of some commit, never a part of one.
+ * Each commit stores the Raft log position that it reflects (D5), so index, term and configuration always match the
+ * data. A commit is readable once `visible` resolves, and survives a power loss once `durable` resolves. An earlier
+ * crash leaves the state of some complete commit.
  */
 import type { LogBase } from "../model.ts";
 
 export const BUCKETS = ["key", "lease", "auth", "members", "meta", "alarm"] as const;
 export type Bucket = (typeof BUCKETS)[number];
 
-/** LMDB takes no longer ones. */
+/** Maximum key length, chosen to fit LMDB's key size limit. */
 export const KEY_MAX_BYTES = 1024;
 
 export interface KeyValue {
@@ -19,7 +19,9 @@ export interface KeyValue {
   readonly value: Uint8Array;
 }
 
-/** A put, or with `value` null a deletion. The bytes are handed over: nobody changes them afterwards. */
+/**
+ * A put, or a delete if `value` is null. The backend takes ownership: the caller must not modify the bytes afterwards.
+ */
 export interface Change {
   readonly bucket: Bucket;
   readonly key: Uint8Array;
@@ -27,79 +29,88 @@ export interface Change {
 }
 
 export interface Range {
-  /** Inclusive; absent: from the first. */
+  /** Inclusive lower bound. Default: the first key. */
   readonly from?: Uint8Array;
-  /** Exclusive; absent: to the last. */
+  /** Exclusive upper bound. Default: unbounded. */
   readonly to?: Uint8Array;
   readonly limit?: number;
-  /** Ends with the entry whose key and value reach it, together with those before. */
+  /** The result ends with the entry that brings the total size of keys and values to this limit. */
   readonly maxBytes?: number;
 }
 
 export interface BucketReader {
-  /** Null when it is not there. The bytes stay as they are, and are not to be changed. */
+  /** Returns null if the key is absent. The returned bytes stay valid and must not be modified. */
   get(bucket: Bucket, key: Uint8Array): Uint8Array | null;
-  /** The same, but the bytes are there only until the next call: they were not copied. */
+  /** Like `get`, but without copying: the bytes are valid only until the next read. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | null;
-  /** In ascending order of bytes. The bytes stay as they are, and are not to be changed. */
+  /** Returns entries in ascending byte order. The returned bytes stay valid and must not be modified. */
   range(bucket: Bucket, range: Range): readonly KeyValue[];
   /**
-   * Visits what a range begins with: as many entries as it allows or fewer, but one if there is any. The name of the last, null when
-   * there is none. A value's bytes are there only until `visit` returns, which must not read: they were not copied.
+   * Visits a prefix of the range: possibly fewer entries than its limits allow, but at least one unless it is empty.
+   * Returns the last key visited, or null. Values are not copied: they are valid only during `visit`, which must not
+   * read from the backend.
    */
   scan(bucket: Bucket, range: Range, visit: (key: Uint8Array, value: Uint8Array) => void): Uint8Array | null;
 }
 
-/** The store as one commit left it, however many follow. */
+/** A read-only snapshot of the backend at one commit, unaffected by later commits. */
 export interface BackendView extends Pick<BucketReader, "range" | "scan"> {
   readonly base: LogBase;
-  /** More often than once is as good. */
+  /** Releases the snapshot. Idempotent. */
   close(): void;
 }
 
 export interface Committed {
   readonly visible: Promise<void>;
-  /** After `visible`, and after every earlier commit's. Both reject when the disk fails: then no later commit may be made. */
+  /**
+   * Resolves after `visible` and after all earlier commits are durable. If the disk fails, both promises reject and no
+   * further commit may be made.
+   */
   readonly durable: Promise<void>;
 }
 
 export interface Backend extends BucketReader {
-  /** Of the last commit that is visible; null before the first. */
+  /** The log position of the last visible commit; null before the first commit. */
   readonly base: LogBase | null;
-  /** Taken from the disk, or what it would be. */
+  /** Size of the database on disk (an estimate for the memory backend). */
   readonly sizeBytes: number;
-  /** Of that, what is not free to be written again. */
+  /** `sizeBytes` minus free pages. */
   readonly sizeInUseBytes: number;
-  /** Later changes of one key win. The next one only after `visible`. */
+  /** Commits atomically; the last change to a key wins. The next commit may start only after `visible` resolves. */
   commit(changes: readonly Change[], base: LogBase): Committed;
   /**
-   * The last visible commit's state, to be read over a longer time, beside commits and `defragment`. Until it is closed, and at the
-   * latest with the backend, what they replace takes room on the disk. After that reading throws `BackendError`.
+   * Opens a snapshot of the last visible commit for long reads, concurrent with commits and `defragment`. Replaced data
+   * occupies disk space until the view or the backend is closed. Reading a closed view throws `BackendError`.
    */
   view(): BackendView;
-  /** Writes one commit's state into a file beside its own that does not exist yet, not synced: which commit's. Commits may go on. */
+  /**
+   * Copies the database to a new file in the same directory, without syncing it, while commits continue. Resolves with
+   * the log position of the copied commit.
+   */
   copyTo(name: string): Promise<LogBase>;
   /**
-   * Gives back to the disk what is free. Reads go on; no commit is under way or begins until it has resolved. Rejects with
-   * `BackendError` when from then on nothing may be relied on, with the system's error when nothing has happened. A crash meanwhile
-   * loses nothing.
+   * Returns free pages to the file system. Reads continue, but no commit may be in flight or start until this resolves.
+   * Rejects with `BackendError` if the backend is no longer usable, or with the system error if nothing changed. A
+   * crash during defragmentation loses no data.
    */
   defragment(): Promise<void>;
-  /** After what was committed is durable. */
+  /** Closes the backend once all commits are durable. */
   close(): Promise<void>;
 }
 
-/** The files cannot be used. */
+/** The database files are unusable. */
 export class BackendError extends Error {
   override readonly name = "BackendError";
 }
 
-/** A file does not hold what was written to it. No retry helps, and it is never the result of a request. */
+/**
+ * Data corruption: a file does not contain what was written to it. Retrying cannot help, and no request can cause it.
+ */
 export class DamageError extends BackendError {
   constructor(path: string, what: string) {
     super(`${path}: damaged: ${what}`);
   }
 }
 
-/** For whoever reads a view that is over. */
-export const VIEW_IS_OVER = "the store was closed, or another is taking its place";
+/** Error message for reading a closed view. */
+export const VIEW_IS_OVER = "the store was closed, or is being replaced by a snapshot";

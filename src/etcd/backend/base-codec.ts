@@ -1,4 +1,6 @@
-/** A commit's LogBase as bytes: index u64, term u64, voters u32, then the ids of voters and learners, u64 each; big-endian. */
+/**
+ * Encodes a commit's `LogBase`, big-endian: index u64, term u64, voter count u32, then voter and learner ids as u64.
+ */
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { LogBase } from "../model.ts";
 

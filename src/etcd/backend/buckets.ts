@@ -1,9 +1,11 @@
-/** Buckets in memory, in order: what the memory backend keeps, and by itself a store's storage where nothing needs to last. */
+/**
+ * Sorted in-memory buckets. They hold the memory backend's state, and serve alone as storage for a non-durable store.
+ */
 import { BUCKETS, type Bucket, type BucketReader, type KeyValue, type Range } from "./backend.ts";
 import { visitAll } from "./layer.ts";
 import { bytesOf, SortedMap, textOf } from "./sorted.ts";
 
-/** Beside its key and value, roughly what LMDB spends on an entry. */
+/** LMDB's approximate overhead per entry, in addition to key and value. */
 export const ENTRY_BYTES = 16;
 
 export class MemoryBuckets implements BucketReader {
@@ -20,7 +22,7 @@ export class MemoryBuckets implements BucketReader {
     return this.#sizeBytes;
   }
 
-  /** Entries in a bucket. */
+  /** Number of entries in a bucket. */
   count(bucket: Bucket): number {
     return this.#of(bucket).size;
   }
@@ -49,12 +51,12 @@ export class MemoryBuckets implements BucketReader {
     return found;
   }
 
-  /** All of a bucket in order; a key with one character a byte. */
+  /** Visits a whole bucket in key order. Keys are latin-1 strings. */
   each(bucket: Bucket, visit: (key: string, value: Uint8Array) => void): void {
     this.#of(bucket).each(visit);
   }
 
-  /** Shares the bytes, which nobody changes. */
+  /** A shallow copy: the value bytes are immutable, so they are shared. */
   copy(): MemoryBuckets {
     const copy = new MemoryBuckets();
     copy.#sizeBytes = this.#sizeBytes;
@@ -77,7 +79,7 @@ export class MemoryBuckets implements BucketReader {
     this.#of(bucket).delete(text);
   }
 
-  /** Nothing lasts here, with an entry or without. */
+  /** No-op: in-memory buckets have no commits to schedule. */
   unlogged(): void {}
 
   #of(bucket: Bucket): SortedMap<Uint8Array> {

@@ -1,22 +1,22 @@
 /**
- * The keys of one bucket in order, each with the checksum of its value: what a read from the disk must return. It is held in memory,
- * so it also exposes a record that is missing, repeated or stale, which a checksum stored beside the record cannot.
+ * The sorted keys of one bucket, each with the checksum of its value, used to verify reads from disk. Because the table
+ * is in memory, it also detects missing, duplicate and stale records, which a checksum stored with the record cannot.
  *
- * Entries are packed into chunks of 32-bit words (28 bytes for a revision key). `fork` shares the chunks and copies one only when it
- * is changed, so a reader of an earlier commit keeps its own table at little cost.
+ * Entries are packed into chunks of 32-bit words (28 bytes for a revision key). `fork` shares chunks copy-on-write, so
+ * a reader of an earlier commit keeps its own table cheaply.
  */
 
 const CHUNK_ENTRIES = 64;
-/** An entry's words: the checksum, the key's length in bytes, then the key, big-endian and padded with zeros. */
+/** Word offsets in an entry: the checksum, the key length in bytes, then the key, big-endian and zero-padded. */
 const CHECKSUM = 0;
 const LENGTH = 1;
 const KEY = 2;
 const STRIDE_MIN = KEY + 2;
 
 class Chunk {
-  /** The only table that may change it. */
+  /** Identifies the only table that may modify this chunk in place. */
   readonly owner: object;
-  /** Words per entry: enough for its longest key. */
+  /** Words per entry: enough for the chunk's longest key. */
   readonly stride: number;
   readonly words: Uint32Array;
   count = 0;
@@ -48,7 +48,7 @@ function setProbe(key: Uint8Array): void {
   probe[KEY] = 0;
   probe[KEY + 1] = 0;
   let word = KEY;
-  // Bytes past the end count as 0; the test spares the slow path of reading there.
+  // Pad with zeros. The explicit bounds checks avoid V8's slow path for out-of-bounds reads.
   for (let at = 0; at < length; at += 4)
     probe[word++] =
       ((key[at] as number) << 24) |
@@ -58,7 +58,7 @@ function setProbe(key: Uint8Array): void {
   probeStride = word < STRIDE_MIN ? STRIDE_MIN : word;
 }
 
-/** A key's first 8 bytes as a number, so a revision key's revision. Keys of different ranks sort as these do. */
+/** A key's first 8 bytes as a number (for a revision key, the revision). Keys with different ranks sort by rank. */
 function rankOf(words: Uint32Array, start: number): number {
   return (words[start + KEY] as number) * 2 ** 32 + (words[start + KEY + 1] as number);
 }
@@ -76,11 +76,11 @@ function compareToProbe({ words, stride }: Chunk, entry: number): number {
 }
 
 export class ChecksumTable {
-  /** In order; none is empty. */
+  /** Non-empty chunks in key order. */
   #chunks: Chunk[] = [];
-  /** Of each chunk's first key. Searching these instead of the chunks saves two cache misses per step. */
+  /** The rank of each chunk's first key. Searching these instead of the chunks saves two cache misses per step. */
   #ranks: number[] = [];
-  /** Stands for this table in its chunks: a reference to the table would keep all its earlier versions alive. */
+  /** Ownership token stored in chunks. A reference to the table itself would keep all its earlier versions alive. */
   #owner: object = {};
 
   /** An independent table with the same entries. */
@@ -94,19 +94,19 @@ export class ChecksumTable {
 
   /** The checksum of a key's value; null when the key is absent. */
   get(key: Uint8Array): number | null {
-    const place = this.#locate(key);
-    const chunk = this.#chunks[place];
+    const position = this.#locate(key);
+    const chunk = this.#chunks[position];
     if (chunk === undefined) return null;
-    const entry = this.#lowerBound(place);
+    const entry = this.#lowerBound(position);
     return isProbe(chunk, entry) ? (chunk.words[entry * chunk.stride + CHECKSUM] as number) : null;
   }
 
-  /** Returns the checksum that it replaces; null when the key is new. */
+  /** Returns the previous checksum, or null if the key is new. */
   set(key: Uint8Array, checksum: number): number | null {
     setProbe(key);
     probe[CHECKSUM] = checksum;
     const last = this.#chunks.at(-1);
-    // Revisions arrive in order: they need no search, and leave full chunks behind.
+    // Fast path: revisions arrive in order, so appending needs no search and leaves chunks full.
     if (last === undefined || compareToProbe(last, last.count - 1) < 0) {
       if (last === undefined || last.count === CHUNK_ENTRIES) {
         this.#chunks.push(new Chunk(this.#owner, probeStride));
@@ -116,45 +116,45 @@ export class ChecksumTable {
       insertProbe(chunk, chunk.count);
       return null;
     }
-    const place = this.#locate(key);
-    const chunk = this.#writable(place, probeStride);
-    const entry = this.#lowerBound(place);
+    const position = this.#locate(key);
+    const chunk = this.#writable(position, probeStride);
+    const entry = this.#lowerBound(position);
     if (isProbe(chunk, entry)) {
       const before = chunk.words[entry * chunk.stride + CHECKSUM] as number;
       chunk.words[entry * chunk.stride + CHECKSUM] = checksum;
       return before;
     }
     if (chunk.count < CHUNK_ENTRIES) insertProbe(chunk, entry);
-    else this.#splitAndInsert(place, chunk, entry);
-    this.#ranks[place] = rankOf(chunk.words, 0);
+    else this.#splitAndInsert(position, chunk, entry);
+    this.#ranks[position] = rankOf(chunk.words, 0);
     return null;
   }
 
-  /** Returns the checksum that the key had; null when it was absent. */
+  /** Returns the removed checksum, or null if the key was absent. */
   delete(key: Uint8Array): number | null {
-    const place = this.#locate(key);
-    const found = this.#chunks[place];
-    const entry = found === undefined ? 0 : this.#lowerBound(place);
+    const position = this.#locate(key);
+    const found = this.#chunks[position];
+    const entry = found === undefined ? 0 : this.#lowerBound(position);
     if (found === undefined || !isProbe(found, entry)) return null;
-    const chunk = this.#writable(place, found.stride);
+    const chunk = this.#writable(position, found.stride);
     const { words, stride } = chunk;
     const before = words[entry * stride + CHECKSUM] as number;
     words.copyWithin(entry * stride, (entry + 1) * stride, chunk.count-- * stride);
-    this.#ranks[place] = rankOf(words, 0);
-    if (chunk.count === 0) this.#remove(place);
-    else this.#mergeIfSparse(place);
-    this.#mergeIfSparse(place - 1);
+    this.#ranks[position] = rankOf(words, 0);
+    if (chunk.count === 0) this.#remove(position);
+    else this.#mergeIfSparse(position);
+    this.#mergeIfSparse(position - 1);
     return before;
   }
 
-  /** A cursor at the first key that does not sort before `from`. The table must not change while it is used. */
+  /** Returns a cursor at the first key >= `from`. The table must not change while the cursor is in use. */
   seek(from: Uint8Array): ChecksumCursor {
-    const place = this.#locate(from);
-    const chunk = this.#chunks[place];
-    return new ChecksumCursor(this.#chunks, place, chunk === undefined ? 0 : this.#lowerBound(place));
+    const position = this.#locate(from);
+    const chunk = this.#chunks[position];
+    return new ChecksumCursor(this.#chunks, position, chunk === undefined ? 0 : this.#lowerBound(position));
   }
 
-  /** Makes `key` the probe, and returns the last chunk that begins at or before it, or 0. */
+  /** Loads `key` into the probe. Returns the index of the last chunk that starts at or before the key, or 0. */
   #locate(key: Uint8Array): number {
     setProbe(key);
     const ranks = this.#ranks;
@@ -170,14 +170,14 @@ export class ChecksumTable {
     return low;
   }
 
-  /** A chunk's first entry that does not sort before the probe; `count` when there is none. */
-  #lowerBound(place: number): number {
-    const chunk = this.#chunks[place] as Chunk;
-    const first = this.#ranks[place] as number;
-    const span = place + 1 < this.#ranks.length ? (this.#ranks[place + 1] as number) - first : chunk.count;
+  /** Returns the index of the chunk's first entry >= the probe, or the chunk's `count` if there is none. */
+  #lowerBound(position: number): number {
+    const chunk = this.#chunks[position] as Chunk;
+    const first = this.#ranks[position] as number;
+    const span = position + 1 < this.#ranks.length ? (this.#ranks[position + 1] as number) - first : chunk.count;
     let low = 0;
     let high = chunk.count;
-    // The first look is where evenly spaced revisions would have it.
+    // Start with an interpolated guess, which is exact for evenly spaced revisions.
     const guess = span > 0 ? Math.round(((rankOf(probe, 0) - first) * high) / span) : high >>> 1;
     for (let middle = Math.max(0, Math.min(guess, high - 1)) | 0; low < high; middle = (low + high) >>> 1) {
       const order = compareToProbe(chunk, middle);
@@ -188,36 +188,38 @@ export class ChecksumTable {
     return low;
   }
 
-  #remove(place: number): void {
-    this.#chunks.splice(place, 1);
-    this.#ranks.splice(place, 1);
+  #remove(position: number): void {
+    this.#chunks.splice(position, 1);
+    this.#ranks.splice(position, 1);
   }
 
-  /** The chunk at `place`, copied first if it is shared or its stride is too small. */
-  #writable(place: number, stride: number): Chunk {
-    const chunk = this.#chunks[place] as Chunk;
+  /** Returns the chunk at `position`, copied first if it is shared or its stride is too small. */
+  #writable(position: number, stride: number): Chunk {
+    const chunk = this.#chunks[position] as Chunk;
     if (chunk.owner === this.#owner && chunk.stride >= stride) return chunk;
     const copy = new Chunk(this.#owner, Math.max(stride, chunk.stride)).append(chunk, 0, chunk.count);
-    this.#chunks[place] = copy;
+    this.#chunks[position] = copy;
     return copy;
   }
 
-  #splitAndInsert(place: number, lower: Chunk, entry: number): void {
+  #splitAndInsert(position: number, lower: Chunk, entry: number): void {
     const half = CHUNK_ENTRIES / 2;
     const upper = new Chunk(this.#owner, lower.stride).append(lower, half, CHUNK_ENTRIES);
     lower.count = half;
-    this.#chunks.splice(place + 1, 0, upper);
-    this.#ranks.splice(place + 1, 0, rankOf(upper.words, 0));
+    this.#chunks.splice(position + 1, 0, upper);
+    this.#ranks.splice(position + 1, 0, rankOf(upper.words, 0));
     if (entry <= half) insertProbe(lower, entry);
     else insertProbe(upper, entry - half);
   }
 
-  /** Joins a chunk with the next: without that, a key that outlives its neighbours would keep a whole chunk. */
-  #mergeIfSparse(place: number): void {
-    const [chunk, next] = [this.#chunks[place], this.#chunks[place + 1]];
+  /**
+   * Merges a sparse chunk with the next one. Otherwise a key that outlives its neighbours would retain a whole chunk.
+   */
+  #mergeIfSparse(position: number): void {
+    const [chunk, next] = [this.#chunks[position], this.#chunks[position + 1]];
     if (chunk === undefined || next === undefined || chunk.count + next.count > CHUNK_ENTRIES / 2) return;
-    this.#writable(place, next.stride).append(next, 0, next.count);
-    this.#remove(place + 1);
+    this.#writable(position, next.stride).append(next, 0, next.count);
+    this.#remove(position + 1);
   }
 }
 
@@ -226,13 +228,13 @@ export class ChecksumCursor {
   #place: number;
   #entry: number;
 
-  constructor(chunks: readonly Chunk[], place: number, entry: number) {
+  constructor(chunks: readonly Chunk[], position: number, entry: number) {
     this.#chunks = chunks;
-    this.#place = place;
+    this.#place = position;
     this.#entry = entry;
   }
 
-  /** Moves on by one entry and returns its checksum; null when its key is not `key`, or the table has ended. */
+  /** Consumes the next entry and returns its checksum. Returns null if its key is not `key` or the table has ended. */
   take(key: Uint8Array): number | null {
     const chunk = this.#chunk();
     setProbe(key);

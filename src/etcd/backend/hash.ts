@@ -1,10 +1,15 @@
-/** etcd's Hash: CRC-32C over every bucket's name, keys and values. Only backends that hold the same have the same. */
+/**
+ * etcd's Hash RPC: CRC-32C over every bucket's name, keys and values. Backends with equal contents have equal hashes.
+ */
 import { bytesAfter } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import { READ_SLICE } from "../model.ts";
 import { BUCKETS, type BucketReader } from "./backend.ts";
 
-/** In slices, with `pause` between: what is written meanwhile may be in it or not. Null when `pause` has said false: the state is gone. */
+/**
+ * Hashes in slices and awaits `pause` between them, so concurrent writes may or may not be included. Resolves with null
+ * if `pause` returns false, which means that the backend was closed or replaced.
+ */
 export async function hashBuckets(reader: BucketReader, pause: () => Promise<boolean>): Promise<number | null> {
   let hash = 0;
   for (const bucket of BUCKETS) {

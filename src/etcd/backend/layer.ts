@@ -1,11 +1,11 @@
-/** What the write buffer holds of one bucket, in order; and how layers and the backend below them are read as one. */
+/** The write buffer's sorted changes for one bucket, and the merge of such layers with the backend for range reads. */
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Bucket, BucketReader, Change, KeyValue, Range } from "./backend.ts";
 import { textOf } from "./sorted.ts";
 
 export class LayerBucket {
   readonly #changes = new Map<string, Change>();
-  /** Their keys: mostly they come in order, as revisions do; sorted when a range needs it. */
+  /** The keys of `#changes`. They usually arrive in order, as revisions do; otherwise a range read sorts them. */
   readonly #keys: string[] = [];
   #isSorted = true;
 
@@ -29,7 +29,7 @@ export class LayerBucket {
     return this.#changes.values();
   }
 
-  /** Over the keys from `from` up to `to` (null: to the last). Nothing may be set meanwhile. */
+  /** Returns a cursor over the keys in [from, to); a null `to` is unbounded. Do not call `set` while using it. */
   walk(from: string, to: string | null): LayerWalk {
     if (!this.#isSorted) this.#keys.sort((a, b) => (a < b ? -1 : 1));
     this.#isSorted = true;
@@ -51,7 +51,7 @@ export class LayerWalk {
     this.#end = end;
   }
 
-  /** Null at the end. */
+  /** The current key, or null at the end. */
   get key(): string | null {
     return this.#at < this.#end ? (this.#keys[this.#at] as string) : null;
   }
@@ -61,47 +61,47 @@ export class LayerWalk {
   }
 }
 
-/** The backend's entries, one by one, read a page at a time. */
-class BelowWalk {
+/** A cursor over the backend's entries that reads them in batches. */
+class BackendCursor {
   readonly #reader: BucketReader;
   readonly #bucket: Bucket;
   readonly #range: Range;
-  #page: readonly KeyValue[];
+  #batch: readonly KeyValue[];
   #at = 0;
-  /** Of the entry at hand; null at the end. */
+  /** The current key, or null at the end. */
   key: string | null = null;
 
   constructor(reader: BucketReader, bucket: Bucket, range: Range) {
     this.#reader = reader;
     this.#bucket = bucket;
     this.#range = range;
-    this.#page = reader.range(bucket, range);
-    this.#look();
+    this.#batch = reader.range(bucket, range);
+    this.#loadKey();
   }
 
   take(): KeyValue {
-    const found = this.#page[this.#at++] as KeyValue;
-    this.#look();
+    const found = this.#batch[this.#at++] as KeyValue;
+    this.#loadKey();
     return found;
   }
 
-  #look(): void {
-    if (this.#at === this.#page.length) this.#turn();
-    const next = this.#page[this.#at];
+  #loadKey(): void {
+    if (this.#at === this.#batch.length) this.#readNextBatch();
+    const next = this.#batch[this.#at];
     this.key = next === undefined ? null : textOf(next.key);
   }
 
-  #turn(): void {
-    const last = this.#page.at(-1);
+  #readNextBatch(): void {
+    const last = this.#batch.at(-1);
     const { limit, maxBytes } = this.#range;
-    // Only a bound ends a page before the range does.
+    // Without a limit, the first batch already held the whole range.
     if (last === undefined || (limit === undefined && maxBytes === undefined)) return;
-    this.#page = this.#reader.range(this.#bucket, { ...this.#range, from: bytesAfter(last.key) });
+    this.#batch = this.#reader.range(this.#bucket, { ...this.#range, from: bytesAfter(last.key) });
     this.#at = 0;
   }
 }
 
-/** A scan of what is there already. */
+/** Implements `scan` over entries that were already read. */
 export function visitAll(
   found: readonly KeyValue[],
   visit: (key: Uint8Array, value: Uint8Array) => void,
@@ -110,7 +110,7 @@ export function visitAll(
   return found.at(-1)?.key ?? null;
 }
 
-/** What a range holds of the layers, oldest first, and of the backend: where several have a key the newest counts. */
+/** Reads a range from the layers (oldest first) and the backend. The newest layer that has a key wins. */
 export function mergeRange(
   above: readonly LayerWalk[],
   below: BucketReader,
@@ -119,7 +119,7 @@ export function mergeRange(
 ): readonly KeyValue[] {
   const { limit = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = range;
   const found: KeyValue[] = [];
-  const lower = new BelowWalk(below, bucket, range);
+  const lower = new BackendCursor(below, bucket, range);
   let bytes = 0;
   while (found.length < limit && bytes < maxBytes) {
     let key = lower.key;

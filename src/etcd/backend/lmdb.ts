@@ -1,12 +1,13 @@
 /**
- * The backend on disk: one LMDB file with one tree in it (lmdb/layout.ts). Reads are synchronous, from the memory map. A commit is one
- * transaction, written by LMDB's own thread, and durable when LMDB says `flushed`. Its syncs do not overlap commits: pages are synced
- * before the meta page that makes them the database, so that any start finds the last commit.
+ * The on-disk backend: one LMDB file with a single tree (lmdb/layout.ts). Reads are synchronous, from the memory map. A
+ * commit is one transaction, written by LMDB's own thread and durable once LMDB reports `flushed`. Overlapping sync is
+ * off: data pages are synced before the meta page that refers to them, so a restart always finds the last commit.
  *
- * Nothing unverified leaves it. Opening verifies the whole file against its manifest and keeps a checksum per record in memory; every
- * read is verified against those, and every copy as a whole. After damage was found it neither reads nor commits.
+ * All data is verified before it is returned. Opening checks the whole file against its manifest and keeps a checksum
+ * per record in memory. Every read is checked against those, and every copy is checked as a whole. Once corruption is
+ * detected, reads and commits fail.
  *
- * The file is opened by one process (the data directory's lock) and within it once.
+ * The file is opened once, by the one process that holds the data directory's lock.
  */
 import { open as openFile, rename, rm, stat } from "node:fs/promises";
 import { assert } from "../../base/assert.ts";
@@ -35,41 +36,46 @@ import { type BackendDecisions, SOUND } from "./mutation-points.ts";
 
 export interface LmdbOptions {
   readonly decisions?: BackendDecisions | undefined;
-  /** Damage was found in the open store. Called once, before the error is thrown, so that no caller can swallow it. */
+  /**
+   * Reports corruption in the open store. Called once, before the error is thrown, so that no caller can swallow it.
+   */
   readonly damaged?: (error: DamageError) => void;
-  /** A release without checksums wrote the file last: they were computed from its records as they are, and committed. */
+  /** Reports a migration: a release without checksums wrote the file last, so they were computed and committed now. */
   readonly migrated?: () => void;
 }
 
 type Visit = Parameters<BucketReader["scan"]>[2];
 
 /**
- * LMDB leaves a full page behind as it is only when told that the key comes behind all others. Otherwise it takes the last entry along
- * to the next page: of values of 1 kB a third of each page would be free, of larger ones half of it.
+ * LMDB leaves pages full only if told that the key is the last one. Otherwise a page split moves the last entry to the
+ * new page, which wastes a third of each page with 1 kB values and half with larger ones.
  */
 const APPENDED = { append: true } as const;
-/** For less it is not worth a promise, which the package makes of each such put. */
+/** Smaller values do not use append mode: the saved space is not worth the promise that `lmdb` creates per append. */
 const APPENDED_FROM_BYTES = 512;
 
 /**
- * Opens `path`, making it when it is absent or empty; its directory exists. Rejects with `DamageError` when it is damaged, and then
- * leaves it as it is; with `BackendError` when it cannot be used otherwise.
+ * Opens the database at `path`, creating it if it is missing or empty; the directory must exist. Rejects with
+ * `DamageError` for a corrupt file, which it leaves untouched, and with `BackendError` if it is otherwise unusable.
  */
 export async function openLmdbBackend(path: string, options: LmdbOptions = {}): Promise<Backend> {
   const isNew = await isAbsentOrEmpty(path);
-  // What a killed process wrote and did not sync counts as durable from here on.
+  // A killed process may have left unsynced writes. Sync them, because from here on they count as durable.
   if (!isNew) await sync(path);
   const file: VerifiedFile = isNew
     ? { base: null, checksums: noChecksums(), manifest: "current" }
     : await verifyFile(path);
-  // What a killed process or a replaced file left of readers, locks and half a copy concerns nobody.
-  for (const left of [lockOf(path), compactOf(path), lockOf(compactOf(path))]) await rm(left, { force: true });
+  // Remove stale lock files and any unfinished defragmentation copy.
+  for (const left of [lockPathOf(path), compactPathOf(path), lockPathOf(compactPathOf(path))]) await rm(left, { force: true });
   const database = await openToWrite(path, file, options);
   if (file.manifest === "outdated") options.migrated?.();
   return new LmdbBackend(database, path, file, options);
 }
 
-/** Reads a file that nobody has open, such as a snapshot's; more may lie behind its last page. Rejects as `openLmdbBackend`. */
+/**
+ * Reads a database file that is not open elsewhere, such as a snapshot. Bytes after the last page are ignored. Rejects
+ * like `openLmdbBackend`.
+ */
 export async function readLmdbFile<Found>(
   path: string,
   read: (reader: BucketReader) => Promise<Found>,
@@ -81,11 +87,14 @@ export async function readLmdbFile<Found>(
     return await read(backend);
   } finally {
     await backend.close();
-    await rm(lockOf(path), { force: true });
+    await rm(lockPathOf(path), { force: true });
   }
 }
 
-/** Verifies a file without opening it, and returns the commit that it holds: null for none. Rejects as `openLmdbBackend`. */
+/**
+ * Verifies a file without opening it in LMDB. Resolves with the log position of its last commit, or null if it has
+ * none. Rejects like `openLmdbBackend`.
+ */
 export async function verifyLmdbFile(path: string): Promise<LogBase | null> {
   return (await verifyTotals(path)).base;
 }
@@ -100,14 +109,14 @@ async function isAbsentOrEmpty(path: string): Promise<boolean> {
 }
 
 /**
- * Opens a verified file, and if necessary makes one commit that changes no record but the manifest. That is the whole migration from
- * format 1, so a crash leaves one format or the other.
+ * Opens a verified file and, if necessary, makes one commit that changes only the manifest. That commit is the whole
+ * migration from format 1, so a crash leaves one format or the other.
  *
- * The same commit lets the file take commits of any size. LMDB keeps the numbers of free pages in a tree of their own: each commit adds
- * the list of those that it freed. In a copy without free pages this tree is empty, and a first list of more than some 250 numbers,
- * which needs pages of its own, ends the process (LMDB 3.5.6): mdb_freelist_save has made the tree's root, with nothing in it yet;
- * mdb_page_alloc looks there for older lists whose pages it could take, and reads an entry that does not exist. A small commit leaves a
- * short list in the tree, which is never empty again. Earlier versions put such copies in the database's place as they were.
+ * The same commit works around a crash in lmdb 3.5.6. LMDB keeps free page numbers in a separate tree, to which each
+ * commit adds a list. In a compacted copy that tree is empty, and a first list of more than about 250 pages, which
+ * needs overflow pages, kills the process: mdb_freelist_save creates an empty root, then mdb_page_alloc searches it for
+ * reusable pages and reads an entry that does not exist. A small commit leaves a short list in the tree, which is never
+ * empty again. Earlier releases installed compacted copies without this commit.
  */
 async function openToWrite(
   path: string,
@@ -116,8 +125,8 @@ async function openToWrite(
 ): Promise<Database> {
   const database = openDatabase(path, false);
   const stats = statsOf(database);
-  const isDue = decisions.needsFreeList(stats.freeLists) || (stats.freeLists > 0 && manifest !== "current");
-  if (base === null || !isDue) return database;
+  const needsCommit = decisions.needsFreeList(stats.freeLists) || (stats.freeLists > 0 && manifest !== "current");
+  if (base === null || !needsCommit) return database;
   try {
     await database.batch(() => putHead(database, encodeBase(base), checksums, stats)).catch(throwCommitFailure);
     return database;
@@ -127,7 +136,10 @@ async function openToWrite(
   }
 }
 
-/** Within a batch: the records that every commit writes. `before`: as of the commit before. */
+/**
+ * Writes the log position and the manifest, as every commit does. Call it inside a batch, with the previous commit's
+ * stats as `before`.
+ */
 function putHead(database: Database, base: Uint8Array, { baseChecksum, tallies }: Totals, before: Stats): void {
   void database.put(BASE_NAME, base);
   void database.put(MANIFEST_NAME, encodeManifest({ transaction: before.transaction + 1, baseChecksum, tallies }));
@@ -136,22 +148,22 @@ function putHead(database: Database, base: Uint8Array, { baseChecksum, tallies }
 class LmdbBackend implements Backend {
   readonly #path: string;
   readonly #options: LmdbOptions;
-  /** These three are of the last visible commit. */
+  /** The reader, log position and stats of the last visible commit. */
   #reader: CommitReader;
   #base: LogBase | null;
   #stats: Stats;
   #durable: Promise<void> = Promise.resolve();
-  /** Of the bucket of changes: no key behind it was ever there. */
+  /** The highest key seen in the `key` bucket. Greater keys can be appended. */
   #last: Uint8Array;
-  /** Each with the database that it reads. */
+  /** Open views, each with the database that it reads. */
   readonly #views = new Map<BackendView, Database>();
-  /** `close` was called; and later, it has ended the read transaction. */
+  /** `#isClosed` is set when `close` is called, `#isReleased` once it has ended the read transaction. */
   #isClosed = false;
   #isReleased = false;
   #damage: DamageError | null = null;
-  /** Those that `defragment` has replaced. */
+  /** Resolves when the databases that `defragment` replaced are closed. */
   #closed: Promise<unknown> = Promise.resolve();
-  /** Copies are made one at a time. */
+  /** Tail of the queue that runs copies and defragmentations one at a time. */
   #copied: Promise<unknown> = Promise.resolve();
 
   constructor(database: Database, path: string, { base, checksums }: VerifiedFile, options: LmdbOptions) {
@@ -204,8 +216,8 @@ class LmdbBackend implements Backend {
     return this.#damage;
   };
 
-  /** From now on the last commit of `database` is read. */
-  #show(database: Database, checksums: Checksums): void {
+  /** Switches reads to the last commit of `database`. */
+  #switchReader(database: Database, checksums: Checksums): void {
     this.#reader.release();
     this.#reader = new CommitReader(database, checksums, this.#damaged);
     this.#stats = statsOf(database);
@@ -214,7 +226,7 @@ class LmdbBackend implements Backend {
   view(): BackendView {
     if (this.#isClosed) throw new BackendError(VIEW_IS_OVER);
     const base = this.#base;
-    assert(base !== null, "what is viewed was committed");
+    assert(base !== null, "a view requires a commit");
     const reader = this.#usable().share();
     const open = (): CommitReader => {
       if (!this.#views.has(view)) throw new BackendError(VIEW_IS_OVER);
@@ -234,14 +246,14 @@ class LmdbBackend implements Backend {
     return view;
   }
 
-  /** One that was replaced, as soon as nobody reads it. */
+  /** Closes a database that `defragment` replaced, unless a view still reads it. */
   #closeUnused(database: Database): void {
     const isRead = database === this.#reader.database || [...this.#views.values()].includes(database);
     if (!isRead) this.#closed = Promise.all([this.#closed, database.close()]);
   }
 
   commit(changes: readonly Change[], base: LogBase): Committed {
-    // After damage the changes may be those of an entry that was applied only in part.
+    // Throws after corruption was detected: the changes may come from a partially applied entry.
     const { database, checksums: checksumsBefore } = this.#usable();
     const encodedBase = encodeBase(base);
     const checksums = checksumsAfter(checksumsBefore, changes, encodedBase);
@@ -251,7 +263,7 @@ class LmdbBackend implements Backend {
     });
     const visible = written.then(() => {
       this.#base = base;
-      this.#show(database, checksums);
+      this.#switchReader(database, checksums);
     }, throwCommitFailure);
     const { flushed } = written as typeof written & { readonly flushed: Promise<unknown> };
     const before = this.#durable;
@@ -259,7 +271,7 @@ class LmdbBackend implements Backend {
       await flushed;
       await before;
     });
-    // Whoever asks is told; that nobody asked is no reason to end the process.
+    // Callers that await the promise see the failure; an unawaited one must not crash the process.
     this.#durable.catch(() => {});
     return { visible, durable: this.#durable };
   }
@@ -282,17 +294,17 @@ class LmdbBackend implements Backend {
   copyTo(name: string): Promise<LogBase> {
     return this.#oneAtATime(async () => {
       const path = directoryOf(this.#path) + name.slice(name.lastIndexOf("/") + 1);
-      const asked = this.#base;
-      assert(asked !== null, "what is copied was committed");
+      const minimum = this.#base;
+      assert(minimum !== null, "a copy requires a commit");
       await this.#usable().database.backup(path, false);
-      // Commits have gone on since it was asked for: the copy itself knows what it holds.
+      // Commits continue during the copy, so read the log position from the copy itself.
       const { base } = await this.#verifyCopy(path);
-      if (base === null || base.index < asked.index) throw this.#damaged("a copy of it lacks the last commits");
+      if (base === null || base.index < minimum.index) throw this.#damaged("a copy of it lacks the last commits");
       return base;
     });
   }
 
-  /** Damage in a copy that was just made is damage in the store. */
+  /** Verifies a fresh copy. Corruption in the copy means that the store itself is corrupt. */
   async #verifyCopy(path: string): Promise<{ readonly base: LogBase | null; readonly totals: Totals }> {
     const copy = await verifyTotals(path).catch((error: unknown) => {
       throw error instanceof BackendError
@@ -304,17 +316,17 @@ class LmdbBackend implements Backend {
   }
 
   /**
-   * A copy without free pages, verified, synced and open, is renamed to be the database; from then on it is read, and the old file is
-   * closed. A crash finds one file or the other, both of the last commit.
+   * Writes a compacted copy, verifies, opens and syncs it, and renames it over the database. Reads then switch to the
+   * copy and the old file is closed. A crash leaves one file or the other, both at the last commit.
    */
   defragment(): Promise<void> {
     return this.#oneAtATime(async () => {
-      const path = compactOf(this.#path);
+      const path = compactPathOf(this.#path);
       const { database: before, checksums } = this.#usable();
       let compact: Database | null = null;
       try {
-        // The file in use may have had this name, and so has this lock.
-        await rm(lockOf(path), { force: true });
+        // The database in use may come from an earlier defragmentation, in which case its lock file has this name.
+        await rm(lockPathOf(path), { force: true });
         await before.backup(path, true);
         const { base, totals } = await this.#verifyCopy(path);
         const difference = differenceOf(totals, checksums);
@@ -324,10 +336,10 @@ class LmdbBackend implements Backend {
         await rename(path, this.#path);
       } catch (error) {
         await compact?.close();
-        for (const left of [path, lockOf(path)]) await rm(left, { force: true });
+        for (const left of [path, lockPathOf(path)]) await rm(left, { force: true });
         throw error instanceof BackendError && error !== this.#damage ? new Error(error.message) : error;
       }
-      this.#show(compact, checksums);
+      this.#switchReader(compact, checksums);
       await sync(directoryOf(this.#path) || ".").catch((error: unknown) => {
         throw new BackendError(`${this.#path}: ${error instanceof Error ? error.message : String(error)}`);
       });
@@ -354,19 +366,19 @@ class LmdbBackend implements Backend {
   }
 }
 
-/** Of the bucket of changes. */
+/** Returns the last key of the `key` bucket, or an empty key if the bucket is empty. */
 function lastKeyIn(database: Database): Uint8Array {
   const [start, end] = [LAST_NUMBER + 1, LAST_NUMBER].map((number): Name => [number, NO_BYTES]) as [Name, Name];
   const [name] = database.getKeys({ start, end, reverse: true, limit: 1 });
   return name?.[1] ?? NO_BYTES;
 }
 
-/** Unsynced, or not yet in the database's place. */
-function compactOf(path: string): string {
+/** The temporary path of the compacted copy during defragmentation. */
+function compactPathOf(path: string): string {
   return `${path}.tmp`;
 }
 
-/** With the slash that ends it. */
+/** Returns the directory of `path`, including the trailing slash. */
 function directoryOf(path: string): string {
   return path.slice(0, path.lastIndexOf("/") + 1);
 }
@@ -380,6 +392,6 @@ async function sync(path: string): Promise<void> {
   }
 }
 
-function lockOf(path: string): string {
+function lockPathOf(path: string): string {
   return `${path}-lock`;
 }

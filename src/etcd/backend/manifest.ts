@@ -1,14 +1,14 @@
 /**
- * The manifest: one record, rewritten by every commit, that says what all the other records add up to. Big-endian:
+ * The manifest: one record, rewritten by every commit, with the count and digest of all other records. Big-endian:
  *
- *   format version u32 | transaction u64 | checksum of the log base u32 | per bucket: records u64, digest u32 | CRC-32C of all that
+ *   format version u32 | transaction u64 | log base checksum u32 | per bucket: records u64, digest u32 | CRC-32C
  *
- * A digest is a sum over records, so a commit updates it from its own changes alone.
+ * A digest is a sum over records, so a commit can update it from its own changes alone.
  */
 import { crc32c } from "../../base/crc32c.ts";
 import { BUCKETS, type Bucket } from "./backend.ts";
 
-/** Of the data directory. Version 1 has no manifest. */
+/** The format version of the data directory. Version 1 has no manifest. */
 export const FORMAT_VERSION = 2;
 
 const BUCKETS_AT = 16;
@@ -26,9 +26,10 @@ export class Tally {
     this.digest = digest;
   }
 
-  /** Counts a record in (`sign` 1) or out (-1); `checksum` is that of its value. */
+  /** Adds a record (`sign` 1) or removes it (-1). `checksum` is the checksum of its value. */
   add(key: Uint8Array, checksum: number, sign: 1 | -1): void {
-    // CRCs are linear: summed unmixed, two values that swapped keys would cancel out far more often than 1 in 2^32.
+    // Mix the CRC, because CRCs are linear: in a plain sum, two swapped values would cancel out far more often than 1
+    // in 2^32.
     const crc = crc32c(key, checksum);
     const mixed = Math.imul(crc ^ (crc >>> 16), 0x9e3779b1);
     this.records += sign;
@@ -38,18 +39,18 @@ export class Tally {
 
 export type PerBucket<Value> = Readonly<Record<Bucket, Value>>;
 
-export function perBucket<Value>(make: (bucket: Bucket, place: number) => Value): PerBucket<Value> {
-  return Object.fromEntries(BUCKETS.map((bucket, place) => [bucket, make(bucket, place)])) as Record<Bucket, Value>;
+export function perBucket<Value>(make: (bucket: Bucket, position: number) => Value): PerBucket<Value> {
+  return Object.fromEntries(BUCKETS.map((bucket, position) => [bucket, make(bucket, position)])) as Record<Bucket, Value>;
 }
 
-/** What a store's records add up to. */
+/** The record counts and digests of a whole store. */
 export interface Totals {
   readonly baseChecksum: number;
   readonly tallies: PerBucket<Tally>;
 }
 
 export interface Manifest extends Totals {
-  /** The id of the LMDB transaction that wrote it. */
+  /** The id of the LMDB transaction that wrote the manifest. */
   readonly transaction: number;
 }
 
@@ -58,15 +59,18 @@ export function encodeManifest({ transaction, baseChecksum, tallies }: Manifest)
   bytes.writeUInt32BE(FORMAT_VERSION, 0);
   bytes.writeBigUInt64BE(BigInt(transaction), 4);
   bytes.writeUInt32BE(baseChecksum, 12);
-  for (const [place, bucket] of BUCKETS.entries()) {
-    bytes.writeBigUInt64BE(BigInt(tallies[bucket].records), BUCKETS_AT + place * BUCKET_BYTES);
-    bytes.writeUInt32BE(tallies[bucket].digest, BUCKETS_AT + place * BUCKET_BYTES + 8);
+  for (const [position, bucket] of BUCKETS.entries()) {
+    bytes.writeBigUInt64BE(BigInt(tallies[bucket].records), BUCKETS_AT + position * BUCKET_BYTES);
+    bytes.writeUInt32BE(tallies[bucket].digest, BUCKETS_AT + position * BUCKET_BYTES + 8);
   }
   bytes.writeUInt32BE(crc32c(bytes, 0, 0, MANIFEST_BYTES - CRC_BYTES), MANIFEST_BYTES - CRC_BYTES);
   return bytes;
 }
 
-/** Null when it is damaged. Of a later format, which must keep the first and the last field, only the version. */
+/**
+ * Returns null if the manifest is corrupt. For a later format, which must keep the first and last fields, returns only
+ * its version.
+ */
 export function decodeManifest(encoded: Uint8Array): Manifest | { readonly laterVersion: number } | null {
   const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
   const end = bytes.length - CRC_BYTES;
@@ -78,11 +82,11 @@ export function decodeManifest(encoded: Uint8Array): Manifest | { readonly later
   return {
     transaction: Number(bytes.readBigUInt64BE(4)),
     baseChecksum: bytes.readUInt32BE(12),
-    tallies: perBucket((_, place) => tallyAt(BUCKETS_AT + place * BUCKET_BYTES)),
+    tallies: perBucket((_, position) => tallyAt(BUCKETS_AT + position * BUCKET_BYTES)),
   };
 }
 
-/** The first difference, for an error message; null when there is none. */
+/** Describes the first difference, for an error message. Returns null if the totals are equal. */
 export function differenceOf(found: Totals, written: Totals): string | null {
   for (const bucket of BUCKETS) {
     const [is, was] = [found.tallies[bucket], written.tallies[bucket]];

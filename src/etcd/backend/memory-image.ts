@@ -1,7 +1,7 @@
 /**
- * The memory backend's file: commits one behind the other, each a checksum, a length, the state of the log it stands for and its
- * changes. The first holds everything there was when the file was made. A commit that a crash has torn is the last one, since the
- * next is written only after it was synced.
+ * The memory backend's file format: a sequence of commits, each with a checksum, a length, the log position and the
+ * changes. The first commit holds the full state. Only the last commit can be torn by a crash, because each is synced
+ * before the next is written.
  */
 import { assert } from "../../base/assert.ts";
 import { crc32c } from "../../base/crc32c.ts";
@@ -10,7 +10,7 @@ import { BackendError, BUCKETS, type Change } from "./backend.ts";
 import { decodeBase, encodeBase } from "./base-codec.ts";
 import { ENTRY_BYTES, MemoryBuckets } from "./buckets.ts";
 
-/** What a backend holds. */
+/** The contents of a memory backend. */
 export interface State {
   base: LogBase | null;
   readonly buckets: MemoryBuckets;
@@ -18,33 +18,32 @@ export interface State {
 
 export interface Image {
   readonly state: State;
-  /** It ends with a part of a commit, which counts for nothing. */
+  /** Whether the file ends with a partial commit, which is ignored. */
   readonly isTorn: boolean;
 }
 
 const LENGTH_BYTES = 4;
-/** Checksum of all that follows, and how many bytes do. */
+/** A commit's header: the checksum of everything after it, then the body length. */
 const HEAD_BYTES = 8;
 const CHANGE_BYTES: number = 1 + 2 * LENGTH_BYTES;
 
-assert(CHANGE_BYTES <= ENTRY_BYTES, "what an entry is counted as has room for its lengths");
+assert(CHANGE_BYTES <= ENTRY_BYTES, "the size estimate of an entry covers its length fields");
 
 export function emptyState(): State {
   return { base: null, buckets: new MemoryBuckets() };
 }
 
-/** One commit. */
 export function encodeCommit(changes: readonly Change[], base: LogBase): Uint8Array {
-  let room = 0;
-  for (const { key, value } of changes) room += CHANGE_BYTES + key.length + (value?.length ?? 0);
-  const writer = new CommitWriter(room, base);
+  let capacity = 0;
+  for (const { key, value } of changes) capacity += CHANGE_BYTES + key.length + (value?.length ?? 0);
+  const writer = new CommitWriter(capacity, base);
   for (const { bucket, key, value } of changes) writer.add(bucket, key, value);
   return writer.finish();
 }
 
-/** All that there is, as one commit. */
+/** Encodes the full state as a single commit. */
 export function encodeState({ base, buckets }: State): Uint8Array {
-  assert(base !== null, "an image is of something committed");
+  assert(base !== null, "an image requires a commit");
   const writer = new CommitWriter(buckets.sizeBytes, base);
   for (const bucket of BUCKETS) buckets.each(bucket, (key, value) => writer.add(bucket, key, value));
   return writer.finish();
@@ -54,14 +53,14 @@ class CommitWriter {
   readonly #bytes: Buffer;
   #at: number;
 
-  constructor(room: number, base: LogBase) {
+  constructor(capacity: number, base: LogBase) {
     const encodedBase = encodeBase(base);
-    this.#bytes = Buffer.allocUnsafe(HEAD_BYTES + LENGTH_BYTES + encodedBase.length + room);
+    this.#bytes = Buffer.allocUnsafe(HEAD_BYTES + LENGTH_BYTES + encodedBase.length + capacity);
     this.#at = this.#bytes.writeUInt32BE(encodedBase.length, HEAD_BYTES);
     this.#put(encodedBase);
   }
 
-  /** A key as bytes, or with one character a byte; the value null: it is deleted. */
+  /** `key` is bytes or a latin-1 string. A null `value` is a deletion. */
   add(bucket: (typeof BUCKETS)[number], key: Uint8Array | string, value: Uint8Array | null): void {
     this.#at = this.#bytes.writeUInt8(BUCKETS.indexOf(bucket), this.#at);
     this.#at = this.#bytes.writeUInt32BE(key.length, this.#at);
@@ -83,7 +82,7 @@ class CommitWriter {
   }
 }
 
-/** Throws `BackendError` when not even the first commit is whole. */
+/** Throws `BackendError` if even the first commit is incomplete or corrupt. */
 export function decodeImage(image: Uint8Array, name: string): Image {
   const bytes = Buffer.from(image.buffer, image.byteOffset, image.byteLength);
   const state = emptyState();
@@ -94,11 +93,11 @@ export function decodeImage(image: Uint8Array, name: string): Image {
     readCommit(bytes, at + HEAD_BYTES, end, state);
     at = end;
   }
-  if (state.base === null) throw new BackendError(`${name}: damaged: its checksum does not hold`);
+  if (state.base === null) throw new BackendError(`${name}: damaged: checksum mismatch`);
   return { state, isTorn: at < bytes.length };
 }
 
-/** Null: it is not whole. */
+/** Returns the end offset of the commit at `at`, or null if it is incomplete or corrupt. */
 function endOfCommit(bytes: Buffer, at: number): number | null {
   if (at + HEAD_BYTES > bytes.length) return null;
   const end = at + HEAD_BYTES + bytes.readUInt32BE(at + LENGTH_BYTES);
@@ -119,7 +118,7 @@ function readCommit(bytes: Buffer, from: number, end: number, state: State): voi
   state.base = decodeBase(part(number()));
   while (at < end) {
     const bucket = BUCKETS[bytes.readUInt8(at++)];
-    assert(bucket !== undefined, "a commit is of known buckets");
+    assert(bucket !== undefined, "a commit names only known buckets");
     const key = part(number());
     const length = number();
     if (length === 0) state.buckets.delete(bucket, key);

@@ -1,7 +1,7 @@
 /**
- * The backend in memory, for the simulator and as the real one's twin. Its durable state is one file of commits, each written behind
- * the one before, one at a time: what is committed during a flush goes into the next. When most of the file is of no use any more
- * it is replaced as a whole (written aside, synced, renamed).
+ * The in-memory backend, used by the simulator and as the reference model for the LMDB backend. It persists to an
+ * append-only file of commits, one flush at a time; commits made during a flush go into the next one. When the file is
+ * mostly garbage, it is rewritten atomically (write, sync, rename).
  */
 import { assert } from "../../base/assert.ts";
 import type { Disk, DiskFile } from "../../env/disk.ts";
@@ -27,7 +27,7 @@ interface Files {
   readonly directory: string;
 }
 
-/** The file as it is; null: the next commit makes a new one. */
+/** The open file and its length. Null means that the next flush writes a new file. */
 type Opened = { readonly file: DiskFile; bytes: number } | null;
 
 interface Flush {
@@ -36,22 +36,25 @@ interface Flush {
   readonly reject: (error: unknown) => void;
 }
 
-/** A file of so many times what it holds, and some more, is replaced. */
+/** The file is rewritten once it exceeds WASTE_FACTOR times the live data plus WASTE_BYTES. */
 const WASTE_FACTOR = 2;
 const WASTE_BYTES = 4096;
 
-/** Opens the file `name` within its existing directory, or begins empty. Rejects with `BackendError` when it is damaged. */
+/**
+ * Opens the file `name`, or starts empty if it is missing; its directory must exist. Rejects with `BackendError` if the
+ * file is corrupt.
+ */
 export async function openMemoryBackend(disk: Disk, name: string): Promise<Backend> {
   const directory = name.slice(0, Math.max(0, name.lastIndexOf("/"))) || ".";
   const names = (await disk.list(directory)).map((each) => (directory === "." ? each : `${directory}/${each}`));
   const unfinished = `${name}.tmp`;
   if (names.includes(unfinished)) await disk.remove(unfinished);
   const files = { name, unfinished, directory };
-  // A killed process may leave a rename that was never synced: what is found here counts as durable.
+  // A killed process may have left an unsynced rename. Sync it, because what is found here counts as durable.
   await disk.syncDirectory(directory);
   if (!names.includes(name)) return new MemoryBackend(disk, files, emptyState(), null);
   const file = await disk.open(name, { create: false });
-  // So may it leave a commit.
+  // A killed process may also have left an unsynced commit.
   await file.sync();
   const image = await disk.read(name);
   const { state, isTorn } = decodeImage(image, name);
@@ -65,9 +68,9 @@ class MemoryBackend implements Backend {
   readonly #files: Files;
   readonly #state: State;
   #opened: Opened;
-  /** Committed, and not being flushed yet. */
+  /** Committed changes that no flush has picked up yet. */
   #unflushed: Change[] = [];
-  /** Under way, and what comes after it. */
+  /** The flush in progress, and the one queued after it. */
   #flushing: Flush | null = null;
   #next: Flush | null = null;
   #isClosed = false;
@@ -109,7 +112,7 @@ class MemoryBackend implements Backend {
 
   commit(changes: readonly Change[], base: LogBase): Committed {
     for (const { bucket, key, value } of changes) {
-      assert(key.length <= KEY_MAX_BYTES, "a key is no longer than any backend takes", { bytes: key.length });
+      assert(key.length <= KEY_MAX_BYTES, "a key is at most KEY_MAX_BYTES long", { bytes: key.length });
       if (value === null) this.#state.buckets.delete(bucket, key);
       else this.#state.buckets.put(bucket, key, value);
     }
@@ -123,7 +126,7 @@ class MemoryBackend implements Backend {
 
   view(): BackendView {
     const { base, buckets } = this.#state;
-    assert(base !== null, "what is viewed was committed");
+    assert(base !== null, "a view requires a commit");
     const copy = buckets.copy();
     let isOpen = true;
     const opened = (): MemoryBuckets => {
@@ -142,12 +145,12 @@ class MemoryBackend implements Backend {
 
   async copyTo(name: string): Promise<LogBase> {
     const { base } = this.#state;
-    assert(base !== null, "what is copied was committed");
+    assert(base !== null, "a copy requires a commit");
     await (await this.#write(name, encodeState(this.#state))).close();
     return base;
   }
 
-  /** What is free is no more than what is not. */
+  /** No-op: this backend has no free pages. */
   async defragment(): Promise<void> {}
 
   async close(): Promise<void> {
@@ -165,7 +168,7 @@ class MemoryBackend implements Backend {
         await this.#flushOnce();
         flush.resolve();
       } catch (error) {
-        // Nobody knows what the disk holds: nothing is durable any more.
+        // The state of the disk is unknown, so fail the queued flush too.
         flush.reject(error);
         (this.#next as Flush | null)?.reject(error);
         this.#next = null;
@@ -176,7 +179,7 @@ class MemoryBackend implements Backend {
 
   async #flushOnce(): Promise<void> {
     const { base, buckets } = this.#state;
-    assert(base !== null, "what is flushed was committed");
+    assert(base !== null, "a flush requires a commit");
     const changes = this.#unflushed;
     this.#unflushed = [];
     const opened = this.#opened;
@@ -199,7 +202,7 @@ class MemoryBackend implements Backend {
     this.#opened = { file, bytes: image.length };
   }
 
-  /** A new file, synced. */
+  /** Creates a file with `bytes` and syncs it. */
   async #write(name: string, bytes: Uint8Array): Promise<DiskFile> {
     const file = await this.#disk.open(name, { create: true });
     try {
@@ -220,7 +223,7 @@ function makeFlush(): Flush {
     resolve = yes;
     reject = no;
   });
-  // Whoever asks is told; that nobody asked is no reason to end the process.
+  // Callers that await the promise see the failure; an unawaited one must not crash the process.
   done.catch(() => {});
   return { done, resolve, reject };
 }

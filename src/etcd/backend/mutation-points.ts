@@ -1,9 +1,9 @@
 /**
- * What keeps a store's file usable, one question each, as `raft/decisions.ts` has the core's. A store is opened with `SOUND`; servers that
- * are broken on purpose (mutants) replace one entry. All are pure.
+ * The backend's mutation points: pure functions that a mutant (a deliberately broken server) replaces, like those in
+ * `raft/mutation-points.ts`. Production code uses `CORRECT_BACKEND`.
  */
 export interface BackendDecisions {
-  /** Whether a database with so many lists of free pages has to get a first one before anything else is written to it (lmdb.ts). */
+  /** Whether a database with this number of free lists needs a small commit before any other (see `openToWrite`). */
   readonly needsFreeList: (lists: number) => boolean;
 }
 

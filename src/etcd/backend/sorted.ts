@@ -1,6 +1,6 @@
 /**
- * Keys as strings of one character a byte: they compare as the bytes do, and a Map takes them. And a map that keeps them in order:
- * an array and a binary search, for thousands of keys, not millions.
+ * Converts keys to latin-1 strings, which sort like the bytes and work as Map keys. Also a sorted map backed by an
+ * array, suitable for thousands of keys, not millions.
  */
 export function textOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
@@ -23,17 +23,17 @@ export class SortedMap<Value> {
   }
 
   set(key: string, value: Value): void {
-    if (!this.#values.has(key)) this.#keys.splice(this.#placeOf(key), 0, key);
+    if (!this.#values.has(key)) this.#keys.splice(this.#lowerBound(key), 0, key);
     this.#values.set(key, value);
   }
 
   delete(key: string): void {
-    if (this.#values.delete(key)) this.#keys.splice(this.#placeOf(key), 1);
+    if (this.#values.delete(key)) this.#keys.splice(this.#lowerBound(key), 1);
   }
 
-  /** From `from` (inclusive) up to `to` (exclusive; null: to the last). */
+  /** Iterates over the keys in [from, to); a null `to` is unbounded. */
   *entries(from: string, to: string | null): Generator<readonly [string, Value]> {
-    for (let at = this.#placeOf(from); at < this.#keys.length; at++) {
+    for (let at = this.#lowerBound(from); at < this.#keys.length; at++) {
       const key = this.#keys[at] as string;
       if (to !== null && key >= to) return;
       yield [key, this.#values.get(key) as Value];
@@ -44,8 +44,8 @@ export class SortedMap<Value> {
     for (const key of this.#keys) visit(key, this.#values.get(key) as Value);
   }
 
-  /** Of the first key that is not less. */
-  #placeOf(key: string): number {
+  /** Returns the index of the first key >= `key`. */
+  #lowerBound(key: string): number {
     let low = 0;
     let high = this.#keys.length;
     while (low < high) {

@@ -1,8 +1,8 @@
 /**
- * What was applied and is not in the backend yet (D5). Readers see through it: pending changes lie above those being committed, and
- * those above the backend. A commit takes whole entries only, with the state of the log after the last of them, and is due 100 ms
- * after the first change, or at 2,500 operations or 16 MiB (handing that many to the backend takes some milliseconds). One commit is
- * under way at a time; its durability is only waited for by those who ask.
+ * Buffers applied changes until they are committed to the backend (D5). Reads see pending changes first, then those
+ * being committed, then the backend. A commit contains only whole Raft entries, with the log position of the last one.
+ * It starts 100 ms after the first change, or at 2,500 operations or 16 MiB (which take a few milliseconds to hand to
+ * the backend). One commit is in flight at a time, and only `flush` waits for durability.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
@@ -25,9 +25,9 @@ import { bytesOf, textOf } from "./sorted.ts";
 export interface WriteBufferOptions {
   readonly backend: Backend;
   readonly clock: Clock;
-  /** The backend failed: nothing that was not durable can be relied on. Called at most once. */
+  /** Called at most once, when the backend fails. Changes that were not yet durable may be lost. */
   readonly failed: (error: Error) => void;
-  /** Told how long each commit took until it was durable. */
+  /** Called with the time that each commit took to become durable. */
   readonly committed?: (seconds: number) => void;
   readonly commitMs?: number;
   readonly maxOperations?: number;
@@ -37,17 +37,17 @@ export interface WriteBufferOptions {
 const COMMIT_MS = 100;
 const MAX_OPERATIONS = 2500;
 const MAX_BYTES = 16 * 1024 ** 2;
-/** How many commits' worth may wait before whoever applies should. */
+/** The buffer is full, and the apply loop should wait, when this many commits' worth of changes is pending. */
 const FULL_AT = 2;
 
-/** Changes of one commit: the last of each key. */
+/** The changes of one commit. Only the last change to each key is kept. */
 class Layer {
   readonly changes: ReadonlyMap<Bucket, LayerBucket> = new Map(BUCKETS.map((bucket) => [bucket, new LayerBucket()]));
   operations = 0;
   bytes = 0;
-  /** Of the last whole entry; null before the first. */
+  /** The log position of the last fully applied entry in this layer; null if there is none. */
   base: LogBase | null = null;
-  /** Changes of an entry that is not whole yet. */
+  /** Whether the layer holds changes of an entry that is still being applied. */
   isOpen = false;
 
   add(change: Change): void {
@@ -74,9 +74,9 @@ export class WriteBuffer implements BucketReader {
   #committing: Layer | null = null;
   #commit: Promise<void> = Promise.resolve();
   #defragmenting: Promise<void> | null = null;
-  /** One waits for its turn. */
+  /** Whether a defragmentation is waiting for the current commit to finish. */
   #isDefragmentDue = false;
-  /** After all that were asked for. */
+  /** Resolves when all requested defragmentations have finished. */
   #defragmented: Promise<void> = Promise.resolve();
   #timer: Timer | null = null;
   #durable: LogBase | null;
@@ -94,12 +94,12 @@ export class WriteBuffer implements BucketReader {
     this.#durable = options.backend.base;
   }
 
-  /** Up to here the log is not needed: the state survives a power cut. Null: nothing does. */
+  /** The log position up to which the state survives a power loss without the WAL; null if nothing is durable yet. */
   get durableBase(): LogBase | null {
     return this.#durable;
   }
 
-  /** Up to here everything is applied, buffered or not; 0 at the beginning. */
+  /** The index of the last applied entry, committed to the backend or not; 0 initially. */
   get appliedIndex(): LogIndex {
     return this.#appliedBase?.index ?? (0 as LogIndex);
   }
@@ -116,7 +116,7 @@ export class WriteBuffer implements BucketReader {
     return this.#options.backend.sizeInUseBytes;
   }
 
-  /** Whoever applies should wait for `commit`: the disk does not keep up. */
+  /** Backpressure: the disk is not keeping up, so the apply loop should await `commit`. */
   get isFull(): boolean {
     const { operations, bytes } = this.#pending;
     return operations >= FULL_AT * this.#options.maxOperations || bytes >= FULL_AT * this.#options.maxBytes;
@@ -130,20 +130,20 @@ export class WriteBuffer implements BucketReader {
     this.#pending.add({ bucket, key, value: null });
   }
 
-  /** The entry at `base.index` is applied: what was put and deleted since the one before belongs to it. */
+  /** Marks the entry at `base.index` as applied. All puts and deletes since the previous entry belong to it. */
   applied(base: LogBase): void {
     assert(base.index > this.appliedIndex, "entries are applied in order, each once", { index: base.index });
     this.#closeEntry(base);
   }
 
   /**
-   * What was put and deleted since the last entry belongs to none: state that follows from what was applied, such as the removal of
-   * what nobody can read. It is committed with the state of the log as it is.
+   * Ends a batch of puts and deletes that belongs to no Raft entry, such as a compaction step. The batch is committed
+   * with the current log position.
    */
   unlogged(): void {
     if (!this.#pending.isOpen) return;
     const base = this.#appliedBase;
-    assert(base !== null, "nothing follows from no entry at all");
+    assert(base !== null, "unlogged changes require an applied entry");
     this.#closeEntry(base);
   }
 
@@ -181,42 +181,45 @@ export class WriteBuffer implements BucketReader {
   scan(bucket: Bucket, range: Range, visit: (key: Uint8Array, value: Uint8Array) => void): Uint8Array | null {
     const above = this.#changesIn(bucket, range);
     const { backend } = this.#options;
-    // Mostly what is buffered is newer than what is scanned: up to there the backend tells all.
+    // Buffered keys usually sort after the scanned ones, so scan the backend alone up to the first buffered key.
     const first = above.map(({ key }) => key as string).sort()[0];
     const last = backend.scan(bucket, first === undefined ? range : { ...range, to: bytesOf(first) }, visit);
     return last !== null || first === undefined ? last : visitAll(mergeRange(above, backend, bucket, range), visit);
   }
 
-  /** What is buffered of a range, oldest first. */
+  /** Returns a cursor for each layer that has changes in the range, oldest layer first. */
   #changesIn(bucket: Bucket, range: Range): readonly LayerWalk[] {
     const [from, to] = [range.from ? textOf(range.from) : "", range.to ? textOf(range.to) : null];
     const layers = this.#committing === null ? [this.#pending] : [this.#committing, this.#pending];
     return layers.map((layer) => layer.of(bucket).walk(from, to)).filter((walk) => walk.key !== null);
   }
 
-  /** Everything applied by now is visible in the backend when this resolves. Never rejects: `failed` tells. */
+  /** Resolves when everything applied so far is visible in the backend. Never rejects: errors go to `failed`. */
   async commit(): Promise<void> {
-    // One at a time: what is pending when the one under way has ended goes as a whole.
+    // Wait for the commit in flight; everything pending by then goes into the next one.
     while (this.#isBusy) await (this.#defragmenting ?? this.#commit);
     if (this.#error !== null || this.#pending.base === null) return;
     this.#commit = this.#commitPending(this.#pending.base);
     await this.#commit;
   }
 
-  /** Everything applied by now is durable when this resolves. Never rejects: `failed` tells. */
+  /** Resolves when everything applied so far is durable. Never rejects: errors go to `failed`. */
   async flush(): Promise<void> {
     await this.commit();
     await this.#lastDurable;
   }
 
-  /** One state of everything, to be closed: all that was applied before is in it. */
+  /** Opens a snapshot that includes everything applied so far. The caller must close it. */
   async view(): Promise<BackendView> {
     await this.commit();
     if (this.#error !== null) throw this.#error;
     return this.#options.backend.view();
   }
 
-  /** A file beside the backend's own with one state of it: which. Everything applied before is in it. */
+  /**
+   * Copies the database, including everything applied so far, to a new file in its directory. Resolves with the copy's
+   * log position.
+   */
   async copyTo(name: string): Promise<LogBase> {
     await this.commit();
     if (this.#error !== null) throw this.#error;
@@ -224,8 +227,8 @@ export class WriteBuffer implements BucketReader {
   }
 
   /**
-   * Gives back to the disk what the backend has free, and what will be when all that was applied before is committed. Reads and writes
-   * go on, commits wait. Rejects when nothing has come of it.
+   * Commits everything applied so far, then defragments the backend. Reads and writes continue; commits wait. Rejects
+   * if the defragmentation fails.
    */
   defragment(): Promise<void> {
     const done = this.#defragmented.then(() => this.#defragment());
@@ -252,7 +255,7 @@ export class WriteBuffer implements BucketReader {
     await running;
   }
 
-  /** Commits what was applied, and closes the backend once it is durable. */
+  /** Commits everything applied, waits until it is durable, and closes the backend. */
   async close(): Promise<void> {
     await this.#defragmented;
     await this.flush();
@@ -271,7 +274,7 @@ export class WriteBuffer implements BucketReader {
   }
 
   async #commitPending(base: LogBase): Promise<void> {
-    assert(!this.#pending.isOpen, "a commit takes whole entries");
+    assert(!this.#pending.isOpen, "a commit contains only whole entries");
     this.#timer?.cancel();
     this.#timer = null;
     const layer = this.#pending;
@@ -295,7 +298,7 @@ export class WriteBuffer implements BucketReader {
       this.#committing = null;
       return;
     }
-    // On a busy member the next commit is always due: whoever waits to defragment goes first.
+    // On a busy member the next commit is always due, so let a waiting defragmentation go first.
     if (this.#isDue() && !this.#isDefragmentDue) void this.commit();
   }
 

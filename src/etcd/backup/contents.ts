@@ -1,4 +1,4 @@
-/** What a backup holds: a database of etcd's, or one of ours as earlier versions saved it. */
+/** Reads the contents of a backup: an etcd (bbolt) database, or an LMDB database as earlier releases saved it. */
 import { bytesAfter } from "../../base/bytes.ts";
 import { CodecError } from "../../base/codec.ts";
 import { crc32c } from "../../base/crc32c.ts";
@@ -9,24 +9,24 @@ import { READ_SLICE } from "../model.ts";
 import { isRevisionKey, isTombstoneKey, mainOf } from "../mvcc/revision-key.ts";
 import { COMPACTION_ROWS, SAME_BUCKETS } from "./schema.ts";
 
-/** A database's own buckets, in its order; `BoltReader` is one. */
+/** A database's buckets, in its own order. `BoltReader` implements this. */
 export interface Contents {
   buckets(): Promise<readonly string[]>;
-  /** None where there is no such bucket. */
+  /** Yields a bucket's rows in batches; nothing if the bucket does not exist. */
   rows(bucket: string): AsyncIterable<readonly Row[]>;
 }
 
-/** As `snapshot status` tells of it. */
+/** What `snapshot status` reports. */
 export interface Summary {
-  /** CRC-32C over the name of each bucket, and its keys and values. */
+  /** CRC-32C over each bucket's name, keys and values. */
   readonly hash: number;
-  /** The newest; 0: nothing was ever written. */
+  /** The newest revision; 0 if nothing was ever written. */
   readonly revision: number;
-  /** Those that are there at that revision. */
+  /** Number of live keys at that revision. */
   readonly keys: number;
 }
 
-/** It holds what cannot be taken over. */
+/** The backup is corrupt, or contains data that cannot be restored. */
 export class BackupError extends Error {
   override readonly name = "BackupError";
 }
@@ -49,7 +49,7 @@ export function contentsOfStore(reader: BucketReader): Contents {
 }
 
 export async function summaryOf(contents: Contents): Promise<Summary> {
-  const living = new Set<string>();
+  const liveKeys = new Set<string>();
   let [hash, revision] = [0, 0];
   for (const bucket of await contents.buckets()) {
     hash = crc32c(Buffer.from(bucket), hash);
@@ -59,22 +59,22 @@ export async function summaryOf(contents: Contents): Promise<Summary> {
         if (bucket !== "key") continue;
         revision = mainOf(key);
         const name = Buffer.from(KeyValue.decode(value).key).toString("latin1");
-        if (isTombstoneKey(key)) living.delete(name);
-        else living.add(name);
+        if (isTombstoneKey(key)) liveKeys.delete(name);
+        else liveKeys.add(name);
       }
     }
   }
-  return { hash, revision, keys: living.size };
+  return { hash, revision, keys: liveKeys.size };
 }
 
-/** All that a new cluster takes over, as our store has it: everything but the members. */
+/** Yields the records that a restore writes from an LMDB database: everything except the cluster membership. */
 export async function* changesOfStore(contents: Contents): AsyncGenerator<readonly Change[]> {
   for (const bucket of BUCKETS)
     if (bucket !== "members" && bucket !== "meta") yield* changesIn(contents.rows(bucket), bucket);
   yield* compactionsIn(contents);
 }
 
-/** The same of a database of etcd's. Rejects with `BackupError`. */
+/** Like `changesOfStore`, for an etcd (bbolt) database. Rejects with `BackupError`. */
 export async function* changesOfEtcd(contents: Contents): AsyncGenerator<readonly Change[]> {
   for (const bucket of SAME_BUCKETS)
     for await (const changes of changesIn(contents.rows(bucket), bucket))
@@ -98,12 +98,14 @@ async function* changesIn(
 ): AsyncGenerator<readonly FullChange[]> {
   for await (const rows of slices) {
     if (rows.some(({ key }) => key.length > NAME_MAX_BYTES))
-      throw new BackupError(`a name in the bucket ${bucket} is longer than ${NAME_MAX_BYTES} bytes`);
+      throw new BackupError(`a key in bucket ${bucket} is longer than ${NAME_MAX_BYTES} bytes`);
     yield rows.map(({ key, value }) => ({ bucket, key, value }));
   }
 }
 
-/** False: it stands only for a revision that was raised, together with the compaction at that. */
+/**
+ * Returns false for the empty placeholder row that a revision bump leaves. Throws `BackupError` for a malformed row.
+ */
 function isKeyChange({ key, value }: Row): boolean {
   if (value.length === 0) return false;
   try {
@@ -112,5 +114,5 @@ function isKeyChange({ key, value }: Row): boolean {
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
   }
-  throw new BackupError(`damaged: ${Buffer.from(key).toString("hex")} in the bucket key is no change of a key`);
+  throw new BackupError(`damaged: record ${Buffer.from(key).toString("hex")} of bucket key is not a valid key-value`);
 }

@@ -1,4 +1,4 @@
-/** A backup's file on this machine: as `snapshot save` leaves it, or a copy of a member's own database. */
+/** Opens a local backup file: the output of `snapshot save`, or a copy of a member's database. */
 import { createReadStream } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { BoltError, BoltReader, type BoltSource, isBolt } from "../bolt/read.ts";
@@ -6,20 +6,20 @@ import { BackupError, type Contents, contentsOfStore, type Summary, summaryOf } 
 import { hasSum, SUM_BYTES, TrailingSum } from "./sum.ts";
 
 export interface OpenBackup {
-  /** A database of etcd's; otherwise one of ours. */
+  /** True for an etcd (bbolt) database, false for an LMDB one. */
   readonly isEtcds: boolean;
   readonly contents: Contents;
-  /** Of the database, without what is behind it. */
+  /** Size of the database, without the trailing SHA-256. */
   readonly bytes: number;
 }
 
-/** What is asked of the SHA-256 behind the database: that it is there and right, that it is right where it is there, or nothing. */
-export type SumRule = "there" | "right" | "any";
+/** How to treat the trailing SHA-256: it must be present and match, must match if present, or is ignored. */
+export type SumRule = "required" | "if-present" | "ignored";
 
-/** Pages are asked for one by one, and mostly lie behind each other. */
+/** Read-ahead size: pages are requested one at a time, mostly in file order. */
 const WINDOW_BYTES = 64 * 1024;
 
-/** Rejects with a `BackupError` that says what is wrong with the file, or with the system's error. */
+/** Verifies and opens a backup, and passes it to `read`. Rejects with `BackupError` or the system error. */
 export async function readBackup<Found>(
   path: string,
   rule: SumRule,
@@ -28,14 +28,14 @@ export async function readBackup<Found>(
   const file = await open(path, "r");
   try {
     const stat = await file.stat();
-    if (stat.isDirectory()) throw new BackupError("a folder: in a data directory the database is member/snap/db");
+    if (stat.isDirectory()) throw new BackupError("is a directory; the database of a data directory is member/snap/db");
     const { size } = stat;
     await checkSum(path, size, rule);
-    const etcds = await BoltReader.open(sourceOf(file, size));
-    if (etcds === null) return await readOurs(path, hasSum(size) ? size - SUM_BYTES : size, read);
-    const found = await read({ isEtcds: true, contents: etcds, bytes: etcds.bytes });
-    if (await etcds.isUnchanged()) return found;
-    throw new BackupError("somebody writes to it: stop the etcd whose database it is");
+    const bolt = await BoltReader.open(sourceOf(file, size));
+    if (bolt === null) return await readLmdbBackup(path, hasSum(size) ? size - SUM_BYTES : size, read);
+    const found = await read({ isEtcds: true, contents: bolt, bytes: bolt.bytes });
+    if (await bolt.isUnchanged()) return found;
+    throw new BackupError("changed while it was read: stop the etcd that uses it");
   } catch (error) {
     if (error instanceof BoltError || error instanceof BackupError) throw new BackupError(`${path}: ${error.message}`);
     throw error;
@@ -44,7 +44,7 @@ export async function readBackup<Found>(
   }
 }
 
-/** False where there is no file, too. */
+/** Whether the file is a bbolt database. False if it does not exist. */
 export async function isEtcdsDatabase(path: string): Promise<boolean> {
   try {
     const file = await open(path, "r");
@@ -55,32 +55,32 @@ export async function isEtcdsDatabase(path: string): Promise<boolean> {
   }
 }
 
-/** As `readBackup`. */
+/** Summarizes a backup for `snapshot status`. Rejects like `readBackup`. */
 export function summaryOfFile(path: string): Promise<Summary & { readonly bytes: number }> {
-  return readBackup(path, "right", async ({ contents, bytes }) => ({ ...(await summaryOf(contents)), bytes }));
+  return readBackup(path, "if-present", async ({ contents, bytes }) => ({ ...(await summaryOf(contents)), bytes }));
 }
 
-async function readOurs<Found>(
+async function readLmdbBackup<Found>(
   path: string,
   bytes: number,
   read: (backup: OpenBackup) => Promise<Found>,
 ): Promise<Found> {
-  // LMDB takes its time to load.
+  // Imported on demand, because the LMDB module is slow to load.
   const { readLmdbFile } = await import("../backend/lmdb.ts");
   return readLmdbFile(path, (reader) => read({ isEtcds: false, contents: contentsOfStore(reader), bytes }));
 }
 
 async function checkSum(path: string, size: number, rule: SumRule): Promise<void> {
-  if (rule === "any") return;
+  if (rule === "ignored") return;
   if (!hasSum(size)) {
-    if (rule === "right") return;
+    if (rule === "if-present") return;
     throw new BackupError(
-      "no SHA-256 is behind it: it is a copy of a database, or cut off. --skip-hash-check takes it as it is",
+      "no trailing SHA-256: the file is a copied database or is truncated; use --skip-hash-check to restore it anyway",
     );
   }
   const sum = new TrailingSum();
   for await (const bytes of createReadStream(path)) sum.add(bytes as Buffer);
-  if (!sum.isRight()) throw new BackupError("damaged: its sha256 is not that of its bytes");
+  if (!sum.isRight()) throw new BackupError("damaged: sha256 mismatch");
 }
 
 function sourceOf(file: FileHandle, size: number): BoltSource {
@@ -90,7 +90,7 @@ function sourceOf(file: FileHandle, size: number): BoltSource {
     async read(offset, length) {
       const isInside = offset >= window.from && offset + length <= window.from + window.bytes.length;
       if (!isInside) {
-        // Another memory each time: what was read may still be in use.
+        // Allocate a new buffer each time: earlier results may still be in use.
         const bytes = Buffer.allocUnsafeSlow(Math.max(length, WINDOW_BYTES));
         let end = 0;
         for (let read = -1; read !== 0 && end < bytes.length; end += read)

@@ -1,4 +1,7 @@
-/** A client's backup: the store as of one moment, as a file that etcd's own tools restore (etcd's server/storage/schema). */
+/**
+ * Produces the backup for `snapshot save`: a point-in-time copy of the store as a bbolt file that etcd's own tools can
+ * restore (etcd's server/storage/schema).
+ */
 import { bytesAfter } from "../../base/bytes.ts";
 import { AUTH_BUCKETS, authRange } from "../auth/buckets.ts";
 import type { BackendView, Bucket, Range } from "../backend/backend.ts";
@@ -8,22 +11,22 @@ import { mainOf, revisionKey } from "../mvcc/revision-key.ts";
 import { COMPACTION_ROWS } from "./schema.ts";
 
 export interface Backup extends BoltFile {
-  /** The first of etcd's releases that starts from it. */
+  /** The storage version: the oldest etcd release that can start from this backup. */
   readonly version: string;
-  /** In any case. */
+  /** Releases the store's snapshot. Always call it, even if the backup was not read. */
   close(): void;
 }
 
-/** Lets others have their turn; rejects when nobody wants the backup any more. */
+/** Yields to the event loop. Rejects if the backup was cancelled. */
 type Pause = () => Promise<void>;
 
-/** etcd's line of releases whose data this is: the first that starts from it. */
+/** The default storage version of a backup. */
 const STORAGE_VERSION = "3.7.0";
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Reads the store once in slices, for its size, and again while the backup is read. Closes the view with the backup, or when it rejects.
- * `version`: a lower one, of a cluster that is going back to it.
+ * Scans the view once in slices to compute the size, and again while the backup is read. Closes the view when the
+ * backup is closed, or on failure. Pass a lower `version` during a downgrade.
  */
 export async function backupOf(view: BackendView, pause: Pause, version: string = STORAGE_VERSION): Promise<Backup> {
   try {
@@ -47,17 +50,17 @@ function bucketsOf(view: BackendView, pause: Pause, version: Uint8Array): readon
       const rows = all("auth", { from, to });
       return { name, rows: (sizesOnly: boolean) => withoutPrefix(from.length, rows(sizesOnly)) };
     }),
-    { name: "cluster", rows: () => only({ clusterVersion: version }) },
-    { name: "key", rows: (sizesOnly) => upTo(compactedIn(view), all("key")(sizesOnly)) },
+    { name: "cluster", rows: () => fixedRows({ clusterVersion: version }) },
+    { name: "key", rows: (sizesOnly) => withRevisionPlaceholder(compactedIn(view), all("key")(sizesOnly)) },
     { name: "lease", rows: all("lease") },
-    // Whoever restores it has other members.
-    { name: "members", rows: () => only({}) },
-    { name: "members_removed", rows: () => only({}) },
-    { name: "meta", rows: () => only(metaRows(view, version)) },
+    // The member buckets stay empty, because a restore creates a new membership.
+    { name: "members", rows: () => fixedRows({}) },
+    { name: "members_removed", rows: () => fixedRows({}) },
+    { name: "meta", rows: () => fixedRows(metaRows(view, version)) },
   ];
 }
 
-/** With `sizesOnly` the values are where the store has them, and not to be looked at. */
+/** Yields a bucket's rows in slices. With `sizesOnly`, values are not copied and only their lengths are valid. */
 async function* slicesOf(
   view: BackendView,
   bucket: Bucket,
@@ -85,8 +88,10 @@ async function* withoutPrefix(
   for await (const rows of slices) yield rows.map(({ key, value }) => ({ key: key.subarray(length), value }));
 }
 
-/** A restore may have raised the revision above that of the last change: etcd's tools look for it in a row without a value. */
-async function* upTo(revision: number, slices: AsyncIterable<readonly BoltRow[]>): AsyncGenerator<readonly BoltRow[]> {
+/**
+ * Appends an empty placeholder row if a restore bumped the revision above the last change: etcd's tools read it there.
+ */
+async function* withRevisionPlaceholder(revision: number, slices: AsyncIterable<readonly BoltRow[]>): AsyncGenerator<readonly BoltRow[]> {
   let last = 0;
   for await (const rows of slices) {
     last = mainOf((rows.at(-1) as BoltRow).key);
@@ -95,7 +100,7 @@ async function* upTo(revision: number, slices: AsyncIterable<readonly BoltRow[]>
   if (revision > last) yield [{ key: revisionKey(revision, 0, false), value: NO_BYTES }];
 }
 
-/** 0: nothing was ever compacted. */
+/** Returns the compacted revision, or 0 if the store was never compacted. */
 function compactedIn(view: BackendView): number {
   return Math.max(0, ...compactionRows(view).map(([, revision]) => mainOf(revision)));
 }
@@ -115,7 +120,7 @@ function metaRows(view: BackendView, version: Uint8Array): Readonly<Record<strin
   };
 }
 
-async function* only(rows: Readonly<Record<string, Uint8Array>>): AsyncGenerator<readonly BoltRow[]> {
+async function* fixedRows(rows: Readonly<Record<string, Uint8Array>>): AsyncGenerator<readonly BoltRow[]> {
   yield Object.keys(rows)
     .sort()
     .map((name) => ({ key: Buffer.from(name), value: rows[name] as Uint8Array }));

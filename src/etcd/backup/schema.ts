@@ -1,8 +1,8 @@
 /**
- * etcd's database and ours, bucket by bucket (etcd's server/storage/schema). The rows of `alarm`, `key` and `lease` are the same in both,
- * and in `meta` the revisions of compactions. Users and roles: auth/buckets.ts.
+ * Maps etcd's buckets (server/storage/schema) to ours. The rows of `alarm`, `key` and `lease` are identical, as are the
+ * compaction revisions in `meta`. For users and roles, see auth/buckets.ts.
  */
 export const SAME_BUCKETS = ["alarm", "key", "lease"] as const;
-/** In `meta`, where the last compaction was made; beside it, up to where what one removes is gone. */
+/** The `meta` key of the last requested compaction. `finishedCompactRev` holds the last one that finished. */
 export const SCHEDULED_COMPACTION = "scheduledCompactRev";
 export const COMPACTION_ROWS: readonly string[] = ["finishedCompactRev", SCHEDULED_COMPACTION];

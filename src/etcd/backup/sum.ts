@@ -1,15 +1,15 @@
-/** The SHA-256 that `snapshot save` leaves behind a database, by which who restores it knows that it is whole (etcdutl/snapshot). */
+/** Verifies the SHA-256 that `snapshot save` appends to a database (etcdutl/snapshot). */
 import { createHash } from "node:crypto";
 
 export const SUM_BYTES = 32;
-/** A file that is longer than a multiple of this by a SHA-256 ends with one: databases are whole sectors. */
+/** A database is a multiple of this size, so a remainder of SUM_BYTES means that a checksum follows. */
 const SECTOR_BYTES = 512;
 
 export function hasSum(fileBytes: number): boolean {
   return fileBytes % SECTOR_BYTES === SUM_BYTES;
 }
 
-/** Of bytes that end with it. */
+/** Checks a stream of bytes against the SHA-256 in its last 32 bytes. */
 export class TrailingSum {
   readonly #sha256 = createHash("sha256");
   #last = Buffer.alloc(0);

@@ -1,35 +1,38 @@
 /**
- * The pages of a bbolt file, as etcd's backend and its snapshots are (go.etcd.io/bbolt, internal/common): numbers are little-endian, a page
- * begins with its number, kind, count of elements and the pages that follow and belong to it; then come all elements, then all data.
+ * The page format of bbolt, which etcd uses for its backend and snapshots (go.etcd.io/bbolt, internal/common). Numbers
+ * are little-endian. A page header holds the page id, flags, element count and overflow count; the element headers
+ * follow, then their data.
  */
 export const PAGE_HEADER_BYTES = 16;
-/** Of a branch and of a leaf page alike. */
+/** Size of an element header, in both branch and leaf pages. */
 export const ELEMENT_BYTES = 16;
-/** What a bucket is stored as: the number of its root page, and a sequence. */
+/** Size of a bucket header: the root page id and a sequence number. */
 export const BUCKET_BYTES = 16;
 
 export const PAGE_KIND = { branch: 1, leaf: 2, meta: 4 } as const;
-/** Flag of a leaf's element: its value is a bucket. */
+/** Leaf element flag: the value is a nested bucket. */
 export const IS_BUCKET = 1;
 
 const MAGIC = 0xed0cdaed;
 const VERSION = 2;
 const META_BYTES = 64;
 const CHECKED_BYTES = 56;
-/** There is no list of free pages: whoever opens the file to write looks for them. */
+/**
+ * The freelist page id that means "not stored": bbolt then rebuilds the freelist when it opens the file for writing.
+ */
 const NO_FREE_LIST = 0xffffffffffffffffn;
 
 export interface Meta {
   readonly pageBytes: number;
-  /** Of the tree whose keys are the names of buckets. */
+  /** The root page of the tree of buckets. */
   readonly root: number;
-  /** The file's, those of the metas included. */
+  /** Number of pages in the file, including the meta pages. */
   readonly pages: number;
-  /** Of two metas the one with the higher transaction counts. */
+  /** The transaction id. Of the two meta pages, the one with the higher id is current. */
   readonly transaction: bigint;
 }
 
-/** Behind a page's header. */
+/** Encodes the body of a meta page, which follows the page header. */
 export function encodeMeta({ pageBytes, root, pages, transaction }: Meta): Uint8Array {
   const meta = Buffer.alloc(META_BYTES);
   meta.writeUInt32LE(MAGIC, 0);
@@ -43,7 +46,7 @@ export function encodeMeta({ pageBytes, root, pages, transaction }: Meta): Uint8
   return meta;
 }
 
-/** Null when these bytes, from behind a page's header on, are no whole meta. */
+/** Decodes the body of a meta page. Returns null if it is incomplete or invalid. */
 export function decodeMeta(bytes: Uint8Array): Meta | null {
   if (bytes.length < META_BYTES) return null;
   const meta = Buffer.from(bytes.buffer, bytes.byteOffset, META_BYTES);
@@ -57,7 +60,7 @@ export function decodeMeta(bytes: Uint8Array): Meta | null {
   };
 }
 
-/** FNV-1a of 64 bits. */
+/** 64-bit FNV-1a, bbolt's meta checksum. */
 function fnv64(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);

@@ -1,4 +1,7 @@
-/** Reads bbolt files. They come from outside, so reading a bucket costs no more than the file's size, whatever it holds. */
+/**
+ * Reads bbolt files. They are untrusted input, so the work per bucket is bounded by the file size, whatever it
+ * contains.
+ */
 import {
   BUCKET_BYTES,
   decodeMeta,
@@ -9,50 +12,50 @@ import {
   PAGE_KIND,
 } from "./format.ts";
 
-/** Of a file of etcd's: a page is as large as the machine's that made it. */
+/** Supported page sizes. bbolt uses the page size of the machine that created the file. */
 const PAGE_BYTES_MIN = 1024;
 const PAGE_BYTES_MAX = 65_536;
-/** Deeper than any tree that fits on a disk: a page that leads back to itself. */
+/** No real tree is this deep, so reaching this height means a cycle. */
 const HEIGHT_MAX = 64;
 const META_BYTES = 128;
 
-/** The file is no whole database of bbolt's. */
+/** The bbolt file is truncated or corrupt. */
 export class BoltError extends Error {
   override readonly name = "BoltError";
 }
 
-/** `read` returns less only at its end. */
+/** A random-access file. `read` returns fewer bytes than requested only at the end of the file. */
 export interface BoltSource {
   readonly bytes: number;
   read(offset: number, length: number): Promise<Uint8Array>;
 }
 
-/** A leaf's, where they lie: nothing is copied. */
+/** A leaf element. Key and value are views of the page, not copies. */
 export interface BoltElement {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly isBucket: boolean;
 }
 
-/** A page, or what stands for one inside another. */
+/** A page, or the inline page of a small bucket. */
 interface Page {
   readonly kind: number;
   readonly count: number;
-  /** From its header on. */
+  /** The whole page, including its header. */
   readonly bytes: Buffer;
 }
 
-/** Reads a database of bbolt's, live or saved. What is behind its last page does not matter to it. */
+/** Reads a bbolt database or snapshot. Bytes after the last page are ignored. */
 export class BoltReader {
   readonly #source: BoltSource;
   readonly #meta: Meta;
 
-  /** Null: it is another kind of file. Rejects with `BoltError`, and with the system's errors. */
+  /** Resolves with null if the file is not a bbolt database. Rejects with `BoltError` or the system error. */
   static async open(source: BoltSource): Promise<BoltReader | null> {
     const meta = await newestMeta(source);
     if (meta === null) return null;
     const bytes = meta.pages * meta.pageBytes;
-    if (bytes > source.bytes) throw new BoltError(`cut off: ${bytes} bytes are wanted, and there are ${source.bytes}`);
+    if (bytes > source.bytes) throw new BoltError(`truncated: ${source.bytes} of ${bytes} bytes`);
     return new BoltReader(source, meta);
   }
 
@@ -61,28 +64,28 @@ export class BoltReader {
     this.#meta = meta;
   }
 
-  /** What it takes on a disk, the free pages included. */
+  /** The database size, including free pages. */
   get bytes(): number {
     return this.#meta.pages * this.#meta.pageBytes;
   }
 
-  /** False: somebody has written to it since it was opened, and what was read may be of no moment at all. */
+  /** Returns false if the file was written to since it was opened, in which case the reads may be inconsistent. */
   async isUnchanged(): Promise<boolean> {
     return (await newestMeta(this.#source))?.transaction === this.#meta.transaction;
   }
 
-  /** The names of its buckets, in order. */
+  /** Returns the bucket names in order. */
   async buckets(): Promise<readonly string[]> {
     return (await this.#roots()).map(({ name }) => name);
   }
 
-  /** A bucket's rows in the order of their keys, page by page; none where there is no such bucket. */
+  /** Yields a bucket's rows in key order, one leaf at a time; nothing if the bucket does not exist. */
   async *rows(name: string): AsyncGenerator<readonly BoltElement[]> {
     const { root } = (await this.#roots()).find((bucket) => bucket.name === name) ?? {};
     if (root === undefined) return;
-    if (root.length < BUCKET_BYTES) throw new BoltError(`bucket ${name}: its root is not whole`);
+    if (root.length < BUCKET_BYTES) throw new BoltError(`bucket ${name}: truncated header`);
     const number = numberAt(root, 0);
-    // A small one lies in its parent, as a page without a number.
+    // Root page 0 marks an inline bucket, whose page follows the bucket header.
     yield* this.#leaves(number === 0 ? pageOf(root.subarray(BUCKET_BYTES)) : await this.#page(number));
   }
 
@@ -95,11 +98,11 @@ export class BoltReader {
   }
 
   async *#leaves(root: Page): AsyncGenerator<readonly BoltElement[]> {
-    /** From the root on, each with the child that is next. */
-    const way: { readonly page: Page; next: number }[] = [{ page: root, next: 0 }];
+    /** The pages from the root to the current one, each with the index of its next child. */
+    const stack: { readonly page: Page; next: number }[] = [{ page: root, next: 0 }];
     let seenBytes = 0;
     let lastKey: Uint8Array = new Uint8Array(0);
-    for (let at = way.at(-1); at !== undefined; at = way.at(-1)) {
+    for (let at = stack.at(-1); at !== undefined; at = stack.at(-1)) {
       const { page, next } = at;
       if (page.kind === PAGE_KIND.leaf) {
         const elements = elementsOf(page);
@@ -110,47 +113,47 @@ export class BoltReader {
         yield elements;
       }
       if (page.kind === PAGE_KIND.leaf || next === page.count) {
-        way.pop();
+        stack.pop();
         continue;
       }
       at.next++;
       const child = await this.#page(numberAt(page.bytes, PAGE_HEADER_BYTES + next * ELEMENT_BYTES + 8));
-      // Overflow pages count too: a tree that is larger than its file uses some page twice.
+      // Count overflow pages too: a tree that is larger than its file uses some page twice.
       seenBytes += child.bytes.length;
-      if (way.length === HEIGHT_MAX || seenBytes > this.bytes) throw new BoltError("a page leads back to itself");
-      way.push({ page: child, next: 0 });
+      if (stack.length === HEIGHT_MAX || seenBytes > this.bytes) throw new BoltError("the page tree has a cycle");
+      stack.push({ page: child, next: 0 });
     }
   }
 
   async #page(number: number): Promise<Page> {
     const { pageBytes, pages } = this.#meta;
     const read = async (count: number): Promise<Buffer> => {
-      if (number < 2 || number + count > pages) throw new BoltError(`there is no page ${number}`);
+      if (number < 2 || number + count > pages) throw new BoltError(`page ${number} is out of range`);
       const bytes = await this.#source.read(number * pageBytes, count * pageBytes);
-      if (bytes.length < count * pageBytes) throw new BoltError(`page ${number} is cut off`);
+      if (bytes.length < count * pageBytes) throw new BoltError(`page ${number} is truncated`);
       return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     };
     const first = await read(1);
-    if (numberAt(first, 0) !== number) throw new BoltError(`page ${number} has another one's number`);
+    if (numberAt(first, 0) !== number) throw new BoltError(`page ${number} has a wrong page id`);
     const overflow = first.readUInt32LE(12);
     return pageOf(overflow === 0 ? first : await read(1 + overflow));
   }
 }
 
-/** Whether it is a database of bbolt's, whole or not. */
+/** Whether the file has a valid bbolt meta page. The rest of the file is not checked. */
 export async function isBolt(source: BoltSource): Promise<boolean> {
   return (await newestMeta(source)) !== null;
 }
 
-/** Null: there is none. */
+/** Returns the valid meta page with the highest transaction id, or null if there is none. */
 async function newestMeta(source: BoltSource): Promise<Meta | null> {
-  // The second page's place follows from its size, which the first one may not be whole enough to tell.
-  const places = [0];
-  for (let bytes = PAGE_BYTES_MIN; bytes <= PAGE_BYTES_MAX; bytes *= 2) places.push(bytes);
+  // The second meta page is one page in, but the first, which has the page size, may be corrupt. Try every size.
+  const offsets = [0];
+  for (let bytes = PAGE_BYTES_MIN; bytes <= PAGE_BYTES_MAX; bytes *= 2) offsets.push(bytes);
   let newest: Meta | null = null;
-  for (const place of places) {
-    const meta = decodeMeta((await source.read(place, META_BYTES)).subarray(PAGE_HEADER_BYTES));
-    if (meta === null || meta.pageBytes < PAGE_BYTES_MIN || (place !== 0 && meta.pageBytes !== place)) continue;
+  for (const offset of offsets) {
+    const meta = decodeMeta((await source.read(offset, META_BYTES)).subarray(PAGE_HEADER_BYTES));
+    if (meta === null || meta.pageBytes < PAGE_BYTES_MIN || (offset !== 0 && meta.pageBytes !== offset)) continue;
     if (newest === null || meta.transaction > newest.transaction) newest = meta;
   }
   return newest;
@@ -159,14 +162,14 @@ async function newestMeta(source: BoltSource): Promise<Meta | null> {
 function pageOf(bytes: Buffer): Page {
   const kind = bytes.length < PAGE_HEADER_BYTES ? 0 : bytes.readUInt16LE(8);
   const count = kind === 0 ? 0 : bytes.readUInt16LE(10);
-  if (kind !== PAGE_KIND.branch && kind !== PAGE_KIND.leaf) throw new BoltError("a page of a tree is of another kind");
+  if (kind !== PAGE_KIND.branch && kind !== PAGE_KIND.leaf) throw new BoltError("a tree page is neither a branch nor a leaf");
   if (PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length)
-    throw new BoltError("a page has more elements than room");
+    throw new BoltError("a page's element count exceeds its size");
   if (kind === PAGE_KIND.branch && count === 0) throw new BoltError("a branch page has no children");
   return { kind, count, bytes };
 }
 
-/** Of a leaf. */
+/** Decodes the elements of a leaf page. */
 function elementsOf({ count, bytes }: Page): readonly BoltElement[] {
   const elements: BoltElement[] = [];
   let free = PAGE_HEADER_BYTES + count * ELEMENT_BYTES;
@@ -184,7 +187,7 @@ function elementsOf({ count, bytes }: Page): readonly BoltElement[] {
   return elements;
 }
 
-/** A page's. */
+/** Reads a 64-bit page id. */
 function numberAt(bytes: Buffer, at: number): number {
   return Number(bytes.readBigUInt64LE(at));
 }

@@ -2,18 +2,18 @@
 import { assert } from "../../base/assert.ts";
 import { ELEMENT_BYTES, IS_BUCKET, PAGE_HEADER_BYTES, PAGE_KIND } from "./format.ts";
 
-/** As bbolt has it on most machines; a reader takes it from the file. */
+/** bbolt's page size on most machines. Readers take the size from the meta page. */
 export const PAGE_BYTES = 4096;
 /** bbolt asserts this when it rebalances: Go etcd panics on a branch with one child at its next compaction. */
 const CHILDREN_MIN = 2;
 
-/** What a page lists: a key with its value, or with the page of its child. */
+/** A page element: a key with its value (leaf) or with its child page (branch). */
 interface Element {
   readonly key: Uint8Array;
-  /** Of a leaf. */
+  /** Used by leaf elements only, as is `isBucket`. */
   readonly value: Uint8Array;
   readonly isBucket: boolean;
-  /** Of a branch. */
+  /** The child's page id. Used by branch elements only. */
   readonly child: number;
 }
 
@@ -24,22 +24,22 @@ interface Level {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Where the pages of a file go: numbered in the order in which they come, from 2 on. */
+/** Assigns page ids in write order, starting at 2, and encodes the pages. */
 export class PageSequence {
   readonly #write: ((page: Uint8Array) => void) | null;
   #next = 2;
 
-  /** Null: pages are only counted, and what values hold is not looked at. */
+  /** With a null `write`, pages are only counted and values are not read. */
   constructor(write: ((page: Uint8Array) => void) | null) {
     this.#write = write;
   }
 
-  /** How many there are, the two before the first included. */
+  /** Number of pages so far, including the two meta pages. */
   get count(): number {
     return this.#next;
   }
 
-  /** Returns its number. `bytes`: of its header, elements and data. */
+  /** Adds a page and returns its id. `bytes` is the total size of its header, elements and data. */
   add(kind: number, elements: readonly Element[], bytes: number): number {
     const number = this.#next;
     const pages = Math.ceil(bytes / PAGE_BYTES);
@@ -50,9 +50,9 @@ export class PageSequence {
 }
 
 /**
- * Writes a B+tree from its rows in order: a page leaves when the next row does not fit into it, a branch right behind the last of its
- * children. So no more is held than one page a level, however large the tree. A full branch hands its last child on to
- * the next one, which therefore has two children even if the tree ends there.
+ * Bulk-loads a B+tree from sorted rows. A page is written as soon as the next element does not fit, so only one page
+ * per level is in memory. A full branch passes its last child to the next branch, which therefore has two children even
+ * if the tree ends there.
  */
 export class TreeWriter {
   readonly #pages: PageSequence;
@@ -63,14 +63,14 @@ export class TreeWriter {
     this.#pages = pages;
   }
 
-  /** Keys come in the order of their bytes, none empty and none twice. What is handed over stays as it is until `finish`. */
+  /** Keys must be non-empty and strictly ascending. The caller must not modify the bytes until `finish`. */
   add(key: Uint8Array, value: Uint8Array, isBucket = false): void {
     assert(Buffer.compare(this.#last, key) < 0, "rows come in order");
     this.#last = key;
     this.#addTo(0, { key, value, isBucket, child: 0 });
   }
 
-  /** The number of its root page. An empty tree is an empty leaf. */
+  /** Writes the remaining pages and returns the root's page id. An empty tree is an empty leaf. */
   finish(): number {
     for (let height = 0; ; height++) {
       const page = this.#close(height);
@@ -84,7 +84,7 @@ export class TreeWriter {
     const level = this.#levels[height] as Level;
     if (level.bytes + sizeOf(element) > PAGE_BYTES) {
       if (height === 0 && level.elements.length > 0) this.#addTo(1, this.#close(0));
-      // A branch with too few children to split runs into overflow pages instead.
+      // A branch with too few children to split grows into overflow pages instead.
       else if (level.elements.length > CHILDREN_MIN) this.#splitBranch(height);
     }
     level.elements.push(element);
@@ -99,7 +99,7 @@ export class TreeWriter {
     this.#addTo(height, last);
   }
 
-  /** Writes what a level has gathered: as its parent lists it. */
+  /** Writes a level's elements as a page, and returns the element that points to it from the parent. */
   #close(height: number): Element {
     const level = this.#levels[height] as Level;
     const { elements, bytes } = level;
@@ -123,7 +123,7 @@ function encodePage(number: number, kind: number, elements: readonly Element[], 
   let data = PAGE_HEADER_BYTES + elements.length * ELEMENT_BYTES;
   for (const [i, { key, value, isBucket, child }] of elements.entries()) {
     const element = PAGE_HEADER_BYTES + i * ELEMENT_BYTES;
-    // Where the key lies, from here.
+    // bbolt stores the key's offset relative to its element header.
     const distance = data - element;
     if (kind === PAGE_KIND.leaf) {
       page.writeUInt32LE(isBucket ? IS_BUCKET : 0, element);

@@ -1,3 +1,4 @@
+/** Streams a bbolt file from sorted buckets, without holding the file in memory or on disk. */
 import { assert } from "../../base/assert.ts";
 import { BUCKET_BYTES, encodeMeta, PAGE_HEADER_BYTES, PAGE_KIND } from "./format.ts";
 import { PAGE_BYTES, PageSequence, TreeWriter } from "./tree.ts";
@@ -10,21 +11,21 @@ export interface BoltRow {
 export interface BoltBucket {
   readonly name: string;
   /**
-   * All of it in the order of keys, a slice at a time; others have their turn between two slices. Asked for twice, and both times the
-   * same. With `sizesOnly` only the lengths of values count.
+   * Yields all rows in key order, in slices, and may yield to the event loop between them. It is called twice and must
+   * return the same rows both times. With `sizesOnly`, only the lengths of the values are used.
    */
   rows(sizesOnly: boolean): AsyncIterable<readonly BoltRow[]>;
 }
 
 export interface BoltFile {
   readonly bytes: number;
-  /** All of it, once. */
+  /** Streams the whole file. Call it once. */
   read(): AsyncGenerator<Uint8Array>;
 }
 
 /**
- * A bbolt file with these buckets, made while it is read: its first page says how many there are, so that a first pass counts them by the
- * sizes of the rows, and a second one writes them. Neither the file nor a copy of the store lies anywhere.
+ * Returns a bbolt file that is generated while it is read. The meta pages come first and hold the page count, so a
+ * first pass counts pages from the row sizes, and a second pass writes them.
  */
 export async function boltFileOf(buckets: readonly BoltBucket[]): Promise<BoltFile> {
   const ordered = [...buckets].sort((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)));
@@ -35,7 +36,7 @@ export async function boltFileOf(buckets: readonly BoltBucket[]): Promise<BoltFi
   return {
     bytes: pages * PAGE_BYTES,
     async *read() {
-      // The same state twice: of the two metas the one with the higher transaction counts.
+      // Both meta pages describe the same state; bbolt uses the one with the higher transaction id.
       for (const number of [0, 1]) yield metaPage(number, root, pages);
       let written: Uint8Array[] = [];
       const sequence = new PageSequence((page) => written.push(page));
@@ -48,7 +49,7 @@ export async function boltFileOf(buckets: readonly BoltBucket[]): Promise<BoltFi
   };
 }
 
-/** Yields after each slice, and at last the number of the root page; 0 until then. */
+/** Yields 0 after each slice, and finally the root's page id. */
 async function* writeBuckets(
   buckets: readonly BoltBucket[],
   pages: PageSequence,

@@ -1,12 +1,11 @@
 /**
- * Compaction. To compact at a revision takes effect at once: it is recorded in `meta`, and from then on nothing below it may be
- * read. What nobody can read any more is removed afterwards, from the index and from the storage together, in bounded steps: a walk
- * over the keys in order, so no list of what to keep is ever held. A key's changes go in one step or the oldest of them first, so
- * whatever a crash leaves is a store with the same contents, and the walk begins again after it. What `meta` calls finished has
- * nothing left to remove.
+ * MVCC compaction. It takes effect for readers at once: the revision is recorded in `meta`, and older revisions can no
+ * longer be read. Obsolete versions are then removed from the index and the storage in bounded steps, by a walk over
+ * the keys in order, so no list of versions to keep is needed. A key's versions are removed oldest first, so a crash
+ * leaves the readable contents intact, and the walk restarts afterwards.
  *
- * Whoever reads at one revision over a longer time keeps by a pin what may be read when it begins. Compactions made before remove
- * nothing of that and go on: so however many read, and one after the other, each compaction's removal comes to its end.
+ * A long read pins the versions that are readable when it starts. Earlier compactions remove none of those and keep
+ * running, so overlapping readers cannot starve a compaction.
  */
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -19,11 +18,11 @@ import { KEY_BUCKET, type StoreStorage } from "./storage.ts";
 
 export const NEVER_COMPACTED = -1 as Revision;
 
-/** Of one step. */
+/** Limits for one compaction step. */
 export interface StepLimits {
-  /** Looked at. */
+  /** Maximum number of keys to examine. */
   readonly keys: number;
-  /** Removed. */
+  /** Maximum number of versions to remove. */
   readonly changes: number;
 }
 
@@ -31,45 +30,45 @@ const STEP_LIMITS: StepLimits = { keys: 2000, changes: 250 };
 const SCHEDULED = Buffer.from("scheduledCompactRev");
 const FINISHED = Buffer.from("finishedCompactRev");
 
-interface Waiting {
+interface Waiter {
   readonly revision: number;
   readonly done: () => void;
 }
 
 export class Compaction {
-  /** There is something to remove where there was nothing. */
+  /** Called when there is new work for `step`. */
   readonly #onWork: () => void;
   #storage: StoreStorage;
   #names: Names;
   #scheduled: Revision;
   #finished: Revision;
-  /** The walk under way: what it compacts at, and the first name it has not seen. */
+  /** The walk in progress: its compaction revision and the next key to examine. */
   #walk: { readonly revision: Revision; from: string } | null = null;
-  /** For each reader, where the store was compacted when it began. */
+  /** For each pinning reader, the compacted revision at the time it started. */
   readonly #pins = new Set<{ readonly revision: Revision }>();
-  /** Somebody is about to call `step`. */
-  #isAwaited = false;
-  #waiting: Waiting[] = [];
+  /** Whether a call to `step` is already scheduled. */
+  #isStepScheduled = false;
+  #waiting: Waiter[] = [];
 
-  constructor(storage: StoreStorage, names: Names, onWork: () => void) {
+  constructor(storage: StoreStorage, index: Names, onWork: () => void) {
     this.#onWork = onWork;
     this.#storage = storage;
-    this.#names = names;
+    this.#names = index;
     this.#scheduled = readRevision(storage, SCHEDULED);
     this.#finished = readRevision(storage, FINISHED);
   }
 
-  /** Nothing below may be read. */
+  /** The compacted revision: older revisions cannot be read. */
   get revision(): Revision {
     return this.#scheduled > this.#finished ? this.#scheduled : this.#finished;
   }
 
-  /** Whether `step` would do something. */
+  /** Whether `step` has anything to remove. */
   get hasWork(): boolean {
     return this.#removable > this.#finished;
   }
 
-  /** Where the next walk compacts at. */
+  /** The revision for the next walk: the scheduled one, lowered to the oldest pin. */
   get #removable(): Revision {
     let lowest = this.#scheduled;
     for (const { revision } of this.#pins) if (revision < lowest) lowest = revision;
@@ -81,14 +80,14 @@ export class Compaction {
     if (revision > current) return ETCD_ERRORS.futureRevision;
     this.#scheduled = revision;
     this.#storage.put("meta", SCHEDULED, revisionKey(revision, 0, false));
-    // A walk under way goes on to its end and is followed by another.
-    this.#announce();
+    // A walk in progress runs to its end; a new walk follows it.
+    this.#requestStep();
     return null;
   }
 
-  /** One bounded slice of removal. True: call again soon. */
+  /** Removes one bounded batch of obsolete versions. Returns true if more work remains. */
   step(limits: StepLimits = STEP_LIMITS): boolean {
-    this.#isAwaited = false;
+    this.#isStepScheduled = false;
     if (!this.hasWork) return false;
     this.#walk ??= { revision: this.#removable, from: "" };
     if (!this.#advance(this.#walk, limits)) {
@@ -97,48 +96,48 @@ export class Compaction {
       this.#storage.put("meta", FINISHED, revisionKey(this.#finished, 0, false));
     }
     this.#storage.unlogged();
-    this.#tellFinished();
-    this.#isAwaited = this.hasWork;
-    return this.#isAwaited;
+    this.#notifyWaiters();
+    this.#isStepScheduled = this.hasWork;
+    return this.#isStepScheduled;
   }
 
-  /** Calls `done` when what is compacted at `revision` is removed: perhaps at once, perhaps from inside a step. */
+  /** Calls `done` once the compaction at `revision` has finished: immediately, or from inside a later step. */
   whenFinished(revision: Revision, done: () => void): void {
     this.#waiting.push({ revision, done });
-    this.#tellFinished();
+    this.#notifyWaiters();
   }
 
-  /** Until the returned function is called all that may be read now stays. */
+  /** Keeps every currently readable version until the returned function is called. */
   pin(): () => void {
     const pin = { revision: this.revision };
     this.#pins.add(pin);
     return () => {
-      if (this.#pins.delete(pin)) this.#announce();
+      if (this.#pins.delete(pin)) this.#requestStep();
     };
   }
 
-  /** Goes on with another storage and the names in it: pins and waiters stay. */
-  moveTo(storage: StoreStorage, names: Names): void {
+  /** Switches to another storage and its index. Pins and waiters are kept. */
+  moveTo(storage: StoreStorage, index: Names): void {
     this.#storage = storage;
-    this.#names = names;
+    this.#names = index;
     this.#walk = null;
     this.#scheduled = readRevision(storage, SCHEDULED);
     this.#finished = readRevision(storage, FINISHED);
-    this.#isAwaited = false;
-    this.#tellFinished();
-    this.#announce();
+    this.#isStepScheduled = false;
+    this.#notifyWaiters();
+    this.#requestStep();
   }
 
-  #announce(): void {
-    if (!this.hasWork || this.#isAwaited) return;
-    this.#isAwaited = true;
+  #requestStep(): void {
+    if (!this.hasWork || this.#isStepScheduled) return;
+    this.#isStepScheduled = true;
     this.#onWork();
   }
 
-  /** False when the walk is at its end. */
+  /** Advances the walk by one step. Returns false when it has reached the last key. */
   #advance(walk: { readonly revision: Revision; from: string }, limits: StepLimits): boolean {
     const { table } = this.#names;
-    const lean: { readonly slot: Slot; readonly count: number }[] = [];
+    const removals: { readonly slot: Slot; readonly count: number }[] = [];
     let { keys: keysLeft, changes: changesLeft } = limits;
     let last: string | null = null;
     this.#names.ascend(walk.from, null, (slot) => {
@@ -150,14 +149,14 @@ export class Compaction {
       const obsolete = table.obsoleteAt(slot, walk.revision);
       if (obsolete === 0) return true;
       const count = Math.min(obsolete, changesLeft);
-      lean.push({ slot, count });
+      removals.push({ slot, count });
       changesLeft -= count;
       if (count === obsolete) return true;
-      // More of this one in the next step.
+      // This key has more obsolete versions: resume at it in the next step.
       last = table.name(slot);
       return false;
     });
-    for (const { slot, count } of lean) this.#drop(slot, count);
+    for (const { slot, count } of removals) this.#drop(slot, count);
     if (last === null) return false;
     walk.from = last;
     return true;
@@ -169,7 +168,7 @@ export class Compaction {
     table.dropOldest(slot, count, ({ main, sub, version }) => this.#delete(main, sub, version === 0));
     if (!isWhole) return;
     const { main, sub, version } = table.newest(slot);
-    assert(version === 0, "the newest version of a living key stays");
+    assert(version === 0, "the newest version of a live key is kept");
     this.#delete(main, sub, true);
     this.#names.remove(slot);
   }
@@ -178,7 +177,7 @@ export class Compaction {
     this.#storage.delete(KEY_BUCKET, revisionKey(main, sub, isTombstone));
   }
 
-  #tellFinished(): void {
+  #notifyWaiters(): void {
     if (this.#waiting.length === 0) return;
     const finished = this.#waiting.filter(({ revision }) => revision <= this.#finished);
     this.#waiting = this.#waiting.filter(({ revision }) => revision > this.#finished);

@@ -1,22 +1,22 @@
 /**
- * Key-values as an answer carries them: the field `kvs` of etcdserverpb.RangeResponse again and again, each as it is stored. Nothing
- * is decoded to be encoded again. They are gathered in one buffer that the process keeps, and copied out once.
+ * Builds the repeated `kvs` field of etcdserverpb.RangeResponse directly from stored bytes, without decoding and
+ * re-encoding them. The key-values are gathered in one shared buffer and copied out once.
  */
 import type { BlockMemory } from "../../base/block-memory.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
 
-/** Field 2, a message. */
+/** The protobuf tag of `kvs`: field 2, length-delimited. */
 const KVS_TAG = 0x12;
-/** Of mvccpb.KeyValue, as they stand on the wire. */
+/** The protobuf tags of mvccpb.KeyValue. */
 const TAGS = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20 } as const;
-/** A tag and a length, or a tag and a number. */
+/** Maximum size of a tag plus a varint. */
 const FIELD_MAX_BYTES = 11;
-/** Room for a thousand small key-values: so much is asked for often. */
+/** The buffer size retained between responses: enough for a common page of a thousand small key-values. */
 const KEPT_BYTES = 512 * 1024;
 
 let buffer = new Uint8Array(KEPT_BYTES);
 
-/** One at a time in the process: what it gathers is taken before another begins. */
+/** All instances share one buffer, so call `take` on one before using another. */
 export class EncodedKeyValues {
   #end = 0;
 
@@ -24,7 +24,7 @@ export class EncodedKeyValues {
     return this.#end;
   }
 
-  /** A key-value as it is stored. */
+  /** Appends an encoded key-value as it is stored. */
   add(stored: Uint8Array): void {
     this.#reserve(stored.length + FIELD_MAX_BYTES);
     this.#field(KVS_TAG, stored.length);
@@ -32,7 +32,7 @@ export class EncodedKeyValues {
     this.#end += stored.length;
   }
 
-  /** A key-value without value and lease. */
+  /** Appends a key-value without value and lease, for a keys-only range. */
   addKey(table: KeyTable, slot: Slot, { created, main, version }: KeyVersion): void {
     const keyBytes = table.keyLength(slot);
     const length =
@@ -47,7 +47,7 @@ export class EncodedKeyValues {
     this.#field(TAGS.version, version);
   }
 
-  /** What was gathered, in that memory or else in memory of its own. */
+  /** Returns a copy of the gathered bytes, allocated from `memory` if given, and resets the buffer. */
   take(memory?: BlockMemory): Uint8Array {
     const taken = memory === undefined ? Buffer.allocUnsafeSlow(this.#end) : memory.take(this.#end);
     taken.set(buffer.subarray(0, this.#end));

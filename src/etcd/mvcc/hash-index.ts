@@ -1,21 +1,21 @@
 /**
- * From a key to its slot by hash: what reading and writing single keys goes through, at a quarter of a descent in the tree. Many small
- * tables with open addressing, because a large one would stop the program each time it grows; each entry is the hash and the slot.
+ * A hash index from key to slot for point reads and writes, at a quarter of the cost of a tree lookup. It is sharded
+ * into many small open-addressing tables, because resizing one large table would stall the event loop.
  */
 import { assert } from "../../base/assert.ts";
 import type { Slot } from "./key-table.ts";
 
 const SHARD_BITS = 8;
 const SHARDS: number = 1 << SHARD_BITS;
-const SMALLEST = 16;
+const INITIAL_CAPACITY = 16;
 
 export class HashIndex {
   readonly #isOf: (slot: Slot, key: Uint8Array) => boolean;
   readonly #shards: readonly Shard[] = Array.from({ length: SHARDS }, () => new Shard());
 
-  /** Over slots whose keys are told by `isOf`. */
-  constructor(isOf: (slot: Slot, key: Uint8Array) => boolean) {
-    this.#isOf = isOf;
+  /** `hasKey` tests whether a slot holds the given key. */
+  constructor(hasKey: (slot: Slot, key: Uint8Array) => boolean) {
+    this.#isOf = hasKey;
   }
 
   get(key: Uint8Array): Slot | null {
@@ -28,13 +28,13 @@ export class HashIndex {
     }
   }
 
-  /** A key that is not there yet. */
+  /** Adds a key, which must not be present. */
   add(key: Uint8Array, slot: Slot): void {
     const hash = hashOf(key);
     this.#shardOf(hash).add(hash, slot);
   }
 
-  /** A key that is there, with this slot. */
+  /** Removes a key, which must be present with this slot. */
   remove(key: Uint8Array, slot: Slot): void {
     const hash = hashOf(key);
     this.#shardOf(hash).remove(hash, slot);
@@ -45,13 +45,13 @@ export class HashIndex {
   }
 }
 
-/** Linear probing: an entry lies at the place of its hash, or behind it with nothing free in between. */
+/** One hash table with linear probing. */
 class Shard {
-  /** Hash and slot + 1 of each entry; 0: free. */
-  #entries: Uint32Array = new Uint32Array(2 * SMALLEST);
+  /** Two words per entry: the hash, then slot + 1 (0 marks a free entry). */
+  #entries: Uint32Array = new Uint32Array(2 * INITIAL_CAPACITY);
   #count = 0;
 
-  /** The place where a hash would lie. */
+  /** Returns the position at which probing for `hash` starts. */
   first(hash: number): number {
     return hash & this.#mask;
   }
@@ -64,7 +64,7 @@ class Shard {
     return this.#entries[2 * at] as number;
   }
 
-  /** Null: free. */
+  /** Returns null if the entry is free. */
   slotAt(at: number): Slot | null {
     const entry = this.#entries[2 * at + 1] as number;
     return entry === 0 ? null : ((entry - 1) as Slot);
@@ -72,7 +72,7 @@ class Shard {
 
   add(hash: number, slot: Slot): void {
     this.#count++;
-    // At most three quarters full.
+    // Keep the load factor at or below 3/4.
     if (this.#count * 8 > this.#entries.length * 3) this.#grow();
     this.#place(hash, slot);
   }
@@ -80,10 +80,10 @@ class Shard {
   remove(hash: number, slot: Slot): void {
     let free = this.first(hash);
     while (this.slotAt(free) !== slot) {
-      assert(this.slotAt(free) !== null, "only a key that is there is removed");
+      assert(this.slotAt(free) !== null, "a removed key is present");
       free = this.after(free);
     }
-    // What was pushed behind by the one that goes moves up.
+    // Backward-shift deletion: move displaced entries into the gap.
     for (let at = this.after(free); this.slotAt(at) !== null; at = this.after(at)) {
       const home = this.first(this.hashAt(at));
       if (((at - home) & this.#mask) < ((at - free) & this.#mask)) continue;
@@ -119,7 +119,7 @@ class Shard {
   }
 }
 
-/** FNV-1a, and the last steps of MurmurHash3 so that every bit depends on all. */
+/** FNV-1a, followed by MurmurHash3's finalizer for better bit mixing. */
 function hashOf(key: Uint8Array): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ (key[i] as number), 0x01000193);

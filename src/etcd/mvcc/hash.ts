@@ -1,9 +1,10 @@
 /**
- * etcd's HashKV (3.7): CRC-32C over "key" and then, in order of revision, the name and value of every change up to a revision. Of
- * changes that a compaction may remove only those count that it would not, were it made at that revision: so members agree however
- * far each has got with removing. A tombstone of the compacted revision itself never counts.
+ * etcd's HashKV (3.7): CRC-32C over "key", then over the revision key and value of every change up to a revision, in
+ * order. A change at or below the compacted revision counts only if a compaction at the hashed revision would keep it,
+ * so members agree however far their compactions have progressed. A tombstone at the compacted revision never counts.
  *
- * When no key at all is alive at that revision, etcd counts what it still has: here, what a finished compaction leaves.
+ * If no key is live at the hashed revision, etcd hashes whatever it still stores. This code then hashes what a finished
+ * compaction leaves.
  */
 import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
@@ -21,25 +22,25 @@ export interface RevisionHash {
   readonly hashRevision: Revision;
 }
 
-/** What does not change while it is read: nothing up to `revision` is removed. */
+/** The state to hash. The caller pins it, so that nothing up to `revision` is removed meanwhile. */
 export interface HashedState {
   readonly storage: BucketReader;
-  readonly names: Names;
+  readonly index: Names;
   readonly revision: Revision;
   readonly compactedRevision: Revision;
 }
 
-/** Between slices; false: the state is gone, and there will be no hash. */
-export type PauseWhileThere = () => Promise<boolean>;
+/** Awaited between slices. Resolves with false if the store was replaced, which aborts the hash. */
+export type AbortablePause = () => Promise<boolean>;
 
 const SLICE_KEYS = 5000;
 export const HASH_OF_NOTHING: number = crc32c(Buffer.from(KEY_BUCKET));
 
-export async function hashOf(state: HashedState, pause: PauseWhileThere): Promise<RevisionHash | null> {
-  const { storage, names, revision, compactedRevision } = state;
+export async function hashOf(state: HashedState, pause: AbortablePause): Promise<RevisionHash | null> {
+  const { storage, index, revision, compactedRevision } = state;
   let keptAt = compactedRevision;
   if (compactedRevision > 0) {
-    const isAlive = await isAnyAlive(names, revision, pause);
+    const isAlive = await isAnyAlive(index, revision, pause);
     if (isAlive === null) return null;
     if (isAlive) keptAt = revision;
   }
@@ -48,7 +49,7 @@ export async function hashOf(state: HashedState, pause: PauseWhileThere): Promis
   const to = revisionKey(revision + 1, 0, false);
   for (;;) {
     const last = storage.scan(KEY_BUCKET, { from, to, ...READ_SLICE }, (key, value) => {
-      if (mainOf(key) <= compactedRevision && !isKept(names, { key, value }, keptAt)) return;
+      if (mainOf(key) <= compactedRevision && !isKept(index, { key, value }, keptAt)) return;
       hash = crc32c(value, crc32c(key, hash));
     });
     if (last === null) return { hash, compactedRevision, hashRevision: revision };
@@ -57,26 +58,26 @@ export async function hashOf(state: HashedState, pause: PauseWhileThere): Promis
   }
 }
 
-/** Whether it is the newest version of a key that is there at that revision: so never a tombstone. */
-function isKept(names: Names, found: KeyValue, at: Revision): boolean {
-  const slot = names.get(readChange(found).key);
-  assert(slot !== null, "every change is of a key in the index");
+/** Whether the change is the current version of a key that is live at revision `at`. Never true for a tombstone. */
+function isKept(index: Names, found: KeyValue, at: Revision): boolean {
+  const slot = index.get(readChange(found).key);
+  assert(slot !== null, "every stored change has its key in the index");
   const main = mainOf(found.key);
-  const newest = names.table.at(slot, at);
+  const newest = index.table.at(slot, at);
   return newest !== null && newest.main === main && newest.sub === subOf(found.key);
 }
 
-/** Whether any key is there at `revision`; null when the state is gone. */
-async function isAnyAlive(names: Names, revision: Revision, pause: PauseWhileThere): Promise<boolean | null> {
+/** Whether any key is live at `revision`. Resolves with null if `pause` aborts the search. */
+async function isAnyAlive(index: Names, revision: Revision, pause: AbortablePause): Promise<boolean | null> {
   let from: string | null = "";
   while (from !== null) {
     let isAlive = false;
     let left = SLICE_KEYS;
     let next: string | null = null;
-    names.ascend(from, null, (slot) => {
-      isAlive = names.table.isAliveAt(slot, revision);
+    index.ascend(from, null, (slot) => {
+      isAlive = index.table.isAliveAt(slot, revision);
       if (left-- > 0) return !isAlive;
-      next = names.table.name(slot);
+      next = index.table.name(slot);
       return false;
     });
     if (isAlive) return true;

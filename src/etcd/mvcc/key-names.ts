@@ -1,20 +1,20 @@
 /**
- * The names of so many keys, their bytes behind each other in one buffer: a million strings or arrays of their own would cost twice
- * the memory, and the collector of garbage would have to look at each of them again and again.
+ * Stores the bytes of a fixed number of keys contiguously in one buffer. A million separate strings or arrays would
+ * take twice the memory and slow down every garbage collection.
  */
 import { assert } from "../../base/assert.ts";
 
-/** Room for all names is made at once when it is no more than that. */
+/** Up to this size, the buffer is allocated for all positions at once. */
 const SMALL_BYTES = 64 * 1024;
 
 export class KeyNames {
   readonly #starts: Uint32Array;
   readonly #lengths: Uint32Array;
   #bytes: Uint8Array = new Uint8Array(0);
-  /** Where the next name goes. */
+  /** The offset at which the next key is written. */
   #end = 0;
   #count = 0;
-  /** Before `#end`, of names that are gone. */
+  /** Bytes before `#end` that belong to deleted keys. */
   #wasted = 0;
 
   constructor(capacity: number) {
@@ -22,84 +22,89 @@ export class KeyNames {
     this.#lengths = new Uint32Array(capacity);
   }
 
-  /** At a place that has none. */
-  set(place: number, name: Uint8Array): void {
-    const { length } = name;
-    assert(length > 0 && this.#lengths[place] === 0, "a key has at least one byte, and a place one name", { place });
+  /** Stores a key at `position`, which must be free. */
+  set(position: number, key: Uint8Array): void {
+    const { length } = key;
+    assert(length > 0 && this.#lengths[position] === 0, "a key is not empty, and its position is free", { position });
     this.#count++;
-    if (this.#end + length > this.#bytes.length) this.#move(length);
-    this.#bytes.set(name, this.#end);
-    this.#starts[place] = this.#end;
-    this.#lengths[place] = length;
+    if (this.#end + length > this.#bytes.length) this.#reallocate(length);
+    this.#bytes.set(key, this.#end);
+    this.#starts[position] = this.#end;
+    this.#lengths[position] = length;
     this.#end += length;
   }
 
-  /** From a place that has one. */
-  delete(place: number): void {
-    const length = this.#lengths[place] as number;
-    assert(length > 0, "only a name that is there is forgotten", { place });
-    this.#lengths[place] = 0;
+  /** Frees `position`, which must hold a key. */
+  delete(position: number): void {
+    const length = this.#lengths[position] as number;
+    assert(length > 0, "a deleted key is present", { position });
+    this.#lengths[position] = 0;
     this.#count--;
     this.#wasted += length;
   }
 
-  /** Stays as it is when names come and go; its owner may not write to it. */
-  copy(place: number): Uint8Array {
-    const start = this.#starts[place] as number;
-    return Uint8Array.prototype.slice.call(this.#bytes, start, start + (this.#lengths[place] as number));
+  /** Returns a copy of the key, unaffected by later changes to the buffer. */
+  copy(position: number): Uint8Array {
+    const start = this.#starts[position] as number;
+    return Uint8Array.prototype.slice.call(this.#bytes, start, start + (this.#lengths[position] as number));
   }
 
-  length(place: number): number {
-    return this.#lengths[place] as number;
+  length(position: number): number {
+    return this.#lengths[position] as number;
   }
 
-  copyTo(place: number, target: Uint8Array, at: number): void {
+  copyTo(position: number, target: Uint8Array, at: number): void {
     const bytes = this.#bytes;
-    const start = this.#starts[place] as number;
-    const length = this.#lengths[place] as number;
+    const start = this.#starts[position] as number;
+    const length = this.#lengths[position] as number;
     for (let i = 0; i < length; i++) target[at + i] = bytes[start + i] as number;
   }
 
-  text(place: number): string {
-    const start = this.#starts[place] as number;
-    return Buffer.prototype.latin1Slice.call(this.#bytes, start, start + (this.#lengths[place] as number));
+  text(position: number): string {
+    const start = this.#starts[position] as number;
+    return Buffer.prototype.latin1Slice.call(this.#bytes, start, start + (this.#lengths[position] as number));
   }
 
-  equals(place: number, name: Uint8Array): boolean {
-    const { length } = name;
-    if (this.#lengths[place] !== length) return false;
+  equals(position: number, key: Uint8Array): boolean {
+    const { length } = key;
+    if (this.#lengths[position] !== length) return false;
     const bytes = this.#bytes;
-    const start = this.#starts[place] as number;
-    // From the end: there keys differ most.
-    for (let i = length - 1; i >= 0; i--) if (bytes[start + i] !== name[i]) return false;
+    const start = this.#starts[position] as number;
+    // Compare from the end, because keys often share a prefix.
+    for (let i = length - 1; i >= 0; i--) if (bytes[start + i] !== key[i]) return false;
     return true;
   }
 
-  /** Below 0 when the name at `place` comes before `name`, 0 when it is that. */
-  compare(place: number, name: Uint8Array): number {
+  /**
+   * Returns a negative number if the key at `position` sorts before `key`, 0 if they are equal, else a positive one.
+   */
+  compare(position: number, key: Uint8Array): number {
     const bytes = this.#bytes;
-    const start = this.#starts[place] as number;
-    const length = this.#lengths[place] as number;
-    const shared = Math.min(length, name.length);
+    const start = this.#starts[position] as number;
+    const length = this.#lengths[position] as number;
+    const shared = Math.min(length, key.length);
     for (let i = 0; i < shared; i++) {
-      const difference = (bytes[start + i] as number) - (name[i] as number);
+      const difference = (bytes[start + i] as number) - (key[i] as number);
       if (difference !== 0) return difference;
     }
-    return length - name.length;
+    return length - key.length;
   }
 
-  /** Into a buffer with room for `length` bytes more and for places without a name, should theirs be as long; without what is gone. */
-  #move(length: number): void {
+  /**
+   * Moves the live keys to a new buffer, with space for `length` more bytes and for average-sized keys at the free
+   * positions.
+   */
+  #reallocate(length: number): void {
     const needed = this.#end - this.#wasted + length;
     const expected = Math.ceil((needed / this.#count) * this.#starts.length);
     const moved = new Uint8Array(Math.max(needed, Math.min(expected, 2 * needed + SMALL_BYTES)));
     let end = 0;
-    for (let place = 0; place < this.#starts.length; place++) {
-      const size = this.#lengths[place] as number;
+    for (let position = 0; position < this.#starts.length; position++) {
+      const size = this.#lengths[position] as number;
       if (size === 0) continue;
-      const start = this.#starts[place] as number;
+      const start = this.#starts[position] as number;
       moved.set(this.#bytes.subarray(start, start + size), end);
-      this.#starts[place] = end;
+      this.#starts[position] = end;
       end += size;
     }
     this.#bytes = moved;

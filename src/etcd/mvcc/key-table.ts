@@ -1,20 +1,21 @@
 /**
- * The life of every key: each change as four numbers, oldest first. The newest lie in columns, a number a key, because most keys have
- * one change; those before in a list of the key's own. A deletion is a change of version 0; what follows it begins again at version 1.
- * Answers "which version was current at revision r" without touching a value.
+ * The version history of every key, like etcd's keyIndex: it finds the version at a revision without reading a value. A
+ * change is four numbers. Each key's newest change is stored in columns, because most keys have only one; older changes
+ * are in a per-key list. A deletion is a change with version 0, after which versions restart at 1.
  *
- * A key is a slot, a row of the columns, given to another key once it is removed. Slots come in chunks, so that growing copies nothing
- * and no array is so large that the event loop would notice. No object a key: a million of them would keep the collector busy.
+ * A key is identified by its slot, a row in the columns that is reused after the key is removed. Slots are allocated in
+ * chunks, so growing copies nothing and never stalls the event loop. There is no object per key, because a million of
+ * them would slow down garbage collection.
  *
- * Compaction at revision r keeps of each key the newest change at or below r and all after it; a tombstone only if it is of r
- * itself, so that a watcher that begins at r sees it (etcd since 3.5.16).
+ * Compaction at revision r keeps each key's newest change at or below r, and all later ones. It keeps such a tombstone
+ * only if it is exactly at r, so that a watcher that starts at r sees it (etcd since 3.5.16).
  */
 import { assert } from "../../base/assert.ts";
 import { KeyNames } from "./key-names.ts";
 
 /** One change of a key. */
 export interface KeyVersion {
-  /** Where its value lies. */
+  /** The main and sub revision, under which the value is stored. */
   readonly main: number;
   readonly sub: number;
   /** Main revision of the put that created the key; 0 for a tombstone. */
@@ -24,13 +25,13 @@ export interface KeyVersion {
 }
 
 declare const brand: unique symbol;
-/** A key of the table. */
+/** A key's row in the table. */
 export type Slot = number & { readonly [brand]: "Slot" };
 
 const CHUNK_BITS = 10;
 const CHUNK_SLOTS: number = 1 << CHUNK_BITS;
-const PLACE: number = CHUNK_SLOTS - 1;
-/** Numbers a change takes among the past ones. */
+const POSITION_MASK: number = CHUNK_SLOTS - 1;
+/** Numbers per change in a `pasts` list. */
 const STRIDE = 4;
 
 class Chunk {
@@ -39,91 +40,90 @@ class Chunk {
   readonly sub: Uint32Array = new Uint32Array(CHUNK_SLOTS);
   readonly created: Float64Array = new Float64Array(CHUNK_SLOTS);
   readonly version: Float64Array = new Float64Array(CHUNK_SLOTS);
-  /** Main, sub, created, version of each change before the newest; null, and none at all, for keys of one change. */
+  /** Per key, its older changes as (main, sub, created, version), or null if it has none. Allocated on first use. */
   pasts: (number[] | null)[] | null = null;
 }
 
 export class KeyTable {
   readonly #chunks: Chunk[] = [];
-  /** Of keys that were removed. */
+  /** The slots of removed keys, available for reuse. */
   readonly #free: Slot[] = [];
   #end = 0;
   #living = 0;
 
-  /** Keys that are there. */
+  /** Number of keys in the table, including those whose newest change is a tombstone. */
   get size(): number {
     return this.#end - this.#free.length;
   }
 
-  /** Of them, those that are not deleted. */
+  /** Number of keys that are not deleted. */
   get living(): number {
     return this.#living;
   }
 
-  /** Begins a key's life with a put, or with what compaction has left of an earlier life. */
+  /** Adds a key with its first known change: a put, or the oldest change that compaction has left. */
   add(name: Uint8Array, { main, sub, created, version }: KeyVersion): Slot {
     const slot = this.#free.pop() ?? (this.#end++ as Slot);
     if (slot >> CHUNK_BITS === this.#chunks.length) this.#chunks.push(new Chunk());
     const chunk = this.#chunkOf(slot);
-    chunk.names.set(slot & PLACE, name);
-    setNewest(chunk, slot & PLACE, main, sub, created, version);
+    chunk.names.set(slot & POSITION_MASK, name);
+    setNewest(chunk, slot & POSITION_MASK, main, sub, created, version);
     if (version > 0) this.#living++;
     return slot;
   }
 
-  /** Its slot may be another key's from now on. */
+  /** Removes a key. Its slot may be reused for another key. */
   remove(slot: Slot): void {
     if (this.version(slot) > 0) this.#living--;
     const chunk = this.#chunkOf(slot);
-    chunk.names.delete(slot & PLACE);
-    if (chunk.pasts !== null) chunk.pasts[slot & PLACE] = null;
+    chunk.names.delete(slot & POSITION_MASK);
+    if (chunk.pasts !== null) chunk.pasts[slot & POSITION_MASK] = null;
     this.#free.push(slot);
   }
 
-  /** The key's bytes, which are the caller's. */
+  /** Returns a copy of the key's bytes. */
   key(slot: Slot): Uint8Array {
-    return this.#chunkOf(slot).names.copy(slot & PLACE);
+    return this.#chunkOf(slot).names.copy(slot & POSITION_MASK);
   }
 
   keyLength(slot: Slot): number {
-    return this.#chunkOf(slot).names.length(slot & PLACE);
+    return this.#chunkOf(slot).names.length(slot & POSITION_MASK);
   }
 
   copyKey(slot: Slot, target: Uint8Array, at: number): void {
-    this.#chunkOf(slot).names.copyTo(slot & PLACE, target, at);
+    this.#chunkOf(slot).names.copyTo(slot & POSITION_MASK, target, at);
   }
 
-  /** One character a byte (`keyName`). */
+  /** Returns the key as a latin-1 string (see `keyName`). */
   name(slot: Slot): string {
-    return this.#chunkOf(slot).names.text(slot & PLACE);
+    return this.#chunkOf(slot).names.text(slot & POSITION_MASK);
   }
 
   isOf(slot: Slot, key: Uint8Array): boolean {
-    return this.#chunkOf(slot).names.equals(slot & PLACE, key);
+    return this.#chunkOf(slot).names.equals(slot & POSITION_MASK, key);
   }
 
-  /** Below 0 when the slot's key comes before `key`, 0 when it is that, else above. */
+  /** Returns a negative number if the slot's key sorts before `key`, 0 if they are equal, else a positive one. */
   compare(slot: Slot, key: Uint8Array): number {
-    return this.#chunkOf(slot).names.compare(slot & PLACE, key);
+    return this.#chunkOf(slot).names.compare(slot & POSITION_MASK, key);
   }
 
-  // -------------------------------------------------------------------------------------------------------------- changes
 
-  /** Of the newest change. */
+  /** The main revision of the key's newest change. */
   main(slot: Slot): number {
-    return this.#chunkOf(slot).main[slot & PLACE] as number;
+    return this.#chunkOf(slot).main[slot & POSITION_MASK] as number;
   }
 
-  /** Of the newest change; 0: the key is deleted. */
+  /** The version of the key's newest change; 0 if the key is deleted. */
   version(slot: Slot): number {
-    return this.#chunkOf(slot).version[slot & PLACE] as number;
+    return this.#chunkOf(slot).version[slot & POSITION_MASK] as number;
   }
 
   newest(slot: Slot): KeyVersion {
-    return newestOf(this.#chunkOf(slot), slot & PLACE);
+    return newestOf(this.#chunkOf(slot), slot & POSITION_MASK);
   }
 
-  /** Changes that are known of the key, at least 1. */
+  /** Number of changes recorded for the key, at least 1. */
   changes(slot: Slot): number {
     return pastSize(this.#pastOf(slot)) + 1;
   }
@@ -134,7 +134,7 @@ export class KeyTable {
   }
 
   tombstone(slot: Slot, main: number, sub: number): void {
-    assert(this.version(slot) > 0, "only a living key can be deleted", { main, sub });
+    assert(this.version(slot) > 0, "only a live key can be deleted", { main, sub });
     this.#change(slot, main, sub, 0, 0);
   }
 
@@ -146,37 +146,37 @@ export class KeyTable {
 
   isAliveAt(slot: Slot, revision: number): boolean {
     const chunk = this.#chunkOf(slot);
-    const place = slot & PLACE;
-    return (chunk.main[place] as number) <= revision
-      ? (chunk.version[place] as number) > 0
+    const position = slot & POSITION_MASK;
+    return (chunk.main[position] as number) <= revision
+      ? (chunk.version[position] as number) > 0
       : this.at(slot, revision) !== null;
   }
 
-  /** The last change at or before `revision`, a tombstone too; null when there was none. */
+  /** Returns the last change at or before `revision`, which may be a tombstone, or null if there is none. */
   changeAt(slot: Slot, revision: number): KeyVersion | null {
     if (this.main(slot) <= revision) return this.newest(slot);
     const past = this.#pastOf(slot);
-    const at = lastNotAbove(past, revision);
+    const at = lastAtOrBefore(past, revision);
     return at === -1 ? null : changeOf(past as number[], at);
   }
 
-  /** How many of the oldest changes nobody may ask for once everything below `revision` is compacted. */
+  /** Returns how many of the key's oldest changes a compaction at `revision` makes obsolete. */
   obsoleteAt(slot: Slot, revision: number): number {
     const past = this.#pastOf(slot);
     const size = pastSize(past);
-    const last = this.main(slot) <= revision ? size : lastNotAbove(past, revision);
+    const last = this.main(slot) <= revision ? size : lastAtOrBefore(past, revision);
     if (last === -1) return 0;
     const { main, version } = last === size ? this.newest(slot) : changeOf(past as number[], last);
     return version === 0 && main < revision ? last + 1 : last;
   }
 
-  /** Forgets the oldest `count` changes but never the newest, telling each. */
-  dropOldest(slot: Slot, count: number, told: (change: KeyVersion) => void): void {
+  /** Removes the oldest `count` changes, but never the newest, and calls `onDropped` for each. */
+  dropOldest(slot: Slot, count: number, onDropped: (change: KeyVersion) => void): void {
     const past = this.#pastOf(slot);
     const size = pastSize(past);
     const dropped = Math.min(count, size);
     if (past === null || dropped === 0) return;
-    for (let at = 0; at < dropped; at++) told(changeOf(past, at));
+    for (let at = 0; at < dropped; at++) onDropped(changeOf(past, at));
     if (dropped < size) past.splice(0, dropped * STRIDE);
     else this.#setPast(slot, null);
   }
@@ -190,7 +190,7 @@ export class KeyTable {
     const past = this.#pastOf(slot);
     if (past === null) this.#setPast(slot, [before.main, before.sub, before.created, before.version]);
     else past.push(before.main, before.sub, before.created, before.version);
-    setNewest(this.#chunkOf(slot), slot & PLACE, main, sub, created, version);
+    setNewest(this.#chunkOf(slot), slot & POSITION_MASK, main, sub, created, version);
     this.#living += Math.sign(version) - Math.sign(before.version);
   }
 
@@ -199,31 +199,31 @@ export class KeyTable {
   }
 
   #pastOf(slot: Slot): number[] | null {
-    return this.#chunkOf(slot).pasts?.[slot & PLACE] ?? null;
+    return this.#chunkOf(slot).pasts?.[slot & POSITION_MASK] ?? null;
   }
 
   #setPast(slot: Slot, past: number[] | null): void {
     const chunk = this.#chunkOf(slot);
     chunk.pasts ??= new Array<number[] | null>(CHUNK_SLOTS).fill(null);
-    chunk.pasts[slot & PLACE] = past;
+    chunk.pasts[slot & POSITION_MASK] = past;
   }
 }
 
-function newestOf(chunk: Chunk, place: number): KeyVersion {
+function newestOf(chunk: Chunk, position: number): KeyVersion {
   return {
-    main: chunk.main[place] as number,
-    sub: chunk.sub[place] as number,
-    created: chunk.created[place] as number,
-    version: chunk.version[place] as number,
+    main: chunk.main[position] as number,
+    sub: chunk.sub[position] as number,
+    created: chunk.created[position] as number,
+    version: chunk.version[position] as number,
   };
 }
 
-function setNewest(chunk: Chunk, place: number, main: number, sub: number, created: number, version: number): void {
-  chunk.main[place] = main;
-  chunk.sub[place] = sub;
-  chunk.created[place] = created;
-  chunk.version[place] = version;
-  assert(chunk.sub[place] === sub, "a revision has less than 2^32 changes", { sub });
+function setNewest(chunk: Chunk, position: number, main: number, sub: number, created: number, version: number): void {
+  chunk.main[position] = main;
+  chunk.sub[position] = sub;
+  chunk.created[position] = created;
+  chunk.version[position] = version;
+  assert(chunk.sub[position] === sub, "a revision has less than 2^32 changes", { sub });
 }
 
 function pastSize(past: readonly number[] | null): number {
@@ -240,8 +240,8 @@ function changeOf(past: readonly number[], position: number): KeyVersion {
   };
 }
 
-/** Position of the last change whose main revision is at most `revision`; -1: none. */
-function lastNotAbove(past: readonly number[] | null, revision: number): number {
+/** Returns the position of the last change with a main revision <= `revision`, or -1 if there is none. */
+function lastAtOrBefore(past: readonly number[] | null, revision: number): number {
   if (past === null) return -1;
   let low = -1;
   let high = past.length / STRIDE - 1;

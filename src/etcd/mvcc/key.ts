@@ -1,9 +1,9 @@
 /**
- * Keys inside the store: the bytes of a key as a latin-1 string, one character a byte, so that JavaScript's string order is
- * etcd's byte order and a key can be compared and hashed without touching a buffer.
+ * Keys and key ranges inside the store. A key is a latin-1 string with one character per byte, so JavaScript's string
+ * order equals etcd's byte order, and comparing or hashing needs no buffer.
  */
 
-/** A set of neighbouring keys: from <= key < to; `to` null has no upper end. Empty when to <= from. */
+/** The keys in [from, to). A null `to` is unbounded; the range is empty if to <= from. */
 export interface KeyRange {
   readonly from: string;
   readonly to: string | null;
@@ -13,7 +13,7 @@ export function keyName(key: Uint8Array): string {
   return Buffer.prototype.latin1Slice.call(key, 0, key.length);
 }
 
-/** The keys a request's (key, range_end) pair selects: no end is exactly the key, the end "\0" everything from the key on. */
+/** Converts a request's key and range_end. An empty end selects only `key`; the end "\0" selects all keys >= `key`. */
 export function keyRange(key: Uint8Array, rangeEnd: Uint8Array): KeyRange {
   const from = keyName(key);
   if (rangeEnd.length === 0) return { from, to: `${from}\0` };

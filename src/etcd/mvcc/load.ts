@@ -1,4 +1,4 @@
-/** The index anew out of what the storage holds: one scan, in slices. */
+/** Rebuilds the key index from storage with one scan, in slices. */
 import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -8,20 +8,23 @@ import { mainOf, subOf } from "./revision-key.ts";
 import { KEY_BUCKET, readWithoutValue, type StoreStorage } from "./storage.ts";
 
 export interface LoadOptions {
-  /** Awaited between slices: others go on meanwhile. */
+  /** Awaited between slices, so that other work can run. */
   readonly pause: () => Promise<void>;
-  /** The key is there only until it returns. Told every change in order of revision, lease 0 for a tombstone; but none without a lease that is the first known of its key. */
+  /**
+   * Called for each change in revision order, with lease 0 for a tombstone, to rebuild lease attachments. A key's first
+   * change is skipped if it has no lease. `key` is valid only during the call.
+   */
   readonly changed?: (key: Uint8Array, lease: bigint) => void;
 }
 
-/** Fills `names`, which is empty; the last revision that has a change, 0 when none has. */
-export async function loadNames(storage: StoreStorage, names: Names, options: LoadOptions): Promise<Revision> {
+/** Fills `index`, which must be empty. Resolves with the last revision that has a change, or 0. */
+export async function loadNames(storage: StoreStorage, index: Names, options: LoadOptions): Promise<Revision> {
   let from: Uint8Array = new Uint8Array(0);
   let revision = 0 as Revision;
   for (;;) {
     const last = storage.scan(KEY_BUCKET, { from, ...READ_SLICE }, (key, value) => {
       const change = readWithoutValue({ key, value });
-      const isFirst = addChange(names, change, subOf(key));
+      const isFirst = addChange(index, change, subOf(key));
       if (!isFirst || change.lease !== 0n) options.changed?.(change.key, change.lease);
     });
     if (last === null) return revision;
@@ -31,18 +34,21 @@ export async function loadNames(storage: StoreStorage, names: Names, options: Lo
   }
 }
 
-/** Whether it is the first that is known of its key; that may be any put or tombstone of its life: compaction took what was before. */
-function addChange(names: Names, change: StoredKeyValue, sub: number): boolean {
+/**
+ * Records a change, and returns whether it is the key's first. After a compaction, the first may be any put or
+ * tombstone.
+ */
+function addChange(index: Names, change: StoredKeyValue, sub: number): boolean {
   const { modRevision: main, createRevision: created, version } = change;
-  const slot = names.get(change.key);
+  const slot = index.get(change.key);
   if (slot === null) {
-    names.add(change.key, { main, sub, created, version });
+    index.add(change.key, { main, sub, created, version });
     return true;
   }
-  const { table } = names;
+  const { table } = index;
   if (version === 0) table.tombstone(slot, main, sub);
   else table.put(slot, main, sub);
   const newest = table.newest(slot);
-  assert(newest.version === version && newest.created === created, "a key's changes follow from each other", { main });
+  assert(newest.version === version && newest.created === created, "a stored change has the version and create revision that the index expects", { main });
   return false;
 }

@@ -1,4 +1,4 @@
-/** Every key that has a change: in a table, found there by hash for single keys and in order for ranges. */
+/** The in-memory index of all keys: a table of versions, a hash index for point lookups, and a B+tree for ranges. */
 import { HashIndex } from "./hash-index.ts";
 import { KeyTable, type KeyVersion, type Slot } from "./key-table.ts";
 import { TreeIndex } from "./tree-index.ts";
@@ -16,7 +16,7 @@ export class Names {
     return this.#byName.get(key);
   }
 
-  /** A key that is not there yet, with its first change. */
+  /** Adds a new key with its first change. */
   add(key: Uint8Array, change: KeyVersion): Slot {
     const slot = this.table.add(key, change);
     this.#byName.add(key, slot);
@@ -24,7 +24,7 @@ export class Names {
     return slot;
   }
 
-  /** A key that is there. */
+  /** Removes a key, which must be present. */
   remove(slot: Slot): void {
     const key = this.table.key(slot);
     this.#byName.remove(key, slot);
@@ -32,7 +32,10 @@ export class Names {
     this.table.remove(slot);
   }
 
-  /** Visits from <= name < to (null: no end) in order until `visit` returns false. Nothing may be added or removed meanwhile. */
+  /**
+   * Visits the keys in [from, to) in order until `visit` returns false; a null `to` is unbounded. `visit` must not add
+   * or remove keys.
+   */
   ascend(from: string, to: string | null, visit: (slot: Slot) => boolean): void {
     this.#inOrder.ascend(Buffer.from(from, "latin1"), to === null ? null : Buffer.from(to, "latin1"), visit);
   }

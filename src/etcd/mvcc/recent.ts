@@ -1,31 +1,30 @@
 /**
- * The newest versions that were written or read last, decoded: reading a key that is read or written often does not go to the storage.
- * In two halves: what is kept again moves from the older to the younger; when that is full, it becomes the older and what is still
- * there is let go.
+ * Caches the decoded newest versions of recently read or written keys, so that hot keys need no storage read. It
+ * approximates LRU with two generations: when the younger is full, it becomes the older, and the older is dropped.
  */
 import { assert } from "../../base/assert.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { Slot } from "./key-table.ts";
 
-/** Of a half. */
+/** Limits for one generation. */
 const KEYS_MAX = 8192;
 const BYTES_MAX = 4 * 1024 * 1024;
 
 export class Recent {
   #younger = new Map<Slot, StoredKeyValue>();
   #older = new Map<Slot, StoredKeyValue>();
-  /** Put into the younger half, what was replaced there since included. */
+  /** Bytes added to the younger generation, including values that were replaced since. */
   #bytes = 0;
 
-  /** The newest version of a living key, which is of the revision `main`, if it is at hand. */
+  /** Returns the cached newest version of a live key, or null on a miss. `main` is its expected mod revision. */
   get(slot: Slot, main: number): StoredKeyValue | null {
     const kv = this.#younger.get(slot) ?? this.#older.get(slot);
     if (kv === undefined) return null;
-    assert(kv.modRevision === main, "what is kept is the newest", { main });
+    assert(kv.modRevision === main, "the cached version is the newest", { main });
     return kv;
   }
 
-  /** What is the newest version of the key from now on. */
+  /** Caches `kv` as the key's newest version. */
   keep(slot: Slot, kv: StoredKeyValue): void {
     if (this.#younger.get(slot) === kv) return;
     this.#younger.set(slot, kv);
@@ -36,7 +35,7 @@ export class Recent {
     this.#bytes = 0;
   }
 
-  /** The key is deleted. */
+  /** Evicts a key that was deleted. */
   forget(slot: Slot): void {
     this.#younger.delete(slot);
     this.#older.delete(slot);

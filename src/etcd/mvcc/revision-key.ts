@@ -1,6 +1,6 @@
 /**
- * Names in the `key` bucket, laid out as etcd's: the main revision in 8 bytes, `_`, the sub revision in 8, big-endian, and `t` behind
- * a tombstone's. So the bucket's order is the order of changes, and the bytes that HashKV covers are etcd's.
+ * Keys of the `key` bucket, in etcd's layout: 8 bytes of main revision, `_`, 8 bytes of sub revision, big-endian, and a
+ * trailing `t` for a tombstone. The bucket is thus sorted by revision, and HashKV covers the same bytes as in etcd.
  */
 const HALF = 2 ** 32;
 const SEPARATOR = 0x5f;
@@ -17,7 +17,7 @@ export function revisionKey(main: number, sub: number, isTombstone: boolean): Ui
 
 const lookedUp = Buffer.alloc(PUT_BYTES);
 
-/** Of a put, and there only until the next call: for a look that keeps nothing. */
+/** Returns a put's revision key in a shared buffer that is valid until the next call. Use it only for lookups. */
 export function putKeyForLookup(main: number, sub: number): Uint8Array {
   writePutKey(lookedUp, main, sub);
   return lookedUp;
@@ -31,7 +31,7 @@ function writePutKey(key: Buffer, main: number, sub: number): void {
   writeWord(key, 13, sub);
 }
 
-/** The low 32 bits. `Buffer.writeUInt32BE` spends more on checking its arguments than on writing. */
+/** Writes the low 32 bits of `value`. `Buffer.writeUInt32BE` spends more time checking its arguments than writing. */
 function writeWord(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 24;
   bytes[at + 1] = value >>> 16;

@@ -1,4 +1,7 @@
-/** Where the store keeps its changes, and how one is written and read: key = revision, value = mvccpb.KeyValue, as in etcd. */
+/**
+ * Reads and writes the records of the `key` bucket. As in etcd, the key is the revision and the value a
+ * mvccpb.KeyValue.
+ */
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import { copyOf } from "../../base/shared-bytes.ts";
@@ -8,23 +11,25 @@ import type { Bucket, BucketReader } from "../backend/backend.ts";
 import type { StoredKeyValue } from "../model.ts";
 import { isTombstoneKey, mainOf, putKeyForLookup, revisionKey } from "./revision-key.ts";
 
-/** `WriteBuffer` is one; what is written is read at once. */
+/** The storage under the MVCC store, usually a `WriteBuffer`. Writes are immediately visible to reads. */
 export interface StoreStorage extends BucketReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: Bucket, key: Uint8Array): void;
-  /** What was put and deleted since the last entry belongs to none: it may become durable with the state after that entry. */
+  /**
+   * Ends a batch of writes that belongs to no Raft entry. It may become durable together with the last applied entry.
+   */
   unlogged(): void;
-  /** Taken from the disk; for the quota. */
+  /** Size of the database on disk, which the quota applies to. */
   readonly sizeBytes: number;
-  /** Of that, what is not free to be written again. */
+  /** `sizeBytes` minus free pages. */
   readonly sizeInUseBytes: number;
 }
 
 export const KEY_BUCKET = "key";
-/** Of mvccpb.KeyValue, as they stand on the wire. */
+/** The protobuf tags of mvccpb.KeyValue. */
 const TAGS = { key: 10, createRevision: 16, modRevision: 24, version: 32, lease: 48 } as const;
 
-/** Where a put lies. */
+/** The revision under which a put is stored. */
 interface Version {
   readonly main: number;
   readonly sub: number;
@@ -37,23 +42,23 @@ interface StoredBytes {
 }
 
 export function writeChange(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): StoredKeyValue {
-  // A copy: what is encoded shares its memory with messages that nobody needs any more.
+  // Copy, because the encoder's output shares a buffer with short-lived messages and would keep it alive.
   const message = KeyValue.encode(change);
   const encoded = copyOf(message, 0, message.length);
   storage.put(KEY_BUCKET, revisionKey(main, sub, change.version === 0), encoded);
-  // Decoded again: no request's buffer is kept alive by it.
+  // Decode the stored bytes, so that the result does not keep the request's buffer alive.
   return decodeChange(main, encoded);
 }
 
-/** As it is stored, and only there until the next call. */
+/** Returns the stored encoding of a put without copying it. The bytes are valid until the next read. */
 export function peekVersion(storage: BucketReader, { main, sub }: Version): Uint8Array {
   const bytes = storage.peek(KEY_BUCKET, putKeyForLookup(main, sub));
   assert(bytes !== null, "the index and the values agree", { main, sub });
-  assert(modRevisionIn(bytes) === main, "a value is of its revision", { main, sub });
+  assert(modRevisionIn(bytes) === main, "a stored value has the revision of its key", { main, sub });
   return bytes;
 }
 
-/** Of an encoded key-value, without a look at the rest; 0 for a tombstone. */
+/** Reads only the mod revision of an encoded key-value; 0 for a tombstone. */
 function modRevisionIn(bytes: Uint8Array): number {
   const reader = new Reader(bytes);
   while (reader.more()) {
@@ -70,10 +75,10 @@ export function readVersion(storage: BucketReader, { main, sub }: Version): Stor
   return decodeVersion(bytes, main);
 }
 
-/** Of the bytes of a put; its fields are views of them. */
+/** Decodes a stored put. The key and value of the result are views of `bytes`. */
 export function decodeVersion(bytes: Uint8Array, main: number): StoredKeyValue {
   const kv = KeyValue.decode(bytes) as StoredKeyValue;
-  assert(kv.modRevision === main && kv.version > 0, "a value is of its revision", { main });
+  assert(kv.modRevision === main && kv.version > 0, "a stored value has the revision of its key", { main });
   return kv;
 }
 
@@ -83,7 +88,7 @@ export function readChange({ key, value }: StoredBytes): StoredKeyValue {
   return kv;
 }
 
-/** Whoever needs no value saves a view of it. */
+/** Like `readChange`, but leaves the value empty, which saves an allocation. */
 export function readWithoutValue({ key, value }: StoredBytes): StoredKeyValue {
   const reader = new Reader(value);
   let [name, createRevision, version, lease] = [EMPTY_BYTES, 0, 0, 0n];
@@ -100,7 +105,7 @@ export function readWithoutValue({ key, value }: StoredBytes): StoredKeyValue {
   return { key: name, createRevision: createRevision as Revision, modRevision, version, value: EMPTY_BYTES, lease };
 }
 
-/** A tombstone's value is its key alone; its revision stands in front of it. */
+/** A tombstone is stored with only its key, so its mod revision comes from the revision key. */
 function decodeChange(main: Revision, bytes: Uint8Array): StoredKeyValue {
   const kv = KeyValue.decode(bytes) as StoredKeyValue;
   return kv.version === 0 ? { ...kv, modRevision: main } : kv;

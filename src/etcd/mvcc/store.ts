@@ -1,14 +1,14 @@
 /**
- * The multi-version store: the versions of every key since the last compaction, readable at any revision. Values lie in the storage,
- * by revision; the index of keys lies in memory, rebuilt from there by `load`.
+ * The MVCC store: all versions of every key since the last compaction, readable at any revision. Values are kept in the
+ * storage, keyed by revision. The key index is in memory, and `load` rebuilds it.
  *
- *   store.put(key, value, lease)        one change of the revision being written
- *   store.deleteRange(range)            one change a deleted key
- *   store.commit()                      closes that revision, returns its events; a revision without change does not exist
- *   store.compact(revision)             at once for readers; then `compactStep` again and again until it returns false
+ *   store.put(key, value, lease)   adds one change to the open revision
+ *   store.deleteRange(range)       adds one change per deleted key
+ *   store.commit()                 closes the revision and returns its events; no changes, no new revision
+ *   store.compact(revision)        takes effect for readers at once; then call `compactStep` until it returns false
  *
- * All else is in `StoreView`: what readers (ranges, watches, status) may do. Reads between a change and its commit see the
- * change: that is how a transaction reads its own writes. Keys and values handed in are copied.
+ * The read operations are documented in `StoreView`. Reads see the changes of the open revision, which is how a
+ * transaction reads its own writes. Keys and values are copied on write.
  */
 import { AssertionError, assert } from "../../base/assert.ts";
 import type { BlockMemory } from "../../base/block-memory.ts";
@@ -36,109 +36,8 @@ import {
   writeChange,
 } from "./storage.ts";
 
-/** Reads a revision this high or higher as the newest. */
-export const NEWEST = Number.MAX_SAFE_INTEGER as Revision;
-
-export interface RangeOptions {
-  /** NEWEST, or a revision between the compacted one and the current one. */
-  readonly at: Revision;
-  /** At most so many key-values; 0 for all. */
-  readonly limit: number;
-  /** Answered by the index alone: no values and no leases. */
-  readonly keysOnly?: boolean;
-}
-
-export interface SliceOptions extends RangeOptions {
-  /** The slice ends with the key-value whose key and value reach it, together with those before. */
-  readonly maxBytes: number;
-  /** Of `encoded`: where it puts what it returns; absent: into memory of its own. */
-  readonly memory?: BlockMemory;
-}
-
-/** The first key-values of a range. */
-export interface EncodedSlice {
-  /** The field `kvs` of a RangeResponse, as often as there are key-values. */
-  readonly kvs: Uint8Array;
-  readonly keys: number;
-  /** The name of the key-value behind them; null: there is none. */
-  readonly next: string | null;
-}
-
-export interface RangeResult {
-  readonly kvs: readonly StoredKeyValue[];
-  /** Keys in the range at that revision, whatever the limit. */
-  readonly count: number;
-}
-
-export interface PartialCount {
-  readonly count: number;
-  readonly next: string | null;
-  /** Keys that were looked at, deleted ones included. */
-  readonly visited: number;
-}
-
-/** Changes of whole revisions, in order. */
-export interface ChangeSpan {
-  readonly changes: readonly StoredKeyValue[];
-  /** Everything below it that was asked for is there. */
-  readonly next: Revision;
-}
-
-export interface SpanLimit {
-  /** Roughly: the span ends with the revision that reaches one of them, and holds one revision at least. */
-  readonly changes: number;
-  readonly bytes: number;
-}
-
-/** For who watches over the store. */
-export interface StoreCounts {
-  /** Keys that are there now. */
-  readonly keys: number;
-  /** Since the process began, whatever came of them. */
-  readonly puts: number;
-  readonly deletes: number;
-}
-
-export interface StoreView {
-  /** The last committed revision; 1 before the first write. */
-  readonly revision: Revision;
-  /** `revision`, or one more while a revision with changes is being written. */
-  readonly writeRevision: Revision;
-  /** Revisions below this one cannot be read; -1: nothing was ever compacted. */
-  readonly compactedRevision: Revision;
-  /** What the store takes from the disk: for the quota, never for a decision in apply. */
-  readonly sizeBytes: number;
-  /** Of that, what is not free to be written again. */
-  readonly sizeInUseBytes: number;
-  readonly counts: StoreCounts;
-  get(key: Uint8Array, at: Revision): StoredKeyValue | null;
-  range(range: KeyRange, options: RangeOptions): RangeResult;
-  /** The first key-values of a range, without looking at those behind them. */
-  encoded(range: KeyRange, options: SliceOptions): EncodedSlice;
-  /** Visits the same; the bytes of what is visited are there only until `visit` returns. The name of the one behind them, or null. */
-  scan(range: KeyRange, options: SliceOptions, visit: (kv: StoredKeyValue) => void): string | null;
-  count(range: KeyRange, at: Revision): number;
-  /** The same over the first `names` keys that ever were in the range; `next` is where to go on, null behind the last. */
-  countSome(range: KeyRange, at: Revision, names: number): PartialCount;
-  /** Another object whenever all that is held was replaced; null while there is nothing to read. For work in slices. */
-  readonly contents: object | null;
-  /** What changed at one committed revision above 1, in order of sub revision; tombstones have version 0. */
-  changesAt(revision: Revision): readonly StoredKeyValue[];
-  /** What changed from a revision on, the compacted one or a later one, up to the newest; by one scan of the storage. */
-  changesFrom(revision: Revision, limit: SpanLimit): ChangeSpan;
-  /** What a change replaced; null when the key was absent before, or the version before it may not be read any more. */
-  previousOf(change: StoredKeyValue): StoredKeyValue | null;
-  /**
-   * etcd's HashKV of everything up to a revision (0: the newest), in slices with `pause` between, while requests go on; or that the
-   * revision is compacted or in the future.
-   */
-  hashByRevision(revision: number, pause: () => Promise<void>): Promise<RevisionHash | EtcdError>;
-  /** Until the returned function is called everything that may be read now stays. Not for longer than a request of bounded time. */
-  pin(): () => void;
-}
-
 export interface StoreOptions {
-  /** There is something to remove where there was nothing: call `compactStep` soon, and again as long as it returns true. */
+  /** Called when compaction has new work. The owner must then call `compactStep` until it returns false. */
   readonly onCompaction?: () => void;
 }
 
@@ -157,48 +56,48 @@ const NO_STORAGE = {
 
 export class MvccStore implements StoreView {
   #storage: StoreStorage;
-  #names = new Names();
+  #index = new Names();
   #recent = new Recent();
   readonly #compaction: Compaction;
   #openEvents: StoreEvent[] = [];
-  /** Of the versions that the open revision has replaced. */
+  /** Total size of the versions that the open revision has replaced. */
   #previousBytes = 0;
   #revision: Revision = FIRST_REVISION;
   #puts = 0;
   #deletes = 0;
-  /** Between two storages. */
+  /** True from `detach` until `load` has finished. */
   #isDetached = false;
 
-  /** Over an empty storage; over any other one only after `load`. */
+  /** Unless `storage` is empty, call `load` before using the store. */
   constructor(storage: StoreStorage, options: StoreOptions = {}) {
     this.#storage = storage;
-    this.#compaction = new Compaction(storage, this.#names, () => options.onCompaction?.());
+    this.#compaction = new Compaction(storage, this.#index, () => options.onCompaction?.());
   }
 
   /**
-   * Before the storage is closed and another opened: lets go of it and forgets the index. Until the `load` that follows has resolved
-   * nothing may be read or written but the revisions and the sizes, which stay as they were.
+   * Releases the storage and drops the index, before the storage is replaced. Until the next `load` resolves, only the
+   * revisions and sizes may be read; they keep their values.
    */
   detach(): void {
-    assert(this.#openEvents.length === 0, "nothing is being written when the storage changes");
+    assert(this.#openEvents.length === 0, "no revision is open when the storage is detached");
     this.#isDetached = true;
-    this.#names = new Names();
+    this.#index = new Names();
     this.#recent = new Recent();
     const { sizeBytes, sizeInUseBytes } = this.#storage;
     this.#storage = { ...NO_STORAGE, sizeBytes, sizeInUseBytes };
   }
 
   /**
-   * Begins anew with what `storage` holds, forgetting everything: at the start, and after another's state took the place of this
-   * one's. Removal that was not finished there goes on by itself.
+   * Rebuilds all state from `storage`, at start-up and after a snapshot is installed. An unfinished compaction resumes.
    */
   async load(storage: StoreStorage, options: LoadOptions): Promise<void> {
     this.detach();
-    const last = await loadNames(storage, this.#names, options);
+    const last = await loadNames(storage, this.#index, options);
     this.#storage = storage;
     this.#isDetached = false;
-    this.#compaction.moveTo(storage, this.#names);
-    // Of the revision it compacts at a compaction leaves a change; but not in etcd, nor where a restored store's revision was raised.
+    this.#compaction.moveTo(storage, this.#index);
+    // Our compaction keeps a change at the compacted revision. Go etcd's may not, nor may a restore that bumped the
+    // revision.
     this.#revision = Math.max(FIRST_REVISION, last, this.compactedRevision) as Revision;
   }
 
@@ -226,14 +125,13 @@ export class MvccStore implements StoreView {
     return { keys: this.#table.living, puts: this.#puts, deletes: this.#deletes };
   }
 
-  // -------------------------------------------------------------------------------------------------------------- reading
 
   get(key: Uint8Array, at: Revision): StoredKeyValue | null {
-    const slot = this.#namesNow().get(key);
+    const slot = this.#loadedIndex().get(key);
     const version = slot === null ? null : this.#table.at(slot, at);
     if (slot === null || version === null) return null;
     const kv = this.#load(slot, version);
-    // Ranges leave no trace: one of them would drive out all that is read often.
+    // Only point reads fill the cache: a single range would evict all hot keys.
     if (version.main === this.#table.main(slot)) this.#recent.keep(slot, kv);
     return kv;
   }
@@ -242,9 +140,9 @@ export class MvccStore implements StoreView {
     const kvs: StoredKeyValue[] = [];
     const limit = options.limit > 0 ? options.limit : Number.POSITIVE_INFINITY;
     let count = 0;
-    this.#eachLiving(range, options.at, (slot, version) => {
+    this.#eachLive(range, options.at, (slot, version) => {
       if (count++ >= limit) return;
-      kvs.push(this.#answer(slot, version, options));
+      kvs.push(this.#resultOf(slot, version, options));
     });
     return { kvs, count };
   }
@@ -274,12 +172,15 @@ export class MvccStore implements StoreView {
     });
   }
 
-  /** Visits the first living keys of a range, told how many bytes they are by now; the name of the one behind them, or null. */
+  /**
+   * Visits the first live keys of a range; `visit` returns the total bytes so far. Returns the key at which to
+   * continue, or null at the end.
+   */
   #slice(range: KeyRange, options: SliceOptions, visit: (slot: Slot, version: KeyVersion) => number): string | null {
     let left = options.limit;
     let bytes = 0;
     let next: string | null = null;
-    this.#namesNow().ascend(range.from, range.to, (slot) => {
+    this.#loadedIndex().ascend(range.from, range.to, (slot) => {
       const version = this.#table.at(slot, options.at);
       if (version === null) return true;
       if (left-- === 0 || bytes >= options.maxBytes) {
@@ -294,17 +195,17 @@ export class MvccStore implements StoreView {
 
   count(range: KeyRange, at: Revision): number {
     let count = 0;
-    this.#eachLiving(range, at, () => {
+    this.#eachLive(range, at, () => {
       count++;
     });
     return count;
   }
 
-  countSome(range: KeyRange, at: Revision, names: number): PartialCount {
+  countSome(range: KeyRange, at: Revision, maxKeys: number): PartialCount {
     let count = 0;
-    let left = names;
+    let left = maxKeys;
     let next: string | null = null;
-    this.#namesNow().ascend(range.from, range.to, (slot) => {
+    this.#loadedIndex().ascend(range.from, range.to, (slot) => {
       if (left-- === 0) {
         next = this.#table.name(slot);
         return false;
@@ -312,11 +213,11 @@ export class MvccStore implements StoreView {
       if (this.#table.isAliveAt(slot, at)) count++;
       return true;
     });
-    return { count, next, visited: Math.min(names, names - left) };
+    return { count, next, visited: Math.min(maxKeys, maxKeys - left) };
   }
 
   get contents(): object | null {
-    return this.#isDetached ? null : this.#names;
+    return this.#isDetached ? null : this.#index;
   }
 
   changesAt(revision: Revision): readonly StoredKeyValue[] {
@@ -326,14 +227,14 @@ export class MvccStore implements StoreView {
 
   changesFrom(revision: Revision, limit: SpanLimit): ChangeSpan {
     assert(revision >= this.compactedRevision, "history goes back to the compacted revision", { revision });
-    assert(!this.#isDetached, "nothing is read or written before it is loaded");
+    assert(!this.#isDetached, "the store is loaded before it is used");
     const end = (this.#revision + 1) as Revision;
     const bounds = { limit: limit.changes, maxBytes: limit.bytes };
     const to = revisionKey(end, 0, false);
     const found = this.#storage.range(KEY_BUCKET, { from: revisionKey(revision, 0, false), to, ...bounds });
     const last = found.at(-1);
     if (last === undefined) return { changes: [], next: Math.max(revision, end) as Revision };
-    // The last revision may have been cut: however large it is, it stays whole.
+    // The limit may have cut the last revision short. Read the rest of it, however large.
     const next = (mainOf(last.key) + 1) as Revision;
     const rest = this.#storage.range(KEY_BUCKET, { from: bytesAfter(last.key), to: revisionKey(next, 0, false) });
     const whole = rest.length === 0 ? found : [...found, ...rest];
@@ -346,24 +247,24 @@ export class MvccStore implements StoreView {
     return this.get(change.key, at);
   }
 
-  async hashByRevision(asked: number, pause: () => Promise<void>): Promise<RevisionHash | EtcdError> {
+  async hashByRevision(requested: number, pause: () => Promise<void>): Promise<RevisionHash | EtcdError> {
     for (;;) {
       while (this.#isDetached) await pause();
-      if (asked > 0 && asked < this.compactedRevision) return ETCD_ERRORS.compacted;
-      // Taken literally, as by etcd: nothing is that old.
-      if (asked < 0) {
-        const hashRevision = asked as Revision;
+      if (requested > 0 && requested < this.compactedRevision) return ETCD_ERRORS.compacted;
+      // As in etcd, a negative revision is taken literally and covers no changes.
+      if (requested < 0) {
+        const hashRevision = requested as Revision;
         return { hash: HASH_OF_NOTHING, compactedRevision: this.compactedRevision, hashRevision };
       }
-      if (asked > this.#revision) return ETCD_ERRORS.futureRevision;
-      const [names, revision] = [this.#names, (asked > 0 ? asked : this.#revision) as Revision];
-      const state = { storage: this.#storage, names, revision, compactedRevision: this.compactedRevision };
+      if (requested > this.#revision) return ETCD_ERRORS.futureRevision;
+      const [index, revision] = [this.#index, (requested > 0 ? requested : this.#revision) as Revision];
+      const state = { storage: this.#storage, index, revision, compactedRevision: this.compactedRevision };
       const unpin = this.pin();
       const found = await hashOf(state, async () => {
         await pause();
-        return this.#names === names;
+        return this.#index === index;
       }).finally(unpin);
-      // Null: the store was loaded anew meanwhile, and what is hashed is what it holds now.
+      // Null means that the store was reloaded meanwhile: start over with the new contents.
       if (found !== null) return found;
     }
   }
@@ -372,18 +273,17 @@ export class MvccStore implements StoreView {
     return this.#compaction.pin();
   }
 
-  // -------------------------------------------------------------------------------------------------------------- writing
 
-  /** Writes one key in the open revision; returns the version before. */
+  /** Writes one key in the open revision. Returns the previous version, or null if the key is new. */
   put(key: Uint8Array, value: Uint8Array, lease: bigint): StoredKeyValue | null {
     assert(key.length > 0, "a key has at least one byte");
     this.#puts++;
     const main = this.#nextRevision();
     const sub = this.#openEvents.length;
-    let slot = this.#namesNow().get(key);
+    let slot = this.#loadedIndex().get(key);
     let previous: StoredKeyValue | null = null;
     if (slot === null) {
-      slot = this.#names.add(key, { main, sub, created: main, version: 1 });
+      slot = this.#index.add(key, { main, sub, created: main, version: 1 });
     } else {
       if (this.#table.version(slot) > 0) previous = this.#load(slot, this.#table.newest(slot));
       this.#table.put(slot, main, sub);
@@ -396,26 +296,26 @@ export class MvccStore implements StoreView {
     return previous;
   }
 
-  /** Deletes every living key of the range in the open revision; visits them in key order, and returns their number. */
+  /** Deletes every live key of the range in the open revision, visits them in key order, and returns their number. */
   deleteRange(range: KeyRange, visit?: (previous: StoredKeyValue) => void): number {
     this.#deletes++;
-    const doomed: Slot[] = [];
-    this.#eachLiving(range, NEWEST, (slot) => {
-      doomed.push(slot);
+    const slots: Slot[] = [];
+    this.#eachLive(range, NEWEST, (slot) => {
+      slots.push(slot);
     });
-    for (const slot of doomed) {
+    for (const slot of slots) {
       const previous = this.#load(slot, this.#table.newest(slot));
       const main = this.#nextRevision();
       const sub = this.#openEvents.length;
       this.#table.tombstone(slot, main, sub);
       this.#recent.forget(slot);
       const kv = writeChange(this.#storage, main, sub, tombstone(previous.key));
-      // Watchers are told of revisions: what this one put and deletes again was never there.
+      // Watchers see whole revisions, so a put earlier in this revision does not count as the previous value.
       const replaced = previous.modRevision === main ? this.get(previous.key, this.#revision) : previous;
       this.#record("delete", kv, replaced);
       visit?.(previous);
     }
-    return doomed.length;
+    return slots.length;
   }
 
   /** One small request may replace or delete the whole store, so only the first previous values stay in memory. */
@@ -425,7 +325,7 @@ export class MvccStore implements StoreView {
     this.#openEvents.push(isHeld ? { kind, kv, previous } : new LazyEvent(kind, kv, this));
   }
 
-  /** Closes the open revision. No events: nothing changed, and the revision stays. */
+  /** Closes the open revision and returns its events. If there are none, the revision does not advance. */
   commit(): readonly StoreEvent[] {
     const events = this.#openEvents;
     if (events.length === 0) return events;
@@ -435,20 +335,25 @@ export class MvccStore implements StoreView {
     return events;
   }
 
-  // ----------------------------------------------------------------------------------------------------------- compaction
 
-  /** Part of an entry: from now on nothing below `revision` may be read. Null, or why not. Makes no revision. */
+  /**
+   * Applies a compaction entry: revisions below `revision` become unreadable at once. Creates no revision. Returns an
+   * error if `revision` is already compacted or in the future.
+   */
   compact(revision: number): EtcdError | null {
     assert(this.#openEvents.length === 0 && !this.#isDetached, "a compaction is an entry of its own", { revision });
     return this.#compaction.schedule(revision as Revision, this.#revision);
   }
 
-  /** Between entries: removes a bounded slice of what nobody may read any more. True: call again soon. */
+  /** Removes one bounded batch of obsolete versions; call it between entries. Returns true if more work remains. */
   compactStep(limits?: StepLimits): boolean {
     return !this.#isDetached && this.#compaction.step(limits);
   }
 
-  /** Calls `done`, at once or from a `compactStep`, when what is compacted at `revision` is removed; then a `commit` of the buffer shows it. */
+  /**
+   * Calls `done`, immediately or from a `compactStep`, once the compaction at `revision` has finished. The removals
+   * reach the backend with the write buffer's next commit.
+   */
   whenCompacted(revision: number, done: () => void): void {
     this.#compaction.whenFinished(revision as Revision, done);
   }
@@ -457,16 +362,16 @@ export class MvccStore implements StoreView {
     return (this.#revision + 1) as Revision;
   }
 
-  #namesNow(): Names {
-    assert(!this.#isDetached, "nothing is read or written before it is loaded");
-    return this.#names;
+  #loadedIndex(): Names {
+    assert(!this.#isDetached, "the store is loaded before it is used");
+    return this.#index;
   }
 
   get #table(): KeyTable {
-    return this.#names.table;
+    return this.#index.table;
   }
 
-  #answer(slot: Slot, version: KeyVersion, { keysOnly }: RangeOptions): StoredKeyValue {
+  #resultOf(slot: Slot, version: KeyVersion, { keysOnly }: RangeOptions): StoredKeyValue {
     return keysOnly === true ? withoutValue(this.#table.key(slot), version) : this.#load(slot, version);
   }
 
@@ -476,16 +381,16 @@ export class MvccStore implements StoreView {
     return recent ?? readVersion(this.#storage, version);
   }
 
-  /** Replaced within the compacted revision itself: gone already, or soon. */
+  /** Whether the change was superseded within the compacted revision itself, so that compaction removes it. */
   #isRemovable(change: KeyValue): boolean {
     if (mainOf(change.key) !== this.compactedRevision) return false;
-    const slot = this.#names.get(readChange(change).key);
+    const slot = this.#index.get(readChange(change).key);
     const last = slot === null ? null : this.#table.changeAt(slot, this.compactedRevision);
     return last?.sub !== subOf(change.key);
   }
 
-  #eachLiving(range: KeyRange, at: Revision, visit: (slot: Slot, version: KeyVersion) => void): void {
-    this.#namesNow().ascend(range.from, range.to, (slot) => {
+  #eachLive(range: KeyRange, at: Revision, visit: (slot: Slot, version: KeyVersion) => void): void {
+    this.#loadedIndex().ascend(range.from, range.to, (slot) => {
       const version = this.#table.at(slot, at);
       if (version !== null) visit(slot, version);
       return true;
@@ -511,7 +416,7 @@ class LazyEvent implements StoreEvent {
 }
 
 function detached(): never {
-  throw new AssertionError("nothing is read or written between two storages", {});
+  throw new AssertionError("a detached store is not read or written", {});
 }
 
 function withoutValue(key: Uint8Array, version: KeyVersion): StoredKeyValue {
@@ -525,7 +430,7 @@ function withoutValue(key: Uint8Array, version: KeyVersion): StoredKeyValue {
   };
 }
 
-/** As etcd writes it: the key alone. */
+/** A tombstone as etcd stores it: only the key is set. */
 function tombstone(key: Uint8Array): StoredKeyValue {
   const none = 0 as Revision;
   return { key, createRevision: none, modRevision: none, version: 0, value: NO_BYTES, lease: 0n };

@@ -1,15 +1,15 @@
 /**
- * Slots in the order of their keys: a B+tree whose leaves are chained, so that a range is one descent and a walk. Leaves hold slots
- * alone: what their keys are is asked of the table.
+ * A B+tree of slots in key order. Its leaves are linked, so a range takes one descent and a walk. Leaves hold only
+ * slots; their keys are looked up in the key table.
  */
 import { assert } from "../../base/assert.ts";
 import type { Slot } from "./key-table.ts";
 
-/** What the tree must know of the slots in it. */
+/** Gives the tree access to the keys of its slots. */
 export interface OrderedKeys {
-  /** Below 0 when the slot's key comes before `key`, 0 when it is that, else above. */
+  /** Returns a negative number if the slot's key sorts before `key`, 0 if they are equal, else a positive one. */
   compare(slot: Slot, key: Uint8Array): number;
-  /** A copy that stays. */
+  /** Returns a copy of the slot's key. */
   key(slot: Slot): Uint8Array;
 }
 
@@ -34,7 +34,7 @@ interface Split {
 }
 
 const NODE_KEYS_MAX = 64;
-/** A node that removals leave with less takes its neighbour's keys in, or shares them with it. */
+/** A node that shrinks below this size is merged or rebalanced with a sibling. */
 const NODE_KEYS_MIN = 16;
 
 export class TreeIndex {
@@ -56,7 +56,7 @@ export class TreeIndex {
     return slot !== undefined && this.#ordered.compare(slot, key) === 0 ? slot : null;
   }
 
-  /** Adds the slot of a key that is not there yet. */
+  /** Adds the slot of a key, which must not be present. */
   add(key: Uint8Array, slot: Slot): void {
     if (this.#append(key, slot)) return;
     const split = this.#insert(this.#root, key, slot);
@@ -64,7 +64,7 @@ export class TreeIndex {
     if (split !== null) this.#root = innerOf([split.separator], [this.#root, split.right]);
   }
 
-  /** Keys often come in order: whether it went behind the last one, found without a search. */
+  /** Fast path for keys that arrive in order: appends to the last leaf without a search. Returns false if it cannot. */
   #append(key: Uint8Array, slot: Slot): boolean {
     let node = this.#root;
     while (node.children !== null) node = node.children.at(-1) as Node;
@@ -76,22 +76,25 @@ export class TreeIndex {
     return true;
   }
 
-  /** Removes a key that is there. */
+  /** Removes a key, which must be present. */
   remove(key: Uint8Array): void {
     this.#remove(this.#root, key);
     this.#size--;
-    // An inner root of one child is no more than that child.
+    // Collapse a root that has only one child left.
     if (this.#root.children?.length === 1) this.#root = this.#root.children[0] as Node;
   }
 
-  /** Visits from <= key < to (null: no end) in order until `visit` returns false. The tree must not change meanwhile. */
+  /**
+   * Visits the keys in [from, to) in order until `visit` returns false; a null `to` is unbounded. `visit` must not
+   * modify the tree.
+   */
   ascend(from: Uint8Array, to: Uint8Array | null, visit: (slot: Slot) => boolean): void {
     let leaf: Leaf | null = this.#leafFor(from);
     let at = this.#lowerBound(leaf.slots, from);
     while (leaf !== null) {
       const { slots } = leaf;
       const last = slots.at(-1);
-      // A whole leaf inside the range needs one comparison, not one a key.
+      // A leaf that lies entirely inside the range needs only one comparison.
       const inside = to === null || (last !== undefined && this.#ordered.compare(last, to) < 0);
       const end = inside ? slots.length : this.#lowerBound(slots, to);
       for (; at < end; at++) if (!visit(slots[at] as Slot)) return;
@@ -132,7 +135,7 @@ export class TreeIndex {
     if (node.children === null) {
       const at = this.#lowerBound(node.slots, key);
       const slot = node.slots[at];
-      assert(slot !== undefined && this.#ordered.compare(slot, key) === 0, "only a key that is there is removed");
+      assert(slot !== undefined && this.#ordered.compare(slot, key) === 0, "a removed key is present");
       node.slots.splice(at, 1);
       return;
     }
@@ -140,20 +143,20 @@ export class TreeIndex {
     const child = node.children[at] as Node;
     this.#remove(child, key);
     const { length } = child.children === null ? child.slots : child.keys;
-    if (length < NODE_KEYS_MIN && node.children.length > 1) this.#mergeOrShare(node, Math.max(0, at - 1));
+    if (length < NODE_KEYS_MIN && node.children.length > 1) this.#mergeOrRebalance(node, Math.max(0, at - 1));
   }
 
-  /** Makes one node of the neighbours at `at` and behind it, or two of equal size. */
-  #mergeOrShare(parent: Inner, at: number): void {
+  /** Merges the children at `at` and `at + 1`, and splits the result evenly if it is too large. */
+  #mergeOrRebalance(parent: Inner, at: number): void {
     const [left, right] = [parent.children[at] as Node, parent.children[at + 1] as Node];
     let split: Split | null = null;
     if (left.children === null) {
-      assert(right.children === null, "neighbours are alike");
+      assert(right.children === null, "siblings are at the same level");
       left.slots.push(...right.slots);
       left.next = right.next;
       if (left.slots.length > NODE_KEYS_MAX) split = this.#splitLeaf(left, left.slots.length >> 1);
     } else {
-      assert(right.children !== null, "neighbours are alike");
+      assert(right.children !== null, "siblings are at the same level");
       left.keys.push(parent.keys[at] as Uint8Array, ...right.keys);
       left.children.push(...right.children);
       if (left.keys.length > NODE_KEYS_MAX) split = splitInner(left, left.keys.length >> 1);
@@ -173,7 +176,7 @@ export class TreeIndex {
     return { separator: this.#ordered.key(right.slots[0] as Slot), right };
   }
 
-  /** The first position whose key is not below `key`. */
+  /** Returns the first position whose key is >= `key`. */
   #lowerBound(slots: readonly Slot[], key: Uint8Array): number {
     let low = 0;
     let high = slots.length;
@@ -202,12 +205,12 @@ function splitInner(node: Inner, middle: number): Split {
   return { separator, right };
 }
 
-/** In the middle; but keys that arrive in order leave full nodes behind them. */
+/** Splits in the middle, except after an append, so that keys that arrive in order leave nodes full. */
 function splitPoint(insertedAt: number, length: number): number {
   return insertedAt === length - 1 ? length - 2 : length >> 1;
 }
 
-/** The child that holds `key`: behind the last separator that is not above it. */
+/** Returns the index of the child that holds `key`: the number of separators <= `key`. */
 function childAt(separators: readonly Uint8Array[], key: Uint8Array): number {
   let low = 0;
   let high = separators.length;

@@ -1,6 +1,6 @@
 /**
- * `snapshot restore`: a backup becomes the data directory of a member of a new cluster, as by etcdutl (its snapshot/v3_snapshot.go). It is
- * made aside, and gets its name when it is whole and durable.
+ * `snapshot restore`: turns a backup into the data directory of a member of a new cluster, like etcdutl
+ * (snapshot/v3_snapshot.go). The directory is built under a temporary name and renamed once it is complete and durable.
  */
 import { existsSync, readdirSync } from "node:fs";
 import { rm, rmdir } from "node:fs/promises";
@@ -26,13 +26,13 @@ import type { LogBase } from "../model.ts";
 import { mainOf, revisionKey } from "../mvcc/revision-key.ts";
 
 export interface RestoreOptions {
-  /** The server's: who founds the new cluster, and where its data lie. */
+  /** Server flags that give the new cluster's initial members and the data directory. */
   readonly flags: GivenFlags;
-  /** Takes a file as it is; otherwise its SHA-256 must be behind it. */
+  /** Skips the check of the trailing SHA-256, which is otherwise required. */
   readonly skipHashCheck: boolean;
   /**
-   * So much higher than in the backup the revision becomes, and everything below it counts as compacted: who watched the cluster of before
-   * must not take new revisions for old ones. 0: all stays.
+   * Adds this amount to the revision and marks all older revisions as compacted, so that watchers of the old cluster
+   * cannot mistake new revisions for old ones. 0 keeps the revision.
    */
   readonly bumpRevision: number;
 }
@@ -42,27 +42,27 @@ export interface Restored {
   readonly revision: Revision;
 }
 
-/** Before the first entry of the new cluster's log. */
-const BEFORE_ALL: LogBase = { index: 0 as LogIndex, term: 0 as Term, configuration: { voters: [], learners: [] } };
-/** Of one commit: LMDB holds what it writes in memory. */
+/** The log position before the new cluster's first entry. */
+const EMPTY_LOG_BASE: LogBase = { index: 0 as LogIndex, term: 0 as Term, configuration: { voters: [], learners: [] } };
+/** Limits for one commit, because LMDB keeps a transaction's writes in memory. */
 const COMMIT_BYTES = 8 * 1024 ** 2;
 const COMMIT_CHANGES = 10_000;
 const SPARE_BYTES = 2 * 1024 ** 2;
 
-/** Leaves nothing when it rejects: with `ConfigError` about a flag, or with `EnvironmentError`. */
+/** Rejects with `ConfigError` for a bad flag, or with `EnvironmentError`. A failed restore leaves no files behind. */
 export async function restore(path: string, options: RestoreOptions): Promise<Restored> {
   const values = new Values(settleFlags(options.flags, []));
-  if (values.text("wal-dir", "") !== "") throw new ConfigError("--wal-dir: the log lies in --data-dir: leave it out");
+  if (values.text("wal-dir", "") !== "") throw new ConfigError("--wal-dir: not supported; the WAL is always in --data-dir");
   const cluster = clusterConfig(values);
   checkInitialCluster(cluster);
   const dataDir = values.text("data-dir", "") || `${cluster.name}.etcd`;
   const isNew = !existsSync(dataDir);
   if (!isNew && readdirSync(dataDir).length > 0)
-    throw new EnvironmentError(`${dataDir} is not empty, and is left as it is: choose another --data-dir`);
+    throw new EnvironmentError(`${dataDir} is not empty: choose another --data-dir`);
   const unfinished = join(dataDir, UNFINISHED_FOLDER);
   try {
-    const rule = options.skipHashCheck ? "any" : "there";
-    const revision = await readBackup(path, rule, (backup) => make(unfinished, cluster, backup, options.bumpRevision));
+    const rule = options.skipHashCheck ? "ignored" : "required";
+    const revision = await readBackup(path, rule, (backup) => createMemberFolder(unfinished, cluster, backup, options.bumpRevision));
     const disk = nodeDisk(dataDir);
     await disk.rename(UNFINISHED_FOLDER, MEMBER_FOLDER);
     await disk.syncDirectory(".");
@@ -78,8 +78,11 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
   }
 }
 
-/** The folder of a member that has just founded the cluster, but for what its store holds. Returns the newest revision. */
-async function make(
+/**
+ * Creates the directory of a freshly bootstrapped member, with the backup's data in its store. Returns the newest
+ * revision.
+ */
+async function createMemberFolder(
   folder: string,
   cluster: ClusterConfig,
   { isEtcds, contents }: OpenBackup,
@@ -87,17 +90,17 @@ async function make(
 ): Promise<Revision> {
   const disk = nodeDisk(folder);
   await disk.makeDirectory(dirname(STORE_FILE));
-  await checkRoom(disk, 0);
+  await checkFreeSpace(disk, 0);
   const openBackend = (name: string): Promise<Backend> => openLmdbBackend(join(folder, name));
   const store = await openBackend(STORE_FILE);
   const changes = isEtcds ? changesOfEtcd(contents) : changesOfStore(contents);
-  const filling = fill(store, changes, bumpRevision, (bytes) => checkRoom(disk, bytes));
+  const filling = fill(store, changes, bumpRevision, (bytes) => checkFreeSpace(disk, bytes));
   const revision = await filling.finally(() => store.close());
-  const [identity, founding] = [foundersIdentity(cluster), bootstrapStateOf(foundersOf(cluster))];
+  const [identity, bootstrap] = [foundersIdentity(cluster), bootstrapStateOf(foundersOf(cluster))];
   const storage = await openStorage({
     disk,
     identity,
-    bootstrap: founding,
+    bootstrap,
     clock: nodeClock,
     openBackend,
     failed: () => {},
@@ -106,8 +109,10 @@ async function make(
   return revision;
 }
 
-/** LMDB ends the process over a disk that is full. Entries may lie in pages that are half free, and the log wants some, too. */
-async function checkRoom(disk: Disk, bytes: number): Promise<void> {
+/**
+ * LMDB crashes on a full disk, so check first. The factor allows for half-empty pages, and the spare bytes for the WAL.
+ */
+async function checkFreeSpace(disk: Disk, bytes: number): Promise<void> {
   if ((await disk.freeBytes()) < 3 * bytes + SPARE_BYTES) throw new NoSpace();
 }
 
@@ -119,15 +124,15 @@ async function fill(
   store: Backend,
   changes: AsyncIterable<readonly Change[]>,
   bumpRevision: number,
-  checkRoom: (bytes: number) => Promise<void>,
+  checkFreeSpace: (bytes: number) => Promise<void>,
 ): Promise<Revision> {
   let revision = 1;
-  let waiting: Change[] = [];
+  let batch: Change[] = [];
   let bytes = 0;
   const commit = async (): Promise<void> => {
-    await checkRoom(bytes);
-    await store.commit(waiting, BEFORE_ALL).visible;
-    waiting = [];
+    await checkFreeSpace(bytes);
+    await store.commit(batch, EMPTY_LOG_BASE).visible;
+    batch = [];
     bytes = 0;
   };
   for await (const slice of changes) {
@@ -135,15 +140,15 @@ async function fill(
       const { bucket, key, value } = change;
       if (bucket === "key") revision = Math.max(revision, mainOf(key));
       if (bucket === "meta") revision = Math.max(revision, mainOf(value as Uint8Array));
-      waiting.push(change);
+      batch.push(change);
       bytes += key.length + (value?.length ?? 0);
     }
-    if (bytes >= COMMIT_BYTES || waiting.length >= COMMIT_CHANGES) await commit();
+    if (bytes >= COMMIT_BYTES || batch.length >= COMMIT_CHANGES) await commit();
   }
   if (bumpRevision > 0) {
     revision += bumpRevision;
     const key = Buffer.from(SCHEDULED_COMPACTION);
-    waiting.push({ bucket: "meta", key, value: revisionKey(revision, 0, false) });
+    batch.push({ bucket: "meta", key, value: revisionKey(revision, 0, false) });
   }
   await commit();
   return revision as Revision;

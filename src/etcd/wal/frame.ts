@@ -1,9 +1,9 @@
 /**
- * The frame around every record of the log, and the numbers in it; little-endian:
+ * The frame around every WAL record, and the encoding of its numbers. Little-endian:
  *
  *   length u32 | checksum u32 | kind u8 | payload of that length
  *
- * The checksum is CRC-32C over length, kind and payload, begun with a seed that says what the record must follow.
+ * The checksum is CRC-32C over length, kind and payload. Its seed ties the record to its predecessor or its position.
  */
 import { assert } from "../../base/assert.ts";
 import { crc32c } from "../../base/crc32c.ts";
@@ -17,7 +17,7 @@ export interface Frame {
 export const FRAME_BYTES = 9;
 const TWO_32 = 2 ** 32;
 
-/** A frame whose checksum holds under `seed`; null otherwise, also when it is cut. */
+/** Returns the frame at `at`, or null if it is truncated or its checksum does not match under `seed`. */
 export function readFrame(bytes: Uint8Array, at: number, seed: number): Frame | null {
   if (at + FRAME_BYTES > bytes.length) return null;
   const view = viewOf(bytes);
@@ -27,12 +27,12 @@ export function readFrame(bytes: Uint8Array, at: number, seed: number): Frame | 
   return checksum === view.getUint32(at + 4, true) ? { kind: bytes[at + 8] as number, end, checksum } : null;
 }
 
-/** Over everything but the checksum's own four bytes. */
+/** Computes the checksum over the whole frame except the checksum field. */
 function frameChecksum(bytes: Uint8Array, at: number, end: number, seed: number): number {
   return crc32c(bytes, crc32c(bytes, seed, at, at + 4), at + 8, end);
 }
 
-/** Fills bytes with records, each between `begin` and `finish`. */
+/** Writes records into a preallocated buffer. Write each record's payload between `begin` and `finish`. */
 export class RecordWriter {
   readonly bytes: Uint8Array;
   readonly #view: DataView;
@@ -43,14 +43,14 @@ export class RecordWriter {
     this.#view = viewOf(bytes);
   }
 
-  /** Leaves room for the frame; returns where it begins. */
+  /** Reserves space for the frame header and returns its offset. */
   begin(): number {
     const at = this.#at;
     this.#at += FRAME_BYTES;
     return at;
   }
 
-  /** Fills in the frame begun at `at`; returns its checksum. */
+  /** Fills in the header of the frame begun at `at`, and returns its checksum. */
   finish(at: number, kind: number, seed: number): number {
     this.#view.setUint32(at, this.#at - at - FRAME_BYTES, true);
     this.bytes[at + 8] = kind;
@@ -73,7 +73,7 @@ export class RecordWriter {
   }
 
   uint64(value: number): void {
-    assert(Number.isSafeInteger(value) && value >= 0, "an ordinal is a safe integer", { value });
+    assert(Number.isSafeInteger(value) && value >= 0, "a uint64 field is a non-negative safe integer", { value });
     this.#view.setUint32(this.#at, value % TWO_32, true);
     this.#view.setUint32(this.#at + 4, Math.floor(value / TWO_32), true);
     this.#at += 8;

@@ -1,20 +1,21 @@
 /**
- * The bytes of a WAL segment, pure. A segment is a head record, then batches, then zeros that were written ahead of need; a
- * batch is a start record, what one write brought, and a seal. The records, each in a frame (frame.ts):
+ * Encodes and decodes WAL segments, without I/O. A segment is a head record, then batches, then preallocated zeros. A
+ * batch is a start record, the records of one write, and a seal. Each record is in a frame (frame.ts):
  *
- *   head         version, segment sequence, first index, number of the first batch, cluster, member, chain: the checksum the
- *                segment before ended with
- *   batch start  batch number, bytes of the records after it, how many of the batch's pieces are nothing but zeros
- *   snapshot     kind, index, term, bytes and checksum of a received file, voters, learners
+ *   head         version, segment sequence, first index, first batch number, cluster, member, and the last
+ *                checksum of the previous segment
+ *   batch start  batch number, size of its records, number of its pieces that are all zeros
+ *   snapshot     kind, index, term, size and checksum of a received file, voters, learners
  *   entry        term, index, kind, data
  *   hard state   term, vote, commit
  *
- * The records of a batch are chained: each checksum is seeded with the one before it, so that a lost, moved or repeated record
- * breaks the rest. A batch start is seeded with its own place (segment, offset) instead: it can be recognised behind a break.
+ * A batch's checksums are chained: each is seeded with the previous one, so a lost, moved or repeated record
+ * invalidates the rest. A batch start is seeded with its segment and offset instead, so it can be recognized after a
+ * corrupt region.
  *
- * The seal is a few bytes that are not zero, as many as it takes for the next start to lie within one sector, with some of
- * the seal before it in the same one: a disk never tears a start, and a start that goes missing later takes a seal with it.
- * A piece is what a batch has of one sector. What all this is good for says tail.ts.
+ * The seal is a few non-zero padding bytes, sized so that the next batch start lies within one sector, together with
+ * part of the seal. So a disk never tears a start, and a start that is zeroed later takes part of a seal with it. A
+ * piece is the part of a batch that lies in one sector. tail.ts uses all this to tell a torn write from corruption.
  */
 import { assert } from "../../base/assert.ts";
 import { crc32c } from "../../base/crc32c.ts";
@@ -24,35 +25,35 @@ import { FRAME_BYTES, type Frame, RecordWriter, readFrame, readUint64, viewOf } 
 
 export interface SegmentHead {
   readonly sequence: number;
-  /** The index the log goes on with here; entries may also overwrite from a lower one. */
+  /** The index at which the log continues in this segment. Later entries may overwrite lower indexes. */
   readonly firstIndex: LogIndex;
   readonly batchNumber: number;
   readonly identity: Identity;
   readonly chain: number;
 }
 
-/** A state of the store behind which the log may begin. */
+/** Records a snapshot of the store, after which the log may start. */
 export interface SnapshotRecord {
   /**
-   * made: the store here has it, and durably, so what lies behind it in the log may go; the log goes on.
-   * received: from the leader; the log before it is void and begins anew behind it.
+   * - made: the local store is durable up to this index, so older entries may be removed. The log continues.
+   * - received: the leader sent the snapshot. All earlier entries are discarded, and the log restarts after it.
    */
   readonly kind: "made" | "received";
   readonly base: LogBase;
-  /** The received file that becomes the store; null when the state was made here. */
+  /** Size and checksum of the received file that becomes the store; null for a local snapshot. */
   readonly file: { readonly bytes: number; readonly checksum: number } | null;
 }
 
 export interface WalBatch {
-  /** Comes before the entries. */
+  /** Written before the entries. */
   readonly snapshot?: SnapshotRecord | null;
-  /** Null when unchanged. */
+  /** Null if the hard state is unchanged. */
   readonly hardState: HardState | null;
-  /** Contiguous; overwrite what the log held from their first index on. */
+  /** Contiguous entries. They replace any existing entries from their first index on. */
   readonly entries: readonly Entry[];
 }
 
-/** Where a batch goes: both ends of the chain and its own place. */
+/** Where a batch is written: segment, offset, batch number, and the checksum that it chains from. */
 export interface BatchPlace {
   readonly sequence: number;
   readonly offset: number;
@@ -62,7 +63,7 @@ export interface BatchPlace {
 
 export interface Encoded {
   readonly bytes: Uint8Array;
-  /** The checksum that seeds what comes next. */
+  /** The checksum that seeds the next batch. */
   readonly chain: number;
 }
 
@@ -72,7 +73,7 @@ export interface ReadBatch extends WalBatch {
   /** Where the next batch begins. */
   readonly end: number;
   readonly chain: number;
-  /** False: the write was cut within the seal. All records are there. */
+  /** False if the write was cut off inside the seal. All records are intact even then. */
   readonly isSealed: boolean;
 }
 
@@ -83,21 +84,21 @@ export interface Broken {
 
 export interface BatchStart {
   readonly number: number;
-  /** Where its records end and where, behind the seal, the batch does. */
+  /** The file offsets at which the batch's records end and at which its seal ends. */
   readonly recordsEnd: number;
   readonly end: number;
   readonly zeroPieces: number;
 }
 
-/** What a disk writes whole or not at all. */
+/** The unit that a disk writes atomically. */
 export const SECTOR_BYTES = 512;
 
 const FORMAT_VERSION = 3;
 const HEAD_BYTES = FRAME_BYTES + 45;
 export const BATCH_START_BYTES: number = FRAME_BYTES + 16;
-/** The number and the bytes of the records: what seeds the chain of a batch. */
+/** Size of the batch number and record size fields, which are part of the seed of the batch's checksum chain. */
 const BATCH_EXTENT_BYTES = 12;
-/** Several, so that one damaged byte never looks like a piece that is missing. */
+/** A seal has several bytes, so that one corrupt byte never looks like a missing piece. */
 const SEAL_MIN_BYTES = 4;
 const SEAL = 0xa5;
 const SNAPSHOT_FIXED_BYTES = FRAME_BYTES + 31;
@@ -109,7 +110,6 @@ const KIND = { head: 1, batchStart: 2, entry: 3, hardState: 4, snapshot: 5 } as 
 const ENTRY_KINDS = ["normal", "config"] as const;
 const SNAPSHOT_KINDS = ["made", "received"] as const;
 
-// ---------------------------------------------------------------------------------------------------------------- head
 
 export function encodeHead(head: SegmentHead): Encoded {
   const writer = new RecordWriter(new Uint8Array(HEAD_BYTES));
@@ -122,17 +122,17 @@ export function encodeHead(head: SegmentHead): Encoded {
   writer.name(head.identity.member);
   writer.uint32(head.chain);
   writer.finish(at, KIND.head, 0);
-  assert(writer.isFull, "a head fills the bytes counted for it");
+  assert(writer.isFull, "a head has the computed size");
   return { bytes: writer.bytes, chain: crc32c(writer.bytes) };
 }
 
-/** The head at the start of a segment, or why there is none. */
+/** Decodes the head at the start of a segment, or returns why it is invalid. */
 export function readHead(bytes: Uint8Array): (SegmentHead & { readonly end: number; readonly next: number }) | Broken {
   const frame = readFrame(bytes, 0, 0);
   if (frame === null || frame.kind !== KIND.head) return { broken: "the segment's head", offset: 0 };
   const view = viewOf(bytes);
   if (frame.end !== HEAD_BYTES || view.getUint8(FRAME_BYTES) !== FORMAT_VERSION)
-    return { broken: "a head of another version of the format", offset: 0 };
+    return { broken: "unsupported format version", offset: 0 };
   return {
     sequence: readUint64(view, FRAME_BYTES + 1),
     firstIndex: readUint64(view, FRAME_BYTES + 9) as LogIndex,
@@ -147,21 +147,20 @@ export function readHead(bytes: Uint8Array): (SegmentHead & { readonly end: numb
   };
 }
 
-// --------------------------------------------------------------------------------------------------------- write a batch
 
-export function encodeBatch(batch: WalBatch, place: BatchPlace): Encoded {
+export function encodeBatch(batch: WalBatch, position: BatchPlace): Encoded {
   const recordsBytes = recordsBytesOf(batch);
   const recordsEnd = BATCH_START_BYTES + recordsBytes;
-  const bytes = new Uint8Array(sealedEnd(place.offset + recordsEnd) - place.offset).fill(SEAL, recordsEnd);
+  const bytes = new Uint8Array(sealedEnd(position.offset + recordsEnd) - position.offset).fill(SEAL, recordsEnd);
   const start = new RecordWriter(bytes.subarray(0, BATCH_START_BYTES));
   const startsAt = start.begin();
-  start.uint64(place.number);
+  start.uint64(position.number);
   start.uint32(recordsBytes);
-  const seed = crc32c(bytes, place.chain, FRAME_BYTES, FRAME_BYTES + BATCH_EXTENT_BYTES);
+  const seed = crc32c(bytes, position.chain, FRAME_BYTES, FRAME_BYTES + BATCH_EXTENT_BYTES);
   const chain = encodeRecords(batch, new RecordWriter(bytes.subarray(BATCH_START_BYTES, recordsEnd)), seed);
-  // Counted before the start itself is whole: a piece with any byte of a start, a frame or a seal is never all zeros.
-  start.uint32(countZeroPieces(bytes, 0, bytes.length, place.offset));
-  start.finish(startsAt, KIND.batchStart, placeSeed(place.sequence, place.offset));
+  // The count can precede the start's checksum: a piece with any byte of a start, frame or seal is never all zeros.
+  start.uint32(countZeroPieces(bytes, 0, bytes.length, position.offset));
+  start.finish(startsAt, KIND.batchStart, positionSeed(position.sequence, position.offset));
   return { bytes, chain };
 }
 
@@ -195,12 +194,12 @@ function encodeRecords(batch: WalBatch, writer: RecordWriter, seed: number): num
     writer.uint64(batch.hardState.commit);
     chain = writer.finish(at, KIND.hardState, chain);
   }
-  assert(writer.isFull, "a batch fills the bytes counted for it");
+  assert(writer.isFull, "a batch has the computed size");
   return chain;
 }
 
 function encodeSnapshot({ kind, base, file }: SnapshotRecord, writer: RecordWriter, seed: number): number {
-  assert((kind === "received") === (file !== null), "what was received has a file", { kind });
+  assert((kind === "received") === (file !== null), "only a received snapshot has a file", { kind });
   const at = writer.begin();
   writer.uint8(SNAPSHOT_KINDS.indexOf(kind));
   writer.uint64(base.index);
@@ -215,7 +214,7 @@ function encodeSnapshot({ kind, base, file }: SnapshotRecord, writer: RecordWrit
   return writer.finish(at, KIND.snapshot, seed);
 }
 
-/** Where a batch ends whose records end at `recordsEnd`, both in the file. */
+/** Returns the file offset at which a batch ends, including its seal, if its records end at `recordsEnd`. */
 function sealedEnd(recordsEnd: number): number {
   const end = recordsEnd + SEAL_MIN_BYTES;
   const inSector = end % SECTOR_BYTES;
@@ -223,14 +222,14 @@ function sealedEnd(recordsEnd: number): number {
   return inSector + BATCH_START_BYTES > SECTOR_BYTES ? end - inSector + SECTOR_BYTES + SEAL_MIN_BYTES : end;
 }
 
-/** What stands between the records of a batch and its end. */
+/** Returns the seal bytes between the end of a batch's records and the end of the batch. */
 export function sealBetween(recordsEnd: number, end: number): Uint8Array {
   return new Uint8Array(end - recordsEnd).fill(SEAL);
 }
 
 /**
- * How many pieces of bytes[from, to) are nothing but zeros; what lies past the last byte counts as zeros. `shift`: where in the
- * file the bytes begin.
+ * Counts the pieces of bytes[from, to) that are all zeros; bytes past the end count as zeros. `shift` is the file
+ * offset of bytes[0].
  */
 export function countZeroPieces(bytes: Uint8Array, from: number, to: number, shift: number): number {
   let count = 0;
@@ -242,34 +241,33 @@ export function countZeroPieces(bytes: Uint8Array, from: number, to: number, shi
   return count;
 }
 
-/** Whether bytes[from, to) are zeros; what lies past the last byte is. */
+/** Whether bytes[from, to) are all zeros. Bytes past the end count as zeros. */
 export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
   const end = Math.min(to, bytes.length);
   for (let at = from; at < end; at++) if (bytes[at] !== 0) return false;
   return true;
 }
 
-// ---------------------------------------------------------------------------------------------------------- read a batch
 
-/** The batch with this number at this place: whole, or what is wrong with it. */
-export function readBatch(bytes: Uint8Array, place: BatchPlace): ReadBatch | Broken {
-  const { offset } = place;
-  const start = readBatchStart(bytes, place.sequence, offset);
+/** Decodes the batch expected at `position`, or returns why it is invalid. */
+export function readBatch(bytes: Uint8Array, position: BatchPlace): ReadBatch | Broken {
+  const { offset } = position;
+  const start = readBatchStart(bytes, position.sequence, offset);
   if (start === null) return { broken: "no batch start", offset };
-  if (start.number !== place.number) return { broken: "a batch out of order", offset };
+  if (start.number !== position.number) return { broken: "a batch out of order", offset };
   const { recordsEnd, end } = start;
   const view = viewOf(bytes);
   let at = offset + BATCH_START_BYTES;
-  let chain = crc32c(bytes, place.chain, offset + FRAME_BYTES, offset + FRAME_BYTES + BATCH_EXTENT_BYTES);
+  let chain = crc32c(bytes, position.chain, offset + FRAME_BYTES, offset + FRAME_BYTES + BATCH_EXTENT_BYTES);
   let snapshot: SnapshotRecord | null = null;
   let hardState: HardState | null = null;
   const entries: Entry[] = [];
   while (at < recordsEnd) {
     const frame = readFrame(bytes, at, chain);
     if (frame === null || frame.end > recordsEnd) return { broken: "a record's checksum", offset: at };
-    if (isOf(KIND.entry, frame, at, bytes)) entries.push(readEntry(bytes, view, at + FRAME_BYTES, frame.end));
-    else if (isOf(KIND.hardState, frame, at, bytes)) hardState = readHardState(view, at + FRAME_BYTES);
-    else if (isOf(KIND.snapshot, frame, at, bytes)) snapshot = readSnapshot(view, at + FRAME_BYTES, frame.end);
+    if (isWellFormed(KIND.entry, frame, at, bytes)) entries.push(readEntry(bytes, view, at + FRAME_BYTES, frame.end));
+    else if (isWellFormed(KIND.hardState, frame, at, bytes)) hardState = readHardState(view, at + FRAME_BYTES);
+    else if (isWellFormed(KIND.snapshot, frame, at, bytes)) snapshot = readSnapshot(view, at + FRAME_BYTES, frame.end);
     else return { broken: "a record of unknown kind", offset: at };
     chain = frame.checksum;
     at = frame.end;
@@ -280,7 +278,7 @@ export function readBatch(bytes: Uint8Array, place: BatchPlace): ReadBatch | Bro
 }
 
 /** Whether the frame at `at` is a well-formed record of this kind. */
-function isOf(kind: number, frame: Frame, at: number, bytes: Uint8Array): boolean {
+function isWellFormed(kind: number, frame: Frame, at: number, bytes: Uint8Array): boolean {
   if (frame.kind !== kind) return false;
   const length = frame.end - at;
   const field = (offset: number): number => bytes[at + FRAME_BYTES + offset] as number;
@@ -313,7 +311,7 @@ function readSnapshot(view: DataView, payload: number, end: number): SnapshotRec
   const voters = view.getUint8(payload + 29);
   const ids: MemberId[] = [];
   for (let at = payload + 31; at + ID_BYTES <= end; at += ID_BYTES) ids.push(view.getBigUint64(at, true) as MemberId);
-  assert(kind !== undefined && voters <= ids.length, "a snapshot with a valid checksum is one", { payload });
+  assert(kind !== undefined && voters <= ids.length, "a snapshot record with a valid checksum is well-formed", { payload });
   return {
     kind,
     base: {
@@ -326,7 +324,7 @@ function readSnapshot(view: DataView, payload: number, end: number): SnapshotRec
   };
 }
 
-/** Where each record of a batch that starts at `offset` lies, in the order they were written. */
+/** Returns the offset and size of each record of the batch that starts at `offset`, in write order. */
 export function recordPlaces(
   { snapshot, entries, hardState }: ReadBatch,
   offset: number,
@@ -341,9 +339,11 @@ export function recordPlaces(
   });
 }
 
-// ---------------------------------------------------------------------------------------------------------- batch starts
 
-/** Where a batch numbered above `number` starts, at `from` or after; null when none does. Only for what follows a break. */
+/**
+ * Searches from `from` on for the start of a batch numbered above `number`. Returns its offset, or null. This tries
+ * every offset, so it is used only after an unreadable batch.
+ */
 export function findLaterBatch(bytes: Uint8Array, sequence: number, from: number, number: number): number | null {
   for (let at = from; at + BATCH_START_BYTES <= bytes.length; at++) {
     if (bytes[at + 8] !== KIND.batchStart) continue;
@@ -353,13 +353,14 @@ export function findLaterBatch(bytes: Uint8Array, sequence: number, from: number
   return null;
 }
 
-/** The start record of a batch at exactly `offset`. */
+/** Decodes the batch start at exactly `offset`. Returns null if there is no valid one. */
 export function readBatchStart(bytes: Uint8Array, sequence: number, offset: number): BatchStart | null {
   if (offset + BATCH_START_BYTES > bytes.length || bytes[offset + 8] !== KIND.batchStart) return null;
   const view = viewOf(bytes);
-  // Before the checksum: a search tries every offset, and each could claim the rest of the file as its frame.
+  // Check the length first: a search tries every offset, and a bogus length could mean checksumming the rest of the
+  // file.
   if (view.getUint32(offset, true) !== BATCH_START_BYTES - FRAME_BYTES) return null;
-  const frame = readFrame(bytes, offset, placeSeed(sequence, offset));
+  const frame = readFrame(bytes, offset, positionSeed(sequence, offset));
   if (frame === null) return null;
   const recordsEnd = frame.end + view.getUint32(offset + FRAME_BYTES + 8, true);
   return {
@@ -370,7 +371,7 @@ export function readBatchStart(bytes: Uint8Array, sequence: number, offset: numb
   };
 }
 
-/** Whether bytes[offset, to), all there is of it, are the beginning of this batch's start. */
+/** Whether bytes[offset, to) could be a truncated start record of batch `number`. */
 export function beginsBatchStart(bytes: Uint8Array, offset: number, to: number, number: number): boolean {
   const known = new RecordWriter(new Uint8Array(BATCH_START_BYTES));
   const at = known.begin();
@@ -378,16 +379,16 @@ export function beginsBatchStart(bytes: Uint8Array, offset: number, to: number, 
   known.uint32(0);
   known.uint32(0);
   known.finish(at, KIND.batchStart, 0);
-  return bytes.subarray(offset, to).every((byte, place) => {
-    const isKnown = place < 4 || (place >= 8 && place < FRAME_BYTES + 8);
-    return !isKnown || byte === known.bytes[place];
+  return bytes.subarray(offset, to).every((byte, position) => {
+    const isKnown = position < 4 || (position >= 8 && position < FRAME_BYTES + 8);
+    return !isKnown || byte === known.bytes[position];
   });
 }
 
-/** The checksum of segment and offset. */
-function placeSeed(sequence: number, offset: number): number {
-  const place = new RecordWriter(new Uint8Array(16));
-  place.uint64(sequence);
-  place.uint64(offset);
-  return crc32c(place.bytes);
+/** The checksum seed of a batch start: a CRC of its segment and offset. */
+function positionSeed(sequence: number, offset: number): number {
+  const position = new RecordWriter(new Uint8Array(16));
+  position.uint64(sequence);
+  position.uint64(offset);
+  return crc32c(position.bytes);
 }

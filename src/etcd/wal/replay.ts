@@ -1,4 +1,6 @@
-/** What the batches of a log come to when they are replayed in order, from the first segment that is still there. Pure; throws `WalDamageError`. */
+/**
+ * Replays WAL batches in order, from the oldest remaining segment, into Raft state. No I/O. Throws `WalDamageError`.
+ */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { Entry, HardState } from "../model.ts";
@@ -6,25 +8,25 @@ import type { SnapshotRecord, WalBatch } from "./record.ts";
 import { WalDamageError } from "./segment.ts";
 
 export interface Replayed {
-  /** Term 0, no vote and commit 0 when none was written. `commit` lies between the snapshot and the last entry. */
+  /** All zeros if no hard state was written. `commit` lies between the snapshot's index and the last entry's. */
   readonly hardState: HardState;
-  /** From where the log begins; null: from index 1 on. */
+  /** The snapshot after which the log starts; null if it starts at index 1. */
   readonly snapshot: SnapshotRecord | null;
-  /** Contiguous, from the one behind the snapshot on. */
+  /** The contiguous entries after the snapshot. */
   readonly entries: readonly Entry[];
 }
 
 const NO_HARD_STATE: HardState = { term: 0 as Term, vote: 0n as MemberId, commit: 0 as LogIndex };
 
 export class Replay {
-  /** Entries up to this index are not there, or no longer needed. */
+  /** Entries up to this index are compacted: already removed, or no longer needed. */
   #base: number;
   #lastIndex: number;
   #entries: Entry[] = [];
   #hardState: HardState | null = null;
   #snapshot: SnapshotRecord | null = null;
 
-  /** `firstIndex`: of the first segment. */
+  /** `firstIndex` is the first index of the oldest segment. */
   constructor(firstIndex: LogIndex) {
     this.#base = firstIndex - 1;
     this.#lastIndex = this.#base;
@@ -37,7 +39,7 @@ export class Replay {
         throw inconsistent(`entry ${entry.index} follows entry ${this.#lastIndex}`);
       this.#lastIndex = entry.index;
       this.#entries.length = Math.min(this.#entries.length, Math.max(0, entry.index - this.#base - 1));
-      // An overwritten one that a removed segment held, too.
+      // Skip an overwrite of an index that belongs to a removed segment.
       if (entry.index > this.#base) this.#entries.push(entry);
     }
     if (hardState !== null) this.#hardState = hardState;
@@ -46,7 +48,7 @@ export class Replay {
   #takeSnapshot(snapshot: SnapshotRecord): void {
     const { index } = snapshot.base;
     this.#snapshot = snapshot;
-    // In an empty log: what the cluster was founded with.
+    // A snapshot in an empty log is the cluster's bootstrap state.
     if (snapshot.kind === "received" || this.#lastIndex === 0) {
       this.#entries = [];
       this.#base = index;
@@ -58,7 +60,7 @@ export class Replay {
     }
   }
 
-  /** The index the log would have to begin behind; null when it is complete. */
+  /** Returns the last missing index if no snapshot covers the entries before the first segment, else null. */
   get missingUpTo(): number | null {
     return (this.#snapshot?.base.index ?? 0) === this.#base ? null : this.#base;
   }
@@ -73,7 +75,7 @@ export class Replay {
   }
 }
 
-/** The checksums hold, and yet no member writes such a log. */
+/** An error for a log with valid checksums but contents that no correct member writes. */
 function inconsistent(why: string): WalDamageError {
   return new WalDamageError(`the log is corrupt: ${why}`);
 }

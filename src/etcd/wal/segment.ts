@@ -1,12 +1,13 @@
 /**
- * The segments of a WAL: their names, how they are made and removed, and how all are read back. A break that a crash explains
- * (tail.ts) is a torn write and can be cut off; any other is corruption, and the log is refused.
+ * WAL segment files: naming, creation, removal and reading. An unreadable batch that a crash can explain (tail.ts) is a
+ * torn write and is truncated. Any other is corruption, and the log is rejected.
  *
- *   <sequence>-<first index>.wal     both 16 hex digits
- *   next.tmp                         a segment that does not have its name yet
+ *   <sequence>-<first index>.wal   both as 16 hex digits
+ *   next.tmp                       a segment that is still being created
  *
- * A segment has its name only once its head, and but for the very first one its first batch, are durable. That batch repeats
- * the hard state, so that the segments before it can be removed, the oldest first, when a snapshot stands for them.
+ * A segment gets its name only once its head and first batch are durable (the very first segment has no batch yet).
+ * That batch repeats the hard state, so that earlier segments can be removed, oldest first, once a snapshot covers
+ * them.
  */
 import type { LogIndex } from "../../base/ids.ts";
 import { hex } from "../../base/ids.ts";
@@ -24,12 +25,12 @@ import {
 } from "./record.ts";
 import { whyNotTorn } from "./tail.ts";
 
-/** The log cannot be used; the message names file and offset. */
+/** The WAL is unusable. The message names the file and, where known, the offset. */
 export class WalError extends Error {
   override readonly name = "WalError";
 }
 
-/** The log, or a file that it records, does not hold what was written, and no crash explains it. */
+/** The WAL, or a file that it refers to, is corrupt in a way that a crash cannot explain. */
 export class WalDamageError extends WalError {}
 
 export interface Segment {
@@ -38,7 +39,7 @@ export interface Segment {
   readonly firstIndex: LogIndex;
 }
 
-/** Where the next batch goes. */
+/** The file and position at which the next batch is written. */
 export interface Position extends BatchPlace {
   readonly file: string;
 }
@@ -46,19 +47,19 @@ export interface Position extends BatchPlace {
 /** How the last segment ends. */
 export type LogEnd =
   | { readonly kind: "whole" }
-  /** A batch was being written: everything from `offset` on goes. */
+  /** A torn write: everything from `offset` on must be truncated. */
   | { readonly kind: "torn"; readonly offset: number; readonly droppedBytes: number; readonly broken: string }
-  /** A batch is there, but for some of its seal, which lies between `offset` and the position. */
+  /** The last batch is intact, except for part of its seal between `offset` and the next write position. */
   | { readonly kind: "unsealed"; readonly offset: number };
 
 export interface LogRead {
-  /** Empty: there is no log. */
+  /** Empty if no log exists. */
   readonly segments: readonly Segment[];
   readonly position: Position | null;
   readonly end: LogEnd;
 }
 
-/** Who is told what is read, in order. */
+/** Receives the segments and batches of a log in order. */
 export interface LogVisitor {
   segment(segment: Segment, identity: Identity): void;
   batch(batch: ReadBatch, position: Position): void;
@@ -66,7 +67,7 @@ export interface LogVisitor {
 
 const FIRST_SEQUENCE = 1;
 const FIRST_BATCH = 1;
-/** No head is longer. */
+/** Enough bytes to contain any segment head. */
 const HEAD_READ_BYTES = 4096;
 const UNFINISHED_SEGMENT = "next.tmp";
 const SEGMENT_NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
@@ -75,11 +76,10 @@ export function segmentPath(directory: string, sequence: number, firstIndex: Log
   return `${directory}/${hex16(sequence)}-${hex16(firstIndex)}.wal`;
 }
 
-// ---------------------------------------------------------------------------------------------------------------- make
 
 /**
- * Makes the log's directory with its first segment, durable before it has its name: under that name a log is never without
- * the head that says whose it is.
+ * Creates the WAL directory with its first segment under a temporary name, then renames it. So a WAL directory always
+ * has a head that identifies its member.
  */
 export async function createLog(disk: Disk, directory: string, identity: Identity): Promise<Position> {
   const unfinished = `${directory}.tmp`;
@@ -99,7 +99,9 @@ export async function createLog(disk: Disk, directory: string, identity: Identit
   return { file: path, sequence, offset: head.bytes.length, number: FIRST_BATCH, chain: head.chain };
 }
 
-/** Makes a later segment with its first batch; it too has its name only once it is durable. The file stays open. */
+/**
+ * Creates a further segment from its head and first batch, and renames it once it is durable. Returns the open file.
+ */
 export async function createSegment(disk: Disk, directory: string, name: string, bytes: Uint8Array): Promise<DiskFile> {
   const unfinished = `${directory}/${UNFINISHED_SEGMENT}`;
   const file = await disk.open(unfinished, { create: true, synced: true });
@@ -110,15 +112,15 @@ export async function createSegment(disk: Disk, directory: string, name: string,
     return file;
   } catch (error) {
     await file.close();
-    // On a full disk it takes the room that whoever starts again needs first.
+    // On a full disk, the leftover file would take the space that a restart needs.
     await disk.remove(unfinished).catch(() => {});
     throw error;
   }
 }
 
 /**
- * Removes what lies wholly behind `index`, the oldest first and each durably: a crash leaves segments without a gap. Returns those
- * that stay. A segment is needed while the next one goes on with a later index.
+ * Removes the segments whose entries are all at or below `index`, and returns the rest. Removes the oldest first and
+ * syncs after each, so that a crash leaves no gap.
  */
 export async function removeSegments(
   disk: Disk,
@@ -136,9 +138,8 @@ export async function removeSegments(
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------- read
 
-/** Whose log it is, as its first segment says; null when there is none. Rejects with `WalError`. */
+/** Reads the cluster and member id from the first segment; null if there is no log. Rejects with `WalError`. */
 export async function readIdentity(disk: Disk, directory: string): Promise<Identity | null> {
   const name = (await disk.list(directory)).find((candidate) => SEGMENT_NAME.test(candidate));
   if (name === undefined) return null;
@@ -146,14 +147,17 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Ident
   const file = await disk.open(path, { create: false });
   try {
     const head = readHead(await file.read(0, HEAD_READ_BYTES));
-    if ("broken" in head) throw corruption(path, head, "a segment gets its name with its head durable");
+    if ("broken" in head) throw corruption(path, head, "a segment's head is synced before the file is renamed");
     return head.identity;
   } finally {
     await file.close();
   }
 }
 
-/** Reads every segment in order and changes nothing. Rejects with `WalError`. `identity` null: whoever's log it is. */
+/**
+ * Reads all segments in order, without modifying them. A null `identity` accepts any member's log. Rejects with
+ * `WalError`.
+ */
 export async function readLog(
   disk: Disk,
   directory: string,
@@ -189,7 +193,7 @@ interface Begun {
   readonly position: Position;
 }
 
-/** `before`: where the segment before ended; null for the first that is there. */
+/** Validates a segment's head. `before` is where the previous segment ended, or null for the oldest one. */
 function beginSegment(
   file: string,
   bytes: Uint8Array,
@@ -199,7 +203,7 @@ function beginSegment(
 ): Begun {
   if (before !== null && sequence !== before.sequence + 1) throw missingSegment(file, before.sequence + 1);
   const head = readHead(bytes);
-  if ("broken" in head) throw corruption(file, head, "a segment gets its name with its head durable");
+  if ("broken" in head) throw corruption(file, head, "a segment's head is synced before the file is renamed");
   if (identity !== null) checkIdentity(file, head.identity, identity);
   const number = before?.number ?? (sequence === FIRST_SEQUENCE ? FIRST_BATCH : head.batchNumber);
   const chain = before?.chain ?? (sequence === FIRST_SEQUENCE ? 0 : head.chain);
@@ -214,16 +218,16 @@ function beginSegment(
 }
 
 interface BatchesRead {
-  /** Behind the last batch that is there. */
+  /** The position after the last readable batch. */
   readonly position: Position;
   readonly broken: Broken | null;
-  /** The broken batch came with the head of a later segment. */
+  /** Whether the unreadable batch is a segment's first, which was made durable with the head and so cannot be torn. */
   readonly isFirst: boolean;
-  /** From where on the last batch lacks its seal. */
+  /** The offset of the last batch's seal if the seal is incomplete, else null. */
   readonly unsealedFrom: number | null;
 }
 
-/** Every batch from `position` on, up to a break or to where all is zeros. */
+/** Reads batches from `start` until one is unreadable or only zeros remain. */
 function readBatches(bytes: Uint8Array, start: Position, visitor: LogVisitor): BatchesRead {
   let position = start;
   let isFirst = start.sequence > FIRST_SEQUENCE;
@@ -243,11 +247,11 @@ function readBatches(bytes: Uint8Array, start: Position, visitor: LogVisitor): B
   }
 }
 
-/** Of the last segment. */
+/** Classifies the end of the last segment. Throws `WalDamageError` if it is corrupt. */
 function endOf(bytes: Uint8Array, { position, broken, isFirst, unsealedFrom }: BatchesRead): LogEnd {
   const { file, offset } = position;
   if (broken === null) return unsealedFrom === null ? { kind: "whole" } : { kind: "unsealed", offset: unsealedFrom };
-  if (isFirst) throw corruption(file, broken, "a segment gets its name with its first batch durable");
+  if (isFirst) throw corruption(file, broken, "a segment's first batch is synced before the file is renamed");
   const why = whyNotTorn(bytes, position);
   if (why !== null) throw corruption(file, broken, why);
   return { kind: "torn", offset, droppedBytes: bytes.length - offset, broken: broken.broken };
@@ -257,28 +261,30 @@ export function missingSegment(path: string, sequence: number): WalError {
   return new WalDamageError(`${path}: segment ${sequence} of the log is missing`);
 }
 
-function checkIdentity(file: string, found: Identity, wanted: Identity): void {
-  if (found.cluster === wanted.cluster && found.member === wanted.member) return;
+function checkIdentity(file: string, found: Identity, expected: Identity): void {
+  if (found.cluster === expected.cluster && found.member === expected.member) return;
   throw new WalError(
     `${file}: this log belongs to member ${hex(found.member)} of cluster ${hex(found.cluster)}, ` +
-      `not to member ${hex(wanted.member)} of cluster ${hex(wanted.cluster)}`,
+      `not to member ${hex(expected.member)} of cluster ${hex(expected.cluster)}`,
   );
 }
 
 function corruption(file: string, { broken, offset }: Broken, why: string): WalError {
-  return new WalDamageError(`${file}: corrupt at offset ${offset} (${broken}): not a torn end, because ${why}`);
+  return new WalDamageError(`${file}: corrupt at offset ${offset} (${broken}): not a torn write, because ${why}`);
 }
 
-// -------------------------------------------------------------------------------------------------------------- repair
 
-/** Makes the end of a log that was read such that it can be gone on with, durably, and removes what was never finished. */
+/**
+ * Prepares a log for appending: truncates a torn batch, completes a seal, and removes an unfinished segment. Returns
+ * the open, synced file.
+ */
 export async function repair(disk: Disk, directory: string, position: Position, end: LogEnd): Promise<DiskFile> {
   if ((await disk.list(directory)).includes(UNFINISHED_SEGMENT))
     await disk.remove(`${directory}/${UNFINISHED_SEGMENT}`);
   const file = await disk.open(position.file, { create: false, synced: true });
   if (end.kind === "torn") await file.truncate(end.offset);
   if (end.kind === "unsealed") await file.write(sealBetween(end.offset, position.offset), end.offset);
-  // Also when nothing was broken: a process that was killed may leave a batch that was written but never synced.
+  // Sync even an intact log: a killed process may have written a batch without syncing it.
   await file.sync();
   await disk.syncDirectory(directory);
   return file;

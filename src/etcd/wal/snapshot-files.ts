@@ -1,17 +1,16 @@
 /**
- * The snapshot files beside the store's own, and the steps by which one that was received becomes the store:
+ * The files in the snapshot directory, and the steps by which a received snapshot becomes the store:
  *
- *   db                        the store (its backend's file)
- *   making.tmp                a copy of the store that is not whole yet
- *   receiving.tmp             the leader's snapshot, on its way
- *   <index>-<term>.received   the same, all there; not the store yet
- *   <index>-<term>.snap       a copy that an earlier version made and kept
+ *   db                        the store's database
+ *   making.tmp                a copy of the store in progress
+ *   receiving.tmp             the leader's snapshot in transit
+ *   <index>-<term>.received   the leader's snapshot, complete but not installed
+ *   <index>-<term>.snap       a copy left by an earlier release
  *
- *   copy      write making.tmp -> open -> remove the name: the system frees the file when it is closed, or its process has ended
- *   receive   write receiving.tmp -> sync -> verify -> rename -> sync of the directory -> record in the log, synced -> rename to db -> sync
+ * To copy: write making.tmp, open it, unlink it. The system frees it when it is closed or the process ends.
+ * To receive: write receiving.tmp, sync, verify, rename, sync the directory, record it in the WAL, rename to db, sync.
  *
- * Whoever starts again finishes the last steps when the log has the record, and removes every other file. What ends in .tmp nobody
- * will ever miss.
+ * On restart, a received snapshot that the WAL records is installed, and all other leftovers are removed.
  */
 import { assert } from "../../base/assert.ts";
 import { crc32c } from "../../base/crc32c.ts";
@@ -20,13 +19,13 @@ import type { LogBase } from "../model.ts";
 import type { SnapshotRecord } from "./record.ts";
 import { WalDamageError } from "./segment.ts";
 
-/** The store as of one moment, for whoever has it open: nothing of it is left behind. */
+/** A point-in-time copy of the store in an unlinked file, which disappears when it is closed. */
 export interface StoreCopy {
   readonly base: LogBase;
   readonly bytes: number;
-  /** Fewer only at the end. */
+  /** Returns fewer bytes than requested only at the end of the file. */
   read(offset: number, length: number): Promise<Uint8Array>;
-  /** Once. */
+  /** Call this exactly once. */
   close(): Promise<void>;
 }
 
@@ -38,22 +37,25 @@ const RECEIVED = /\.received$/;
 const SNAPSHOT_NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.(snap|received)$/;
 const MEBIBYTE = 1024 ** 2;
 const CHUNK_BYTES = MEBIBYTE;
-/** As much as one commit of the store may take. */
+/** Free space to leave for the member itself: the size of one store commit. */
 const SPARE_BYTES = 16 * MEBIBYTE;
 
-/** Index and term in a snapshot file's name; null when it is no such file. */
+/** Parses the index and term in a snapshot file's name. Returns null for any other name. */
 export function parseSnapshotName(name: string): { index: number; term: number; kind: "snap" | "received" } | null {
   const [, index = "", term = "", kind] = SNAPSHOT_NAME.exec(name) ?? [];
   if (kind !== "snap" && kind !== "received") return null;
   return { index: Number.parseInt(index, 16), term: Number.parseInt(term, 16), kind };
 }
 
-/** Whether nobody will miss this file, whatever the log says. */
+/** Whether the file can always be deleted, whatever the WAL records. */
 export function isDispensable(name: string): boolean {
   return DISPENSABLE.test(name);
 }
 
-/** `recorded`: what the log says. Rejects with `WalError` when a file that the log vouches for is damaged. */
+/**
+ * Installs the received snapshot that the WAL has `recorded`, if it is still pending, and removes leftovers. Rejects
+ * with `WalError` if that snapshot is corrupt.
+ */
 export async function openSnapshotFiles(
   disk: Disk,
   directory: string,
@@ -62,21 +64,21 @@ export async function openSnapshotFiles(
   await disk.makeDirectory(directory);
   await disk.syncDirectory(".");
   const files = new SnapshotFiles(disk, directory);
-  const wanted = recorded?.file == null ? null : files.receivedName(recorded.base);
+  const pending = recorded?.file == null ? null : files.receivedName(recorded.base);
   for (const name of await disk.list(directory)) {
     const path = `${directory}/${name}`;
-    if (path === wanted && recorded?.file != null) {
+    if (path === pending && recorded?.file != null) {
       await checkFile(disk, path, recorded.file);
       await files.install(recorded.base);
     } else if (isDispensable(name) || RECEIVED.test(name)) await disk.remove(path);
   }
-  // A killed process may leave a rename that was never synced: before the store is opened, it must be the store for good.
+  // A killed process may have left an unsynced rename. Make it durable before the store is opened.
   await disk.syncDirectory(directory);
   return files;
 }
 
 export class SnapshotFiles {
-  /** What the store's backend opens. */
+  /** The path of the store's database file. */
   readonly storeName: string;
   readonly #disk: Disk;
   readonly #directory: string;
@@ -91,7 +93,10 @@ export class SnapshotFiles {
     return `${this.#directory}/${hex16(index)}-${hex16(term)}.received`;
   }
 
-  /** `write` makes the file of this name, of about so many bytes, and says of which state it is. Rejects, and leaves nothing, when it fails. */
+  /**
+   * Makes a copy of the store. `write` creates the named file and returns its log position. A failure leaves no file
+   * behind.
+   */
   async copy(estimatedBytes: number, write: (name: string) => Promise<LogBase>): Promise<StoreCopy> {
     await this.checkRoom("a copy of the store", estimatedBytes);
     const name = `${this.#directory}/${MAKING}`;
@@ -111,7 +116,9 @@ export class SnapshotFiles {
     }
   }
 
-  /** Begins to receive the leader's snapshot, of so many bytes: one at a time. `verify` is given the whole file, and may reject it. */
+  /**
+   * Starts receiving the leader's snapshot of size `bytes`; only one at a time. `verify` may reject the complete file.
+   */
   async receive(base: LogBase, bytes: number, verify?: (name: string) => Promise<void>): Promise<ReceivedSnapshot> {
     await this.checkRoom("the leader's snapshot", bytes);
     const name = `${this.#directory}/${RECEIVING}`;
@@ -130,13 +137,13 @@ export class SnapshotFiles {
     });
   }
 
-  /** Rejects when there is none: a disk that a copy has filled ends the member, whose log and store must be able to go on beside it. */
+  /** Rejects with ENOSPC unless `bytes` fit with space to spare: a full disk would stop the member's WAL and store. */
   async checkRoom(what: string, bytes: number): Promise<void> {
     const free = await this.#disk.freeBytes();
     const needed = bytes + SPARE_BYTES;
     if (free >= needed) return;
-    const figures = `${what} needs ${Math.ceil(needed / MEBIBYTE)} MiB free, and ${Math.floor(free / MEBIBYTE)} are`;
-    throw Object.assign(new Error(`no space left on device: ${figures}`), { code: "ENOSPC" });
+    const details = `${what} needs ${Math.ceil(needed / MEBIBYTE)} MiB, but only ${Math.floor(free / MEBIBYTE)} MiB are free`;
+    throw Object.assign(new Error(`no space left on device: ${details}`), { code: "ENOSPC" });
   }
 
   async #removeIfThere(path: string): Promise<void> {
@@ -144,21 +151,21 @@ export class SnapshotFiles {
     if (names.some((name) => `${this.#directory}/${name}` === path)) await this.#disk.remove(path);
   }
 
-  /** Puts what was received in the store's place: after the log's record is synced, and while no backend is open. */
+  /** Renames the received snapshot to be the store. The WAL record must be synced, and the backend closed. */
   async install(base: LogBase): Promise<void> {
     await this.#disk.rename(this.receivedName(base), this.storeName);
     await this.#disk.syncDirectory(this.#directory);
   }
 }
 
-/** What becomes of a received file's name. */
+/** The directory operations for a snapshot that is being received. */
 interface ReceivedNames {
-  /** It is all there: durably so when this resolves. */
+  /** Verifies the file and durably renames it to its `.received` name. */
   readonly complete: () => Promise<void>;
   readonly remove: () => Promise<void>;
 }
 
-/** A snapshot on its way from the leader. */
+/** Writes a snapshot to disk as it arrives from the leader. */
 export class ReceivedSnapshot {
   readonly #base: LogBase;
   readonly #file: DiskFile;
@@ -173,16 +180,16 @@ export class ReceivedSnapshot {
     this.#names = names;
   }
 
-  /** The next bytes; one at a time. */
+  /** Appends the next chunk. Await each call before the next. */
   async write(bytes: Uint8Array): Promise<void> {
-    assert(!this.#ended, "a snapshot that has ended takes nothing");
+    assert(!this.#ended, "a finished snapshot is not written to");
     const at = this.#bytes;
     this.#bytes += bytes.length;
     this.#checksum = crc32c(bytes, this.#checksum);
     await this.#file.write(bytes, at);
   }
 
-  /** All is there and durable: what the log is to record. Rejects, and leaves nothing, when the disk fails or the file is damaged. */
+  /** Syncs and verifies the file, and returns the record for the WAL. On failure it removes the file and rejects. */
   async finish(): Promise<SnapshotRecord> {
     this.#ended = true;
     try {
@@ -195,7 +202,7 @@ export class ReceivedSnapshot {
     return { kind: "received", base: this.#base, file: { bytes: this.#bytes, checksum: this.#checksum } };
   }
 
-  /** Nobody wants it: the stream broke, or this member is as far already. */
+  /** Removes the file, because the transfer failed or the member no longer needs the snapshot. */
   async discard(): Promise<void> {
     const isOpen = !this.#ended;
     this.#ended = true;
@@ -217,7 +224,7 @@ async function checkFile(disk: Disk, name: string, recorded: { bytes: number; ch
     }
     if (at !== recorded.bytes) throw new WalDamageError(`${name}: damaged: ${at} bytes of ${recorded.bytes}`);
     if (checksum !== recorded.checksum)
-      throw new WalDamageError(`${name}: damaged: its checksum is not what the log records`);
+      throw new WalDamageError(`${name}: damaged: its checksum does not match the WAL's record`);
   } finally {
     await file.close();
   }

@@ -1,18 +1,19 @@
 /**
- * A number for each start of a member, far above the one before, whatever its wall clock says: what a member counts from it
- * (forwarded proposals, read rounds, request ids) never comes twice, and its leader never takes it for something old.
+ * Gives each start of a member a number far above the previous one, even if the wall clock went back. Counters that
+ * begin at it (forwarded proposals, read rounds, request ids) never repeat, so the leader never mistakes them for stale
+ * ones.
  */
 import type { Disk } from "../../env/disk.ts";
 import { replaceFile } from "./replace-file.ts";
 import { WalError } from "./segment.ts";
 
 const FILE = "start-number";
-/** What one start may count at least while the clock is behind: more than an hour's worth of one a microsecond. */
+/** The minimum gap between two starts: enough for one id per microsecond for over an hour. */
 const SPAN = 2 ** 32;
 
 /**
- * Microseconds since 1970, or later when the clock was set back since an earlier start. Durable when it resolves. Rejects with
- * `WalError` when the file is not what was written here, with the system's error when the disk fails.
+ * Resolves with a durable start number: microseconds since 1970, or more if the clock is behind an earlier start.
+ * Rejects with `WalError` if the file is corrupt, or with the system error.
  */
 export async function takeStartNumber(disk: Disk, wallMs: number): Promise<number> {
   const before = (await disk.list(".")).includes(FILE) ? parse(await disk.read(FILE)) : 0;
@@ -27,7 +28,7 @@ function parse(bytes: Uint8Array): number {
   const number = Number(text);
   if (!/^[0-9]+\n$/.test(text) || !Number.isSafeInteger(number))
     throw new WalError(
-      `${FILE}: damaged: a number and a line end are wanted, not ${JSON.stringify(text.slice(0, 40))}`,
+      `${FILE}: damaged: expected a number and a newline, got ${JSON.stringify(text.slice(0, 40))}`,
     );
   return number;
 }

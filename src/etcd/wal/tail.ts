@@ -1,25 +1,24 @@
 /**
- * Whether a break in the last segment is a torn tail, to be cut off, or corruption, to be refused. Pure.
+ * Decides whether an unreadable batch in the last segment is a torn write (truncate it) or corruption (reject the log).
  *
- * What a crash can leave: a batch is written only after the one before is durable, and over zeros: the file is zeros from the
- * last batch on, some written ahead of need, the rest past its end. So only the last batch can be torn. Of its pieces (what it
- * has of each sector) any subset is there; a missing one reads as zeros. The other bytes of a sector it shares with the batch
- * before stay. A write may also be cut at a byte: from there on all is zeros.
+ * Crash model: a batch is written only after the previous one is durable, and only over zeros (preallocated, or past
+ * the end of the file). So only the last batch can be torn. Any subset of its pieces (its part of each sector) may have
+ * reached the disk, and a missing piece reads as zeros. The previous batch's bytes in a shared sector survive. A write
+ * may also be cut off at any byte, with zeros after it.
  *
- * What follows, and what can be told (`used`: where the file's last byte that is not zero ends):
+ * The cases, where `used` is the end of the file's last non-zero byte:
+ * - The start record is intact, so the batch's extent is known. Data after it means that a later batch was written and
+ *   this one was durable: corruption. It is torn if its seal is all zeros, or if it has more zero pieces than it was
+ *   written with. Otherwise it was written in full: corruption.
+ * - `used` lies inside the start record: torn, if the bytes are a prefix of the expected record.
+ * - The start record's piece is all zeros, so the extent is unknown. A later batch start after it means corruption.
+ *   Otherwise all remaining data counts as this one torn batch.
+ * - Anything else is corruption, because a start record lies within one sector and cannot be torn.
  *
- *   the start is whole        the batch's extent is known. Used behind it: a later batch was written, so this one was durable:
- *                             corruption. Torn when all of its seal is zeros, or more of its pieces are zeros than it was
- *                             written with. Otherwise all of it is there: corruption.
- *   used ends within it       torn, if what is there is a beginning of it.
- *   its piece is all zeros    the start is missing, and with it the extent. A later batch's start behind it: corruption.
- *                             Otherwise everything that is used counts as the rest of this one batch.
- *   anything else             a start lies within one sector, so it is damaged, not torn: corruption.
- *
- * What cannot be told, because a crash leaves the very same bytes: zeros, or the file's end, from anywhere on, with nothing
- * behind; a whole piece of the last batch zeroed later, unless it holds some of the seal before, which a crash would have left.
- * A client's value that imitates a later batch at the right offset makes a log refused whose last start a crash has lost: the
- * safe side.
+ * Some corruption is undetectable, because a crash leaves the same bytes: zeros or truncation from any point to the
+ * end, or a zeroed piece of the last batch (unless that also zeroes part of the previous seal). Conversely, a client
+ * value that imitates a later batch start at the right offset can make a torn log look corrupt, which errs on the safe
+ * side.
  */
 import { assert } from "../../base/assert.ts";
 import {
@@ -33,14 +32,14 @@ import {
   SECTOR_BYTES,
 } from "./record.ts";
 
-/** For a batch that cannot be read at `place`: null when it is a torn tail, otherwise why a crash does not explain it. */
+/** For an unreadable batch, returns null if it is a torn write, or else why a crash cannot explain it. */
 export function whyNotTorn(bytes: Uint8Array, { sequence, offset, number }: BatchPlace): string | null {
   const used = usedEnd(bytes);
-  assert(offset < used, "what is broken holds something", { offset, used });
+  assert(offset < used, "an unreadable batch has non-zero bytes", { offset, used });
   const start = readBatchStart(bytes, sequence, offset);
   if (start === null) return whyStartNotLost(bytes, used, { sequence, offset, number });
-  if (start.number !== number) return `batch ${start.number} stands in the place of batch ${number}`;
-  if (used > start.end) return `the log goes on behind this batch at offset ${start.end}`;
+  if (start.number !== number) return `batch ${start.number} is where batch ${number} should be`;
+  if (used > start.end) return `the log continues after this batch at offset ${start.end}`;
   if (used <= start.recordsEnd) return null;
   const zeroPieces = countZeroPieces(bytes, offset, start.end, 0);
   return zeroPieces > start.zeroPieces ? null : "no sector of the last batch is missing";
@@ -60,7 +59,7 @@ function whyStartNotLost(
   return later === null ? null : `a later batch follows at offset ${later}`;
 }
 
-/** Where the last byte that is not zero ends. */
+/** Returns the offset after the last non-zero byte. */
 function usedEnd(bytes: Uint8Array): number {
   let end = bytes.length;
   while (end > 0 && bytes[end - 1] === 0) end--;

@@ -1,17 +1,17 @@
 /**
- * The write-ahead log: what a member promised, durable before it answers (D3).
+ * The write-ahead log: Raft entries and hard state are durable here before the member acknowledges them (D3).
  *
- *   const { wal, hardState, snapshot, entries } = await openWal({ disk, identity })     replays, repairs a torn tail
- *   wal.append({ hardState, entries }, (error) => ...)          returns at once; `done` after write and sync
- *   wal.append({ snapshot, hardState, entries }, ...)           the log may begin behind it; what is older is removed
+ *   const { wal, hardState, snapshot, entries } = await openWal({ disk, identity })   replays, repairs a torn tail
+ *   wal.append({ hardState, entries }, done)             returns at once; calls `done` after write and sync
+ *   wal.append({ snapshot, hardState, entries }, done)   also removes the segments that the snapshot covers
  *   await wal.close()
  *
- * Group commit: at most one batch is being written and synced; what is appended meanwhile becomes the next batch, in order.
- * Because a batch is written only after the one before is durable, a crash can tear the last batch only. The file grows by
- * zeros ahead of need: a sync of bytes that are overwritten costs less than one that also moves the file's end.
+ * Group commit: at most one batch is being written and synced, and appends made meanwhile form the next batch. So a
+ * crash can tear only the last batch. The file is preallocated with zeros, because syncing overwritten bytes is cheaper
+ * than syncing a change of the file size.
  *
- * After a failed write or sync nobody knows what is on the disk: that append, all waiting and all later ones end with the
- * error, and the member has to stop.
+ * After a failed write or sync, the state of the disk is unknown. That append and all later ones fail with the error,
+ * and the member must stop.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
@@ -33,13 +33,13 @@ import {
 
 export interface WalOptions {
   readonly disk: Disk;
-  /** A log of another identity is refused. */
+  /** The cluster and member id. A log that belongs to another member is rejected. */
   readonly identity: Identity;
-  /** Folder of the segments; default "wal". */
+  /** The directory of the segments. Default: "wal". */
   readonly directory?: string;
-  /** A segment that has reached this size gets no further batch. */
+  /** Once a segment reaches this size, the next batch starts a new segment. */
   readonly segmentMaxBytes?: number;
-  /** How much is written ahead of need at a time; 0 for nothing. */
+  /** Number of zero bytes to preallocate at a time; 0 disables preallocation. */
   readonly preallocateBytes?: number;
 }
 
@@ -47,23 +47,23 @@ export interface OpenedWal extends Replayed {
   readonly wal: Wal;
   /** False when the log was created just now. */
   readonly existed: boolean;
-  /** Where a torn batch was cut off. */
+  /** Where a torn batch was truncated; null if there was none. */
   readonly repaired: { readonly file: string; readonly offset: number; readonly droppedBytes: number } | null;
 }
 
 export type AppendDone = (error: Error | null) => void;
 
-interface Waiting {
+interface PendingAppend {
   readonly batch: WalBatch;
   readonly done: AppendDone;
 }
 
 const SEGMENT_MAX_BYTES = 64 * 1024 * 1024;
 const PREALLOCATE_BYTES = 1024 * 1024;
-/** A batch's length is a u32, and one write of it should not take seconds. */
+/** Limits a batch, whose length is a u32 and whose write should not take seconds. */
 const BATCH_MAX_BYTES = 64 * 1024 * 1024;
 
-/** Rejects with `WalError` when the log is corrupt or another's, with the system's error when the disk fails. */
+/** Rejects with `WalError` if the log is corrupt or belongs to another member, or with the system error. */
 export async function openWal(options: WalOptions): Promise<OpenedWal> {
   const { disk, identity, directory = "wal" } = options;
   const { segmentMaxBytes = SEGMENT_MAX_BYTES, preallocateBytes = PREALLOCATE_BYTES } = options;
@@ -81,8 +81,8 @@ export async function openWal(options: WalOptions): Promise<OpenedWal> {
   const segments = existed ? read.segments : [{ file: path, sequence, firstIndex: 1 as LogIndex }];
   const file = await repair(disk, directory, position, read.end);
   const wal = new Wal({
-    ...{ disk, identity, directory, segmentMaxBytes, preallocateBytes },
-    ...{ position, segments, file, fileBytes: await file.size(), replayed },
+    disk, identity, directory, segmentMaxBytes, preallocateBytes,
+    position, segments, file, fileBytes: await file.size(), replayed,
   });
   const { end } = read;
   const repaired = end.kind === "torn" ? { file: path, offset: end.offset, droppedBytes: end.droppedBytes } : null;
@@ -91,7 +91,7 @@ export async function openWal(options: WalOptions): Promise<OpenedWal> {
 
 function finish(replay: Replay, segments: readonly Segment[], directory: string): Replayed {
   const first = segments[0];
-  // Segments are removed only behind a snapshot that the log records.
+  // Segments are removed only after a snapshot that covers them is recorded, so uncovered entries mean a lost segment.
   if (replay.missingUpTo !== null) throw missingSegment(first?.file ?? directory, (first?.sequence ?? 1) - 1);
   return replay.finish();
 }
@@ -107,17 +107,17 @@ interface WalState extends Required<WalOptions> {
 export class Wal {
   readonly #options: WalState;
   #position: Position;
-  /** From the oldest that is still there to the one being written. */
+  /** All existing segments, oldest first. The last one is being written. */
   #segments: readonly Segment[];
   #file: DiskFile;
-  /** Up to here the file is there already, as zeros. */
+  /** The size of the current file, including preallocated zeros. */
   #fileBytes: number;
-  /** Of the last entry appended, and of the last one that is durable. */
+  /** The indexes of the last appended entry and of the last durable entry. */
   #lastIndex: number;
   #durableIndex: number;
-  /** As of the last batch that is durable. */
+  /** The hard state as of the last durable batch. */
   #hardState: HardState;
-  #waiting: Waiting[] = [];
+  #waiting: PendingAppend[] = [];
   #writing: Promise<void> | null = null;
   #error: Error | null = null;
   #closed = false;
@@ -134,22 +134,22 @@ export class Wal {
     this.#durableIndex = this.#lastIndex;
   }
 
-  /** The failure that ended this log; null while it works. */
+  /** The I/O error that failed the log; null while it is healthy. */
   get error(): Error | null {
     return this.#error;
   }
 
   /**
-   * Appends in order. `done` is never called before this returns: null when durable, else the error that ended the log. A snapshot
-   * that was made here must be durable in the store already; in an empty log it is the state that the cluster was founded with.
+   * Appends a batch. Calls `done` asynchronously, with null once the batch is durable or with the error that failed the
+   * log. A local snapshot must already be durable in the store; in an empty log it is the cluster's bootstrap state.
    */
   append(batch: WalBatch, done: AppendDone): void {
-    assert(!this.#closed, "a closed log takes nothing");
+    assert(!this.#closed, "a closed log is not appended to");
     const { snapshot = null, hardState, entries } = batch;
-    assert(snapshot !== null || hardState !== null || entries.length > 0, "an append brings something");
+    assert(snapshot !== null || hardState !== null || entries.length > 0, "an append is not empty");
     if (snapshot !== null && (snapshot.kind === "received" || this.#lastIndex === 0))
       this.#lastIndex = snapshot.base.index;
-    else assert((snapshot?.base.index ?? 0) <= this.#lastIndex, "what was made here comes from this log");
+    else assert((snapshot?.base.index ?? 0) <= this.#lastIndex, "a local snapshot does not exceed the last index");
     for (const entry of entries) {
       assert(entry.index >= 1 && entry.index <= this.#lastIndex + 1, "an appended entry leaves no gap");
       this.#lastIndex = entry.index;
@@ -158,16 +158,18 @@ export class Wal {
     this.#writing ??= this.#drain();
   }
 
-  /** Waits for what was appended, then closes the file. */
+  /** Waits for pending appends, then closes the file. */
   async close(): Promise<void> {
     this.#closed = true;
     await this.#writing;
     await this.#file.close();
   }
 
-  /** Begins to write before it returns: what the caller does next goes on beside the write. */
+  /**
+   * Writes batches until none is waiting. The first write starts synchronously, so it overlaps the caller's next work.
+   */
   async #drain(): Promise<void> {
-    // `done` never comes before `append` has returned.
+    // A failed log does no I/O, so yield here: `done` must not be called before `append` returns.
     if (this.#error !== null) await Promise.resolve();
     while (this.#waiting.length > 0) {
       const taken = this.#takeBatch();
@@ -181,8 +183,10 @@ export class Wal {
     this.#writing = null;
   }
 
-  /** What waits, in order, up to the size of one batch; a snapshot begins one. */
-  #takeBatch(): readonly Waiting[] {
+  /**
+   * Takes waiting appends in order, up to the batch size limit. An append with a snapshot always starts a new batch.
+   */
+  #takeBatch(): readonly PendingAppend[] {
     let bytes = 0;
     let count = 0;
     for (const { batch } of this.#waiting) {
@@ -210,31 +214,33 @@ export class Wal {
     const encoded = encodeBatch(batch, this.#position);
     const { offset } = this.#position;
     const end = offset + encoded.bytes.length;
-    const zeros = end > this.#fileBytes ? this.#zerosBehind(end) : 0;
+    const zeros = end > this.#fileBytes ? this.#zerosAfter(end) : 0;
     const bytes = zeros > 0 ? Buffer.concat([encoded.bytes, new Uint8Array(zeros)]) : encoded.bytes;
     await this.#file.write(bytes, offset);
     this.#fileBytes = Math.max(this.#fileBytes, end + zeros);
     this.#advance(encoded);
   }
 
-  /** How many go in the same write as the batch before them; whatever a crash leaves of them reads as zeros. */
-  #zerosBehind(end: number): number {
+  /**
+   * Returns how many zeros to preallocate after `end`, in the same write as the batch. They read as zeros even if torn.
+   */
+  #zerosAfter(end: number): number {
     const { segmentMaxBytes, preallocateBytes } = this.#options;
     return Math.max(Math.min(preallocateBytes, segmentMaxBytes - end), 0);
   }
 
-  /** Head and batch in one write, durable before the segment has its name: neither can be torn. */
+  /** Starts a new segment. Its head and first batch are durable before it is renamed, so neither can be torn. */
   async #writeIntoNextSegment(batch: WalBatch): Promise<void> {
     const { disk, directory, identity } = this.#options;
     const { number, chain } = this.#position;
     const { snapshot = null, entries } = batch;
-    const goesOn = snapshot?.kind === "received" ? snapshot.base.index : this.#durableIndex;
-    const firstIndex = Math.min(goesOn + 1, entries[0]?.index ?? Number.POSITIVE_INFINITY) as LogIndex;
+    const previousIndex = snapshot?.kind === "received" ? snapshot.base.index : this.#durableIndex;
+    const firstIndex = Math.min(previousIndex + 1, entries[0]?.index ?? Number.POSITIVE_INFINITY) as LogIndex;
     const sequence = this.#position.sequence + 1;
     const head = encodeHead({ sequence, firstIndex, batchNumber: number, identity, chain });
     const file = segmentPath(directory, sequence, firstIndex);
     const position: Position = { file, sequence, offset: head.bytes.length, number, chain: head.chain };
-    // So that this segment can do without those before it; these are removed for a newer snapshot only, and that is a record here.
+    // Repeat the hard state, so that earlier segments can be removed. The snapshot that permits this is recorded later.
     const encoded = encodeBatch({ ...batch, hardState: batch.hardState ?? this.#hardState }, position);
     const bytes = Buffer.concat([head.bytes, encoded.bytes]);
     const opened = await createSegment(disk, directory, file, bytes);
@@ -252,8 +258,10 @@ export class Wal {
   }
 }
 
-/** One batch of several appends: later entries overwrite on replay, the last hard state counts. */
-function merge(appends: readonly Waiting[]): WalBatch {
+/**
+ * Merges several appends into one batch. Later entries overwrite earlier ones on replay, and the last hard state wins.
+ */
+function merge(appends: readonly PendingAppend[]): WalBatch {
   const only = appends[0];
   if (appends.length === 1 && only !== undefined) return only.batch;
   let hardState: HardState | null = null;

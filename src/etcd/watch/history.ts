@@ -1,6 +1,6 @@
 /**
- * What the store still holds of past revisions, for watchers that catch up. The last span that was read is kept: watchers that read
- * the same one after another, or in several small slices, cost one scan of the store.
+ * Reads past revisions for watchers that are catching up. The last span read is cached, so watchers that read the same
+ * revisions one after another, or in small slices, cost only one scan of the store.
  */
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -9,10 +9,10 @@ import { SharedChange } from "./responses.ts";
 
 export type HistoryView = Pick<StoreView, "revision" | "compactedRevision" | "changesFrom" | "previousOf">;
 
-/** The first revision is the empty store's. */
+/** Revision 1 is the empty store, so the first change has revision 2. */
 const FIRST_CHANGE = 2 as Revision;
 
-/** Changes of whole revisions, from `from` up to before `next`. */
+/** The changes of the revisions in [from, next). */
 interface Span {
   readonly from: Revision;
   readonly next: Revision;
@@ -21,7 +21,7 @@ interface Span {
 
 export class History {
   readonly #view: HistoryView;
-  /** What one scan reads, and at most about what this room keeps of history. */
+  /** Limits one scan, and thus roughly the size of the cached span. */
   readonly #limit: SpanLimit;
   #span: Span | null = null;
 
@@ -30,19 +30,19 @@ export class History {
     this.#limit = limit;
   }
 
-  /** Changes from this revision on, at least one revision's worth of them unless nothing follows. Must not be compacted away. */
+  /** Returns the changes from revision `from` on: at least one whole revision, if any. `from` must not be compacted. */
   read(from: Revision): Span {
     const view = this.#view;
-    assert(from <= view.revision && from >= view.compactedRevision, "what is read of history is there", { from });
-    const kept = this.#span;
-    if (kept !== null && kept.from <= from && from < kept.next) return cut(kept, from);
+    assert(from <= view.revision && from >= view.compactedRevision, "the revision is neither compacted nor in the future", { from });
+    const cached = this.#span;
+    if (cached !== null && cached.from <= from && from < cached.next) return cut(cached, from);
     const { changes, next } = view.changesFrom(from < FIRST_CHANGE ? FIRST_CHANGE : from, this.#limit);
-    assert(next > from, "history goes on");
+    assert(next > from, "a history read makes progress");
     this.#span = { from, next, changes: changes.map((kv) => new SharedChange(kv, () => view.previousOf(kv))) };
     return this.#span;
   }
 
-  /** The kept span may be of use no more: nobody reads history, or the store holds another one. */
+  /** Drops the cached span, when no watcher is catching up or the store was replaced. */
   forget(): void {
     this.#span = null;
   }

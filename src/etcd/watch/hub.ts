@@ -1,18 +1,20 @@
 /**
- * All watches of a member. Reads the store, never writes it; sets no timer: the member calls.
+ * Manages all watches of a member. It only reads the store, and sets no timers: the member drives it.
  *
- *   const hub = new WatchHub({ view, makeHeader, onWork })
- *   const stream = hub.openStream(sink)         then stream.create / cancel / progress / drained / close
- *   hub.publish(events, revision)               after each apply that has events, before anything else is applied
- *   hub.flush()                                 after several of those: what they brought is sent, whole revisions in one response
- *   hub.work(): boolean                         one bounded slice of catching up; true: call again soon
- *   hub.notifyProgress()                        each progress interval, for watchers that asked and are idle
- *   hub.suspend(), hub.restored()               around the time in which the store is replaced by an installed snapshot
+ *   hub.openStream(sink)            then stream.create, cancel, progress, drained, close
+ *   hub.publish(events, revision)   after each apply that has events, before the next apply
+ *   hub.flush()                     sends the published revisions, batched into one response per watcher
+ *   hub.work()                      one bounded slice of catch-up; returns true if more remains
+ *   hub.notifyProgress()            once per progress interval
+ *   hub.suspend(), hub.restored()   before and after a snapshot replaces the store
  *
- * A watcher is live (it gets each revision when it is published), lagging (it reads history from the revision it needs, because it
- * started in the past, was slow, or revisions came in a snapshot) or slow (its stream takes nothing for the moment; when it has
- * drained the watcher lags). So the hub queues no events at all, a slow client slows nobody, and nothing is lost. Lagging watchers
- * that need the same stretch of history read it together. All events of a revision for a watcher travel in one response.
+ * A watcher is in one of three states:
+ * - live (etcd's "synced"): it gets each revision as it is published.
+ * - lagging ("unsynced"): it reads history, because it started in the past, was slow, or a snapshot skipped revisions.
+ * - slow ("victim"): its stream is blocked. Once the stream drains, the watcher is lagging.
+ *
+ * So the hub queues no events, a slow client delays no other, and no event is lost. Lagging watchers that need the same
+ * revisions read them together. A watcher gets all events of a revision in one response.
  */
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -30,21 +32,24 @@ import { isCurrent, type WatcherState, wants } from "./watcher.ts";
 export interface WatchHubOptions {
   readonly view: HistoryView;
   readonly makeHeader: (revision: Revision) => ResponseHeader;
-  /** There is work where there was none: call `work` soon. Never called from inside `work`. */
+  /** Called when catch-up work appears; the owner must then call `work`. Never called from inside `work`. */
   readonly onWork: () => void;
   readonly limits?: Partial<WatchLimits>;
 }
 
-/** What one turn of the event loop may cost; tests make them small. */
+/** Limits on the work per event loop turn. Tests lower them. */
 export interface WatchLimits {
-  /** A slice of catching up ends with the revision that reaches one of these, over all watchers: some milliseconds of work. */
+  /**
+   * A catch-up slice ends with the revision that reaches either limit, summed over all watchers: a few milliseconds of
+   * work.
+   */
   readonly sliceDeliveries: number;
   readonly sliceBytes: number;
-  /** What is read of history at once. */
+  /** Limits one history scan. */
   readonly span: SpanLimit;
-  /** What is published is sent when it would become more, previous values included, and at the latest with `flush`. */
+  /** Published events are flushed early rather than exceed this size, including previous values. */
   readonly gatheredBytes: number;
-  /** Responses of watches that allow it are split near this size. */
+  /** Responses to watches that allow fragmentation are split at about this size. */
   readonly fragmentBytes: number;
 }
 
@@ -53,10 +58,10 @@ const LIMITS: WatchLimits = {
   sliceBytes: 4 * 1024 * 1024,
   span: { changes: READ_SLICE.limit, bytes: READ_SLICE.maxBytes },
   gatheredBytes: 256 * 1024,
-  // etcd's largest request and its overhead.
+  // etcd's default request size limit plus its gRPC overhead.
   fragmentBytes: 1.5 * 1024 * 1024 + 512 * 1024,
 };
-/** Every so many slices the longest waiting watcher has its turn, otherwise the one furthest behind. */
+/** Every Nth catch-up slice serves the watcher that has waited longest, instead of the one furthest behind. */
 const FAIR_EVERY = 4;
 
 export class WatchHub {
@@ -67,12 +72,12 @@ export class WatchHub {
   readonly #streams = new Set<WatchStream>();
   readonly #live = new LiveWatchers();
   readonly #lagging = new RangeIndex<StreamWatcher>();
-  /** The lagging watchers, the longest waiting first. */
+  /** The lagging watchers, in order of how long they have waited. */
   readonly #queue = new Set<StreamWatcher>();
   readonly #counts = { live: 0, lagging: 0, slow: 0, gone: 0 };
-  /** Live watchers have been sent everything up to here, but for what is gathered. */
+  /** The last published revision. Live watchers have everything up to it, except events that await `flush`. */
   #published: Revision;
-  /** The first revision that is gathered; null: none is. */
+  /** The first revision that awaits `flush`, or null if there is none. */
   #gatheredFrom: Revision | null = null;
   #gatheredBytes = 0;
   #working = false;
@@ -95,7 +100,7 @@ export class WatchHub {
     return this.#counts.live + this.behindCount;
   }
 
-  /** Watchers that lack something that was published. */
+  /** Number of lagging and slow watchers. */
   get behindCount(): number {
     return this.#counts.lagging + this.#counts.slow;
   }
@@ -106,16 +111,16 @@ export class WatchHub {
     return stream;
   }
 
-  /** `revision` has just been committed with these events, in order. */
+  /** Publishes the events of `revision`, which the store has just committed. */
   publish(events: readonly StoreEvent[], revision: Revision): void {
     assert(revision === this.#options.view.revision, "each revision is published as it is committed", { revision });
     assert(events.length > 0, "a revision has events");
-    assert(!this.#suspended, "while the store is replaced nothing is published", { revision });
+    assert(!this.#suspended, "nothing is published while the store is being replaced", { revision });
     const { gatheredBytes } = this.#limits;
     let bytes = 0;
     for (const event of events) {
       bytes += sizeOf(event.kv) + sizeOf(event.previous);
-      // How far above the limit does not matter, and later previous values may have to be read first.
+      // Stop at the limit: the exact size does not matter, and further previous values may need a storage read.
       if (bytes > gatheredBytes) break;
     }
     if (this.#gatheredBytes + bytes > gatheredBytes) this.flush();
@@ -126,7 +131,7 @@ export class WatchHub {
     for (const event of events) this.#live.gather(new SharedChange(event.kv, () => event.previous));
   }
 
-  /** Sends what was published since the last time. */
+  /** Sends the events published since the last flush. */
   flush(): void {
     const from = this.#gatheredFrom;
     if (from === null) return;
@@ -138,7 +143,7 @@ export class WatchHub {
     for (const group of groups) {
       const list = group.pending as EventList;
       group.pending = null;
-      // A stream may be closed while others are sent to: then its watchers are in no group any more.
+      // A send may close a stream. Its watchers then leave their groups, so this loop skips them.
       for (const watcher of group.watchers) {
         if (watcher.stream.blocked) {
           if (watcher.next < from) watcher.next = from;
@@ -148,7 +153,7 @@ export class WatchHub {
     }
   }
 
-  /** Lets lagging watchers read a slice of history. */
+  /** Runs one slice of catch-up for lagging watchers. Returns true if more work remains. */
   work(): boolean {
     if (this.#suspended) return false;
     this.flush();
@@ -160,7 +165,7 @@ export class WatchHub {
     return this.#queue.size > 0;
   }
 
-  /** Tells the watchers that asked for it and were sent nothing since the last call how far they are. */
+  /** Sends a progress notification to each watcher that requested them and has been idle since the last call. */
   notifyProgress(): void {
     if (this.#suspended) return;
     this.flush();
@@ -176,16 +181,19 @@ export class WatchHub {
     }
   }
 
-  /** The store is about to be replaced: until `restored` nothing of it is read but its revision. */
+  /** Call this before the store is replaced. Until `restored`, the hub reads only the store's revision. */
   suspend(): void {
     this.flush();
     this.#suspended = true;
   }
 
-  /** The store holds the state of a snapshot, whose revisions were never published: whoever is not beyond them reads history. */
+  /**
+   * Call this after a snapshot is installed. Its revisions were never published, so watchers that need them become
+   * lagging.
+   */
   restored(): void {
     const { view } = this.#options;
-    assert(this.#gatheredFrom === null, "a store is not replaced behind what is still to be sent");
+    assert(this.#gatheredFrom === null, "published events are flushed before the store is replaced");
     assert(view.revision >= this.#published, "a store is never replaced by an older one", {
       published: this.#published,
     });
@@ -205,8 +213,9 @@ export class WatchHub {
   }
 
   /**
-   * Drops from the queue whom compaction has overtaken and whose stream is full, and says whose turn it is: mostly who is
-   * furthest behind, so that scattered watchers come together, and now and then who waited longest, so that nobody waits for those.
+   * Picks the next watcher to catch up, after removing compacted and blocked ones from the queue. Usually that is the
+   * one furthest behind, so that scattered watchers converge, and sometimes the one that waited longest, to prevent
+   * starvation.
    */
   #pick(): StreamWatcher | null {
     const { compactedRevision } = this.#options.view;
@@ -223,7 +232,9 @@ export class WatchHub {
     return this.#turn++ % FAIR_EVERY === 0 ? first : furthest;
   }
 
-  /** Reads history from `from` on for all lagging watchers that need a part of what is read, and nothing before it. */
+  /**
+   * Reads one span of history from revision `from`, and sends it to each lagging watcher whose next revision is in it.
+   */
   #catchUp(from: Revision): void {
     const { view, makeHeader } = this.#options;
     const { sliceDeliveries, sliceBytes } = this.#limits;
@@ -313,7 +324,7 @@ export class WatchHub {
   }
 }
 
-/** What lagging watchers are about to be sent, gathered change by change. */
+/** Collects the events of one catch-up slice for the lagging watchers, and tracks its size. */
 class Batch {
   deliveries = 0;
   bytes = 0;
@@ -332,7 +343,7 @@ function sizeOf(kv: Pick<StoredKeyValue, "key" | "value"> | null): number {
   return kv === null ? 0 : kv.key.length + kv.value.length;
 }
 
-/** Takes from a watcher what it is about to be sent. */
+/** Returns and clears a watcher's pending events. */
 function take(watcher: StreamWatcher): EventList | null {
   const list = watcher.pending;
   watcher.pending = null;

@@ -1,6 +1,6 @@
 /**
- * The live watchers, those that want the same in one group. A change is held against what groups want, not watchers, and what a group is
- * to be sent is gathered over several revisions: then each watcher is sent one response for all of them.
+ * The live (synced) watchers, grouped by identical range and options. Each change is matched against groups, not
+ * individual watchers. A group's events accumulate over several revisions, and then each watcher gets one response.
  */
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -14,7 +14,7 @@ export interface LiveGroup {
   readonly name: string;
   readonly interest: Interest;
   readonly watchers: Set<StreamWatcher>;
-  /** What its watchers are about to be sent. */
+  /** The events that await the next flush. */
   pending: EventList | null;
 }
 
@@ -24,9 +24,9 @@ export class LiveWatchers {
   #gathered: LiveGroup[] = [];
   #start = EventList.empty();
 
-  /** None may be added while something is gathered: it would be sent what was before its time. */
+  /** Adds a watcher. No events may be pending, or it would receive events from before its start. */
   add(watcher: StreamWatcher, published: Revision): void {
-    assert(this.#gathered.length === 0, "who becomes live has all that was published");
+    assert(this.#gathered.length === 0, "no events are pending when a watcher becomes live");
     const name = groupName(watcher, published);
     let group = this.#groups.get(name);
     if (group === undefined) {
@@ -59,7 +59,7 @@ export class LiveWatchers {
     });
   }
 
-  /** The groups that are to be sent something; their owner takes it from them. */
+  /** Returns the groups that have pending events. The caller must send and clear each group's `pending`. */
   take(): readonly LiveGroup[] {
     const gathered = this.#gathered;
     if (gathered.length > 0) {
@@ -70,7 +70,7 @@ export class LiveWatchers {
   }
 }
 
-/** Equal for who wants the same. Where a watcher begins matters only while that is still to come. */
+/** The key under which watchers are grouped. The start revision is part of it only while it is in the future. */
 function groupName({ range, wantsPuts, wantsDeletes, prevKv, next }: StreamWatcher, published: Revision): string {
   const { from, to } = range;
   const kinds = `${wantsPuts ? "p" : ""}${wantsDeletes ? "d" : ""}${prevKv ? "v" : ""}`;

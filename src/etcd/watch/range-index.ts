@@ -1,59 +1,60 @@
 /**
- * Which members' key ranges contain a key. Single keys are looked up by hash. Other ranges form an interval tree laid over an
- * array sorted by start: the middle of a slice is the root of its subtree, and beside it stands the furthest end in that slice.
- * Members of an equal range share one node; the ends are computed again on the first search after a node came or went.
+ * Finds the items whose key range contains a key. Single-key ranges are in a hash map. Other ranges form an implicit
+ * interval tree over an array sorted by start: the middle of a slice is the root of its subtree, and stores the slice's
+ * maximum end. Items with equal ranges share a node. The maximum ends are recomputed on the first search after a
+ * change.
  */
 import { assert } from "../../base/assert.ts";
 import type { KeyRange } from "../mvcc/key.ts";
 
-interface Node<Member> {
+interface Node<Item> {
   readonly range: KeyRange;
-  readonly members: Set<Member>;
+  readonly items: Set<Item>;
 }
 
-export class RangeIndex<Member> {
-  readonly #single = new Map<string, Set<Member>>();
-  readonly #nodes: Node<Member>[] = [];
-  /** Furthest end in the slice whose middle this is; null has no end. */
+export class RangeIndex<Item> {
+  readonly #single = new Map<string, Set<Item>>();
+  readonly #nodes: Node<Item>[] = [];
+  /** Per node, the maximum range end in its subtree; null is unbounded. */
   #ends: (string | null)[] = [];
   #endsAreStale = false;
 
-  add(range: KeyRange, member: Member): void {
+  add(range: KeyRange, item: Item): void {
     if (isSingle(range)) {
-      const members = this.#single.get(range.from);
-      if (members === undefined) this.#single.set(range.from, new Set([member]));
-      else members.add(member);
+      const items = this.#single.get(range.from);
+      if (items === undefined) this.#single.set(range.from, new Set([item]));
+      else items.add(item);
       return;
     }
     const at = this.#position(range);
     const node = this.#nodes[at];
-    if (node !== undefined && compare(node.range, range) === 0) node.members.add(member);
+    if (node !== undefined && compare(node.range, range) === 0) node.items.add(item);
     else {
-      this.#nodes.splice(at, 0, { range, members: new Set([member]) });
+      this.#nodes.splice(at, 0, { range, items: new Set([item]) });
       this.#endsAreStale = true;
     }
   }
 
-  remove(range: KeyRange, member: Member): void {
+  remove(range: KeyRange, item: Item): void {
     if (isSingle(range)) {
-      const members = this.#single.get(range.from);
-      assert(members?.delete(member) === true, "only what was added is removed");
-      if (members.size === 0) this.#single.delete(range.from);
+      const items = this.#single.get(range.from);
+      assert(items?.delete(item) === true, "a removed item is present");
+      if (items.size === 0) this.#single.delete(range.from);
       return;
     }
     const at = this.#position(range);
     const node = this.#nodes[at];
-    assert(node !== undefined && compare(node.range, range) === 0, "only a range that was added is removed");
-    assert(node.members.delete(member), "only what was added is removed");
-    if (node.members.size > 0) return;
+    assert(node !== undefined && compare(node.range, range) === 0, "a removed range is present");
+    assert(node.items.delete(item), "a removed item is present");
+    if (node.items.size > 0) return;
     this.#nodes.splice(at, 1);
     this.#endsAreStale = true;
   }
 
-  /** Visits each member whose range contains the key, in no particular order. The index must not change meanwhile. */
-  each(key: string, visit: (member: Member) => void): void {
-    const members = this.#single.get(key);
-    if (members !== undefined) for (const member of members) visit(member);
+  /** Visits each item whose range contains the key, in no particular order. `visit` must not modify the index. */
+  each(key: string, visit: (item: Item) => void): void {
+    const items = this.#single.get(key);
+    if (items !== undefined) for (const item of items) visit(item);
     if (this.#nodes.length === 0) return;
     if (this.#endsAreStale) {
       this.#ends = new Array(this.#nodes.length);
@@ -63,35 +64,35 @@ export class RangeIndex<Member> {
     this.#stab(key, 0, this.#nodes.length, visit);
   }
 
-  #stab(key: string, low: number, high: number, visit: (member: Member) => void): void {
+  #stab(key: string, low: number, high: number, visit: (item: Item) => void): void {
     if (low >= high) return;
     const middle = (low + high) >> 1;
     const end = this.#ends[middle] as string | null;
     if (end !== null && end <= key) return;
     this.#stab(key, low, middle, visit);
-    const { range, members } = this.#nodes[middle] as Node<Member>;
+    const { range, items } = this.#nodes[middle] as Node<Item>;
     if (range.from > key) return;
-    if (range.to === null || key < range.to) for (const member of members) visit(member);
+    if (range.to === null || key < range.to) for (const item of items) visit(item);
     this.#stab(key, middle + 1, high, visit);
   }
 
   #computeEnds(low: number, high: number): string | null {
     assert(low < high, "a subtree has a root");
     const middle = (low + high) >> 1;
-    let end = (this.#nodes[middle] as Node<Member>).range.to;
+    let end = (this.#nodes[middle] as Node<Item>).range.to;
     if (low < middle) end = further(end, this.#computeEnds(low, middle));
     if (middle + 1 < high) end = further(end, this.#computeEnds(middle + 1, high));
     this.#ends[middle] = end;
     return end;
   }
 
-  /** Where the range stands, or would. */
+  /** Returns the index at which the range is, or would be inserted. */
   #position(range: KeyRange): number {
     let low = 0;
     let high = this.#nodes.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (compare((this.#nodes[middle] as Node<Member>).range, range) < 0) low = middle + 1;
+      if (compare((this.#nodes[middle] as Node<Item>).range, range) < 0) low = middle + 1;
       else high = middle;
     }
     return low;

@@ -1,19 +1,19 @@
 /**
- * Responses of which watchers share all but the watch id. An event is encoded once for all who want it alike, and a list of events with
- * its header once for all who are sent just these; a watch id is encoded when its watch is created. So one more watcher costs no
- * encoding and hardly any memory: who sends its response copies the two pieces one behind the other.
+ * Builds watch responses that share their encoding. Each event is encoded once, each list of events with its header
+ * once, and each watch id when its watch is created. So an additional watcher costs no encoding and almost no memory:
+ * its response is the id followed by the shared bytes.
  */
 import { assert } from "../../base/assert.ts";
 import { type ResponseHeader, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType } from "../../proto/gen/mvccpb.ts";
 import type { StoredKeyValue } from "../model.ts";
 
-/** Larger ones get memory of their own, so that keeping one keeps nothing else. */
+/** Larger responses bypass Node's buffer pool, so that retaining one does not retain a whole pool slab. */
 const POOLED_MAX_BYTES = 2048;
-/** Below this, a loop is faster than the call into the runtime. */
+/** Up to this size, copying in a loop is faster than calling `set`. */
 const COPY_LOOP_MAX_BYTES = 32;
 
-/** A watch id, and how it stands in every response. */
+/** A watch id with its protobuf encoding cached. */
 export class WatchId {
   readonly value: bigint;
   readonly encoded: Uint8Array;
@@ -25,25 +25,25 @@ export class WatchId {
 }
 
 /**
- * A response and its encoding: what is its watch's own, then what others are sent, too. Neither is ever changed. (A message's fields
- * may come in any order; the id comes first, so that the rest is one piece.)
+ * A response with its immutable encoding in two parts: `own` (the watch id), then `shared` (all other fields). Protobuf
+ * allows any field order, so the id goes first and the shared part stays contiguous.
  */
 export interface OutgoingResponse extends WatchResponse {
   readonly own: Uint8Array;
   readonly shared: Uint8Array;
 }
 
-/** A response that answers a request, or ends a watch: without events. */
+/** Builds a response without events: a create or cancel confirmation, or a progress notification. */
 export function plainResponse(
   header: ResponseHeader,
   watchId: bigint,
   fields: Partial<Omit<WatchResponse, "events">>,
 ): OutgoingResponse {
   const response = WatchResponse.create({ ...fields, header, watchId });
-  return { ...response, own: NOTHING, shared: WatchResponse.encode(response) };
+  return { ...response, own: NO_BYTES, shared: WatchResponse.encode(response) };
 }
 
-/** A response that brings events: made for each watcher, so no more than what it is made of. */
+/** A response with events. One is created per watcher, so it holds only references to the shared parts. */
 class EventResponse implements OutgoingResponse {
   readonly fragment: boolean;
   readonly shared: Uint8Array;
@@ -91,10 +91,10 @@ class EventResponse implements OutgoingResponse {
     return this.#list.events;
   }
 }
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 const FRAGMENT: Uint8Array = WatchResponse.encode(WatchResponse.create({ fragment: true }));
 
-/** The header of all responses of one turn, encoded once. */
+/** A response header with its encoding cached, shared by all responses of one flush or catch-up slice. */
 export class Head {
   readonly header: ResponseHeader;
   readonly encoded: Uint8Array;
@@ -105,7 +105,7 @@ export class Head {
   }
 }
 
-/** One event as those see it who want what was before it, or as those do who do not. */
+/** One event, with or without `prevKv`, and its lazily cached encoding. */
 class EncodedEvent {
   readonly event: Event;
   #bytes: Uint8Array | null = null;
@@ -114,21 +114,21 @@ class EncodedEvent {
     this.event = event;
   }
 
-  /** As it stands in a response, tag and length included. */
+  /** The event as a field of a WatchResponse, including tag and length. */
   get bytes(): Uint8Array {
     this.#bytes ??= WatchResponse.encode(WatchResponse.create({ events: [this.event] }));
     return this.#bytes;
   }
 }
 
-/** One change of the store, for all watchers that want it. */
+/** One store change, shared by all watchers that receive it. */
 export class SharedChange {
   readonly kv: StoredKeyValue;
   readonly #previousOf: () => StoredKeyValue | null;
   #bare: EncodedEvent | null = null;
   #full: EncodedEvent | null = null;
 
-  /** `previousOf` is asked once, if anybody wants to know. */
+  /** `previousOf` is called at most once, and only if a watcher requests `prevKv`. */
   constructor(kv: StoredKeyValue, previousOf: () => StoredKeyValue | null) {
     this.kv = kv;
     this.#previousOf = previousOf;
@@ -146,20 +146,20 @@ export class SharedChange {
 }
 
 /**
- * A list of events as the last link of a chain: lists that begin alike share their beginning, and watchers that want the same
- * events end at the same link. The first link, `EventList.empty()`, holds none.
+ * An immutable list of events, stored as a node in a trie. Lists with a common prefix share it, and watchers that
+ * receive the same events end at the same node. `EventList.empty()` is the root.
  */
 export class EventList {
   readonly #before: EventList | null;
   readonly #last: EncodedEvent | null;
-  /** Most lists go on in one way only. */
+  /** The first child is stored inline, because most nodes have only one. Further children are in `#others`. */
   #next: EventList | null = null;
   #others: Map<EncodedEvent, EventList> | null = null;
   #links: readonly EncodedEvent[] | null = null;
   #events: readonly Event[] | null = null;
   #encoded: Uint8Array | null = null;
   #head: Head | null = null;
-  /** This list cut into fragments; all who allow that ask for the same size. */
+  /** The list split into fragments. It is cached because all watchers use the same fragment size. */
   #pieces: readonly EventList[] | null = null;
 
   private constructor(before: EventList | null, last: EncodedEvent | null) {
@@ -171,7 +171,7 @@ export class EventList {
     return new EventList(null, null);
   }
 
-  /** This list and one event more. */
+  /** Returns this list extended by one event. */
   with(event: EncodedEvent): EventList {
     const next = this.#next;
     if (next === null) {
@@ -193,10 +193,12 @@ export class EventList {
     return this.#events;
   }
 
-  /** Header, mark and events, encoded once: all who are sent a list are sent it under one header. */
+  /**
+   * Encodes header, fragment flag and events. The result is cached, so a list must always be sent with the same header.
+   */
   encoded(head: Head, fragment: boolean): Uint8Array {
     if (this.#encoded === null) {
-      const mark = fragment ? FRAGMENT : NOTHING;
+      const mark = fragment ? FRAGMENT : NO_BYTES;
       this.#encoded = joined([head.encoded, mark, ...this.#chain().map(({ bytes }) => bytes)]);
       this.#head = head;
     }
@@ -204,12 +206,15 @@ export class EventList {
     return this.#encoded;
   }
 
-  /** The response with these events to a watch of this id. */
+  /** Returns the response that sends these events to one watch. */
   response(head: Head, watchId: WatchId): OutgoingResponse {
     return new EventResponse(head, watchId, false, this);
   }
 
-  /** The same over several responses near this size, all but the last marked; at least one event in each. */
+  /**
+   * Splits the events into responses of about `fragmentBytes`, each with at least one event. All but the last set
+   * `fragment`.
+   */
   fragments(head: Head, watchId: WatchId, fragmentBytes: number): readonly OutgoingResponse[] {
     this.#pieces ??= this.#cut(fragmentBytes);
     const last = this.#pieces.length - 1;

@@ -1,6 +1,6 @@
 /**
- * One client's watch stream: its watchers by id, and whether it can take more. Watchers of a stream that cannot are slow: nothing
- * is queued for them here, they read history once the stream has drained.
+ * One client's watch stream: its watchers by id, and its backpressure state. Nothing is queued for a blocked stream.
+ * Its watchers become slow, and read the missed events from history once it has drained.
  */
 import type { Revision } from "../../base/ids.ts";
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
@@ -10,29 +10,32 @@ import type { LiveGroup } from "./live.ts";
 import { type OutgoingResponse, plainResponse } from "./responses.ts";
 import { isCurrent, makeWatcher, type Watcher, watchRange } from "./watcher.ts";
 
-/** Where a stream's responses go: a gRPC stream. */
+/** The destination of a stream's responses, usually a gRPC stream. */
 export interface WatchSink {
-  /** Takes the response in any case. False: the queue is above its limit, and `drained` will be called when it is empty. */
+  /**
+   * Always accepts the response. Returns false if the queue is over its limit; the sink then calls `drained` once it is
+   * empty.
+   */
   send(response: OutgoingResponse): boolean;
 }
 
-/** What a stream needs of the hub. */
+/** The hub's operations that a stream uses. */
 export interface StreamOwner {
   readonly revision: Revision;
-  /** Sends what was published before anything else happens to a stream. */
+  /** Sends pending events. A stream calls this before it handles a request, to keep responses in order. */
   flush(): void;
   header(revision: Revision): ResponseHeader;
-  /** Puts a watcher where its state says. */
+  /** Registers a new watcher according to its state. */
   added(watcher: StreamWatcher): void;
   removed(watcher: StreamWatcher): void;
-  /** The slow watchers of a stream that takes more again. */
+  /** Called with a stream's watchers when it has drained, so that the slow ones catch up. */
   relieved(watchers: Iterable<StreamWatcher>): void;
   closed(stream: WatchStream): void;
 }
 
 export type StreamWatcher = Watcher<WatchStream, LiveGroup>;
 
-/** The id of a response that concerns no watcher, or one that was refused. */
+/** The watch id in stream-wide progress responses and in rejected creates. */
 const NO_WATCHER = -1n;
 
 export class WatchStream {
@@ -52,18 +55,20 @@ export class WatchStream {
     return this.#watchers.values();
   }
 
-  /** The sink is above its limit. Requests still get their answers: whoever feeds them stops reading meanwhile. */
+  /**
+   * Whether the sink is over its limit. Requests are still answered, so the caller must stop reading them meanwhile.
+   */
   get blocked(): boolean {
     return this.#blocked;
   }
 
   create(request: WatchCreateRequest): void {
-    // Requests may still be on their way when a stream ends.
+    // Requests may still arrive after the stream has closed.
     if (this.#closed) return;
     this.#owner.flush();
-    const refusal = this.#refusal(request);
-    if (refusal !== null) {
-      this.refuse(refusal);
+    const reason = this.#whyInvalid(request);
+    if (reason !== null) {
+      this.refuse(reason);
       return;
     }
     const id = request.watchId === 0n ? this.#takeId() : request.watchId;
@@ -71,53 +76,53 @@ export class WatchStream {
     const watcher = makeWatcher<WatchStream, LiveGroup>(this, id, request, revision);
     this.#watchers.set(id, watcher);
     this.#owner.added(watcher);
-    this.#answer(id, { created: true });
+    this.#respond(id, { created: true });
   }
 
-  /** Answers a create request that is not granted: also the API's way, when permission is missing. */
+  /** Rejects a create request. The API layer also calls this when permission is denied. */
   refuse(cancelReason: string): void {
-    this.#answer(NO_WATCHER, { created: true, canceled: true, cancelReason });
+    this.#respond(NO_WATCHER, { created: true, canceled: true, cancelReason });
   }
 
-  /** An unknown id is ignored, as in etcd. */
+  /** Cancels a watch. An unknown id is ignored, as in etcd. */
   cancel(id: bigint): void {
     this.#owner.flush();
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return;
     this.#remove(watcher);
-    this.#answer(id, { canceled: true });
+    this.#respond(id, { canceled: true });
   }
 
-  /** What the watcher needs was compacted away. */
+  /** Cancels a watcher because the revision that it needs was compacted. */
   cancelCompacted(watcher: StreamWatcher, compactRevision: Revision): void {
     this.#remove(watcher);
     const header = this.#owner.header(0 as Revision);
     this.send(plainResponse(header, watcher.id.value, { canceled: true, compactRevision }));
   }
 
-  /** Answers a progress request: silent unless every watcher has everything up to now; clients ask again. */
+  /** Handles a progress request. Sends nothing unless all watchers are up to date; clients then ask again. */
   progress(): void {
     this.#owner.flush();
     const { revision } = this.#owner;
     if (this.#watchers.size === 0) return;
     for (const watcher of this.#watchers.values()) if (!isCurrent(watcher, revision)) return;
-    this.#answer(NO_WATCHER, {});
+    this.#respond(NO_WATCHER, {});
   }
 
   send(message: OutgoingResponse): void {
-    // A sink may close its stream while it is being sent to.
+    // A sink may close the stream from inside `send`.
     if (this.#closed) return;
     if (!this.#sink.send(message)) this.#blocked = true;
   }
 
-  /** The sink can take more. */
+  /** Call this when the sink's queue has emptied. */
   drained(): void {
     if (this.#closed) return;
     this.#blocked = false;
     this.#owner.relieved(this.#watchers.values());
   }
 
-  /** Drops all watchers, silently: the client is gone or told otherwise. */
+  /** Removes all watchers without sending cancel responses. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -125,11 +130,11 @@ export class WatchStream {
     this.#owner.closed(this);
   }
 
-  #answer(id: bigint, fields: Partial<WatchResponse>): void {
+  #respond(id: bigint, fields: Partial<WatchResponse>): void {
     this.send(plainResponse(this.#owner.header(this.#owner.revision), id, fields));
   }
 
-  #refusal(request: WatchCreateRequest): string | null {
+  #whyInvalid(request: WatchCreateRequest): string | null {
     if (request.startRevision < 0) return WATCH_CANCEL_REASONS.compacted;
     if (isEmptyRange(watchRange(request))) return WATCH_CANCEL_REASONS.emptyRange;
     return request.watchId !== 0n && this.#watchers.has(request.watchId) ? WATCH_CANCEL_REASONS.duplicateId : null;

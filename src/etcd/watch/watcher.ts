@@ -1,4 +1,4 @@
-/** One watch on a stream: what it wants and how far it got. */
+/** One watch on a stream: its filter and its progress. */
 import type { Revision } from "../../base/ids.ts";
 import { FilterType, type WatchCreateRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { StoredKeyValue } from "../model.ts";
@@ -7,18 +7,20 @@ import { keyRange } from "../mvcc/key.ts";
 import { type EventList, WatchId } from "./responses.ts";
 
 /**
- * `live`: it has everything up to the current revision, or begins later, and gets each revision as it is published. `lagging`: it
- * reads history from `next` on. `slow`: it would, but its stream takes nothing for the moment. `gone`: cancelled.
+ * - live: has everything up to the current revision, or starts later, and gets each revision as it is published.
+ * - lagging: reads history from `next` on.
+ * - slow: is behind, but its stream is blocked.
+ * - gone: was cancelled.
  */
 export type WatcherState = "live" | "lagging" | "slow" | "gone";
 
-/** What is sent to who wants it. */
+/** Selects the events that a watcher or a group of watchers receives. */
 export interface Interest {
   readonly range: KeyRange;
   readonly wantsPuts: boolean;
   readonly wantsDeletes: boolean;
   readonly prevKv: boolean;
-  /** Nothing below this revision is sent (again). */
+  /** The next revision to send. Lower revisions were sent already, or precede the watch. */
   readonly next: Revision;
 }
 
@@ -27,19 +29,19 @@ export interface Watcher<Stream, Group = unknown> extends Interest {
   readonly id: WatchId;
   readonly progressNotify: boolean;
   readonly fragment: boolean;
-  /** As asked for; 0: from now on. */
+  /** The requested start revision; 0 means after the current revision. */
   readonly start: number;
   next: Revision;
   state: WatcherState;
-  /** Sent nothing since the last progress notification. */
+  /** Whether no events were sent since the last progress interval. */
   quiet: boolean;
-  /** While it is live: with whom it is sent the same. */
+  /** The watcher's group while it is live. */
   group: Group | null;
-  /** While it lags: what it is about to be sent; null between two turns. */
+  /** The events collected for a lagging watcher during one catch-up slice; null between slices. */
   pending: EventList | null;
 }
 
-/** The keys a watch selects. An empty key stands for "\0"; its own range end still counts. */
+/** Returns the key range of a watch. As in etcd, an empty key means "\0", and the range end still applies. */
 export function watchRange({ key, rangeEnd }: WatchCreateRequest): KeyRange {
   return keyRange(key.length === 0 ? new Uint8Array(1) : key, rangeEnd);
 }
@@ -69,12 +71,12 @@ export function makeWatcher<Stream, Group>(
   };
 }
 
-/** It was sent all it wants up to `revision`, and has begun: then its progress may be told. */
+/** Whether the watcher has started and has all events up to `revision`, so that a progress notification is correct. */
 export function isCurrent(watcher: Watcher<unknown>, revision: Revision): boolean {
   return watcher.state === "live" && watcher.start <= revision;
 }
 
-/** The kind of change, and the revision, are what it asked for and lacks. */
+/** Whether the change passes the put and delete filters and is not below `next`. The key range is not checked. */
 export function wants(interest: Interest, change: StoredKeyValue): boolean {
   if (change.modRevision < interest.next) return false;
   return change.version === 0 ? interest.wantsDeletes : interest.wantsPuts;

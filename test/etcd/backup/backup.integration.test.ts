@@ -1,4 +1,7 @@
-/** Backups in one process: what goes into etcd's buckets and comes back from them, and what is refused with nothing left behind. */
+/**
+ * Backups in one process: what goes into etcd's buckets and comes back from them, and what is refused with nothing left
+ * behind.
+ */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -58,7 +61,7 @@ async function writeWithSum(path: string, pieces: AsyncIterable<Uint8Array>): Pr
 }
 
 async function read(path: string): Promise<Rows> {
-  return readBackup(path, "there", async ({ contents }) => {
+  return readBackup(path, "required", async ({ contents }) => {
     const rows: Record<string, [string, string][]> = {};
     for (const bucket of await contents.buckets()) {
       rows[bucket] = [];
@@ -177,12 +180,12 @@ test("what cannot be restored says why, and nothing is left of it", async (conte
   const asItIs = { skipHashCheck: true };
   const [damaged, sum] = [Buffer.from(whole), whole.subarray(-32)];
   damaged.writeUInt8(1, 5000);
-  await refuses(/snap: damaged: its sha256 is not that of its bytes$/, damaged);
-  await refuses(/snap: no SHA-256 is behind it: .* --skip-hash-check takes it as it is$/, whole.subarray(0, -32));
-  await refuses(/snap: cut off: \d+ bytes are wanted, and there are \d+$/, whole.subarray(0, -4128), asItIs);
+  await refuses(/snap: damaged: sha256 mismatch$/, damaged);
+  await refuses(/snap: no trailing SHA-256: .* --skip-hash-check to restore it anyway$/, whole.subarray(0, -32));
+  await refuses(/snap: truncated: \d+ of \d+ bytes$/, whole.subarray(0, -4128), asItIs);
   await refuses(/snap: empty$/, Buffer.alloc(0), asItIs);
   await refuses(/snap: damaged: not an LMDB database \(meta page 0\)$/, sum, asItIs);
-  await refuses(/^--wal-dir: the log lies in --data-dir: leave it out$/, whole, { flags: { "wal-dir": "x" } });
+  await refuses(/^--wal-dir: not supported; the WAL is always in --data-dir$/, whole, { flags: { "wal-dir": "x" } });
   await refuses(/^--initial-cluster has no entry for --name n2/, whole, {
     flags: { name: "n2", "initial-cluster": "n1=http://127.0.0.1:1" },
   });
@@ -190,13 +193,13 @@ test("what cannot be restored says why, and nothing is left of it", async (conte
     await write(path, { ...RAISED, ...rows });
     await refuses(reason, readFileSync(path));
   };
-  await refusesRows(/snap: a name in the bucket auth is longer than 1000 bytes$/, {
+  await refusesRows(/snap: a key in bucket auth is longer than 1000 bytes$/, {
     authUsers: [["a".repeat(1001), ""]],
   });
   for (const row of [[put(2, "a")[0], "no message"], put(2, ""), ["short", put(2, "a")[1]]] as const)
-    await refusesRows(/snap: damaged: [0-9a-f]+ in the bucket key is no change of a key$/, { key: [row] });
+    await refusesRows(/snap: damaged: record [0-9a-f]+ of bucket key is not a valid key-value$/, { key: [row] });
   await assert.rejects(restoreTo(dataDir, join(folder, "absent")), /ENOENT/);
-  await assert.rejects(restoreTo(dataDir, folder), /: a folder: in a data directory the database is member\/snap\/db$/);
+  await assert.rejects(restoreTo(dataDir, folder), /: is a directory; the database of a data directory is member\/snap\/db$/);
   assert.deepEqual(readdirSync(folder), ["snap"]);
 });
 

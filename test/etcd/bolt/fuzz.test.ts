@@ -1,4 +1,7 @@
-/** The bbolt reader on damaged and crafted files: it throws only `BoltError`, and its work is bounded by the file's size. */
+/**
+ * The bbolt reader on damaged and crafted files: it throws only `BoltError`, and its work is bounded by the file's
+ * size.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BoltError, BoltReader } from "../../../src/etcd/bolt/read.ts";
@@ -56,7 +59,7 @@ test("a branch whose children are all one huge empty leaf", async () => {
   file.writeUInt16LE(0, 2 * PAGE_BYTES + 10);
   file.writeUInt32LE(99, 2 * PAGE_BYTES + 12);
   await readBounded(file);
-  await assert.rejects(contentsOf(file), /leads back to itself/);
+  await assert.rejects(contentsOf(file), /has a cycle/);
   file.writeUInt16LE(0, branch + 10);
   await assert.rejects(contentsOf(file), /no children/);
 });

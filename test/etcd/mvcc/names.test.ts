@@ -143,7 +143,7 @@ test("revisions of a key only ascend, only a living key is deleted, and a name i
   assert.throws(() => table.put(slot, 5, 1), /revisions of a key ascend/);
   assert.throws(() => table.put(slot, 4, 9), /revisions of a key ascend/);
   table.tombstone(slot, 5, 2);
-  assert.throws(() => table.tombstone(slot, 6, 0), /only a living key/);
+  assert.throws(() => table.tombstone(slot, 6, 0), /only a live key/);
   table.remove(slot);
   assert.throws(() => table.remove(slot), /only a name that is there/);
 });

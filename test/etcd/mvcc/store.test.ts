@@ -244,8 +244,8 @@ test("keys are counted while they live, also after a restart", async () => {
 test("between two storages nothing can be read", async () => {
   const store = storeOf("a");
   store.detach();
-  assert.throws(() => store.get(bytes("a"), NEWEST), /before it is loaded/);
-  assert.throws(() => store.put(bytes("a"), bytes("x"), 0n), /before it is loaded/);
+  assert.throws(() => store.get(bytes("a"), NEWEST), /is loaded before it is used/);
+  assert.throws(() => store.put(bytes("a"), bytes("x"), 0n), /is loaded before it is used/);
   assert.deepEqual([store.revision, store.compactStep()], [2, false]);
   await store.load(new MemoryBuckets(), { pause: async () => {} });
   assert.deepEqual([store.revision, store.get(bytes("a"), NEWEST)], [1, null]);
@@ -261,6 +261,6 @@ test("a value of another revision than the index says is passed on by nobody", (
   const [, second] = storage.range("key", {});
   storage.put("key", revisionKey(2, 0, false), second?.value ?? bytes(""));
   const slice = { at: NEWEST, limit: 10, maxBytes: 1000 };
-  assert.throws(() => store.encoded(ALL, slice), /a value is of its revision/);
-  assert.throws(() => store.scan(ALL, slice, () => {}), /a value is of its revision/);
+  assert.throws(() => store.encoded(ALL, slice), /a stored value has the revision of its key/);
+  assert.throws(() => store.scan(ALL, slice, () => {}), /a stored value has the revision of its key/);
 });

@@ -86,7 +86,7 @@ test("a copy or a snapshot that would fill the disk is not begun", async () => {
   const { disk, files, copy } = await begin();
   const before = disk.calls.length;
   disk.free = 16 * MEBIBYTE;
-  const noRoom = { code: "ENOSPC", message: /^no space left on device: .* needs 17 MiB free, and 16 are$/ };
+  const noRoom = { code: "ENOSPC", message: /^no space left on device: .* needs 17 MiB, but only 16 MiB are free$/ };
   await assert.rejects(copy(), noRoom);
   await assert.rejects(files.receive(BASE, 10), noRoom);
   assert.equal(disk.calls.length, before);

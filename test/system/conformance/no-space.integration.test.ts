@@ -23,7 +23,8 @@ function clientOf(context: TestContext, server: ServerProcess): EtcdClient {
   return client;
 }
 
-// ------------------------------------------------------------------------------------------------------------ full disk
+// ------------------------------------------------------------------------------------------------------------ full
+// disk
 
 async function fullDiskStory(
   context: TestContext,
@@ -98,7 +99,7 @@ test("a disk without room for a copy of the store: it is not defragmented, the c
   await kv.put({ key: bytes("k"), value: new Uint8Array(500_000) });
   await assert.rejects(maintenance.defragment(), (error: GrpcError) => {
     assert.equal(error.code, 2);
-    assert.match(error.message, /^no space left on device: a copy of the store needs 17 MiB free, and \d are$/);
+    assert.match(error.message, /^no space left on device: a copy of the store needs 17 MiB, but only \d MiB are free$/);
     return true;
   });
   const left = readdirSync(disk.folder, { recursive: true }).filter((name) => String(name).includes("db.tmp"));
@@ -108,7 +109,8 @@ test("a disk without room for a copy of the store: it is not defragmented, the c
   await maintenance.defragment();
 });
 
-// ---------------------------------------------------------------------------------------------------------------- quota
+// ----------------------------------------------------------------------------------------------------------------
+// quota
 
 const QUOTA_BYTES = 2 * 1024 * 1024;
 const NO_SPACE = "etcdserver: mvcc: database space exceeded";

@@ -50,8 +50,8 @@ async function historyOf(client: EtcdClient, from: number, to: number): Promise<
 }
 
 /**
- * Keys now and at one older revision, the hash of all that is kept, leases. `look`: see Moment; `expected`: the model's hash, which
- * is the same for everybody and takes its time. Throws Loss.
+ * Keys now and at one older revision, the hash of all that is kept, leases. `look`: see Moment; `expected`: the model's
+ * hash, which is the same for everybody and takes its time. Throws Loss.
  */
 export async function compareMember(model: Model, client: EtcdClient, look: number, expected: number): Promise<void> {
   const { revision, compacted } = model;
@@ -90,7 +90,7 @@ export async function saveSnapshot(client: EtcdClient, path: string): Promise<vo
 export async function compareSnapshot(model: Model, path: string, from: number): Promise<void> {
   const keys = new Map<string, KeyValue>();
   let revision = 0;
-  await readBackup(path, "there", async ({ contents }) => {
+  await readBackup(path, "required", async ({ contents }) => {
     for await (const rows of contents.rows(KEY_BUCKET)) {
       for (const row of rows) {
         const change = readChange(row);

@@ -1,4 +1,4 @@
-/** What one commit of the store holds, as checksums: per record for verifying reads, and in total for the manifest. */
+/** The checksums of one commit: per record, to verify reads, and per bucket, for the manifest. */
 import { crc32 } from "node:zlib";
 import type { Bucket, Change } from "../backend.ts";
 import { ChecksumTable } from "../checksum-table.ts";
@@ -13,14 +13,14 @@ export function checksumOf(value: Uint8Array): number {
   return crc32(value);
 }
 
-/** The checksums after a commit; those before stay as they are. `base` is encoded. */
+/** Returns the checksums after a commit, without modifying `before`. `base` is the encoded log position. */
 export function checksumsAfter(before: Checksums, changes: readonly Change[], base: Uint8Array): Checksums {
   const tallies = perBucket((bucket) => new Tally(before.tallies[bucket].records, before.tallies[bucket].digest));
   const tables: Record<Bucket, ChecksumTable> = { ...before.tables };
   for (const { bucket, key, value } of changes) {
     if (tables[bucket] === before.tables[bucket]) tables[bucket] = tables[bucket].fork();
     const checksum = value === null ? null : checksumOf(value);
-    // What is replaced is counted out as it was written, not as the disk has it: damage never enters a manifest.
+    // Subtract the remembered checksum, not one computed from the disk, so that corruption never enters a manifest.
     const replaced = checksum === null ? tables[bucket].delete(key) : tables[bucket].set(key, checksum);
     if (replaced !== null) tallies[bucket].add(key, replaced, -1);
     if (checksum !== null) tallies[bucket].add(key, checksum, 1);

@@ -1,6 +1,6 @@
 /**
- * Reads the store as one commit left it: an LMDB read transaction together with that commit's checksums. Every record is verified
- * before it is returned, and a range also for having all its records and no others.
+ * Reads the store at one commit: an LMDB read transaction plus that commit's checksums. Every record is verified before
+ * it is returned, and a range is also checked for missing and extra records.
  */
 import type { Transaction } from "lmdb";
 import { copyOf } from "../../../base/shared-bytes.ts";
@@ -16,9 +16,12 @@ export class CommitReader implements BucketReader {
   readonly checksums: Checksums;
   readonly #damaged: (what: string) => Error;
   readonly #options: { readonly transaction: Transaction };
-  #users = 1;
+  #references = 1;
 
-  /** `checksums` are those of the last commit, and none is in flight. `damaged` reports damage and returns the error to throw. */
+  /**
+   * `checksums` must be those of the last commit, with no commit in flight. `damaged` reports corruption and returns
+   * the error to throw.
+   */
   constructor(database: Database, checksums: Checksums, damaged: (what: string) => Error) {
     this.database = database;
     this.checksums = checksums;
@@ -27,14 +30,14 @@ export class CommitReader implements BucketReader {
     this.#options = { transaction: database.useReadTransaction() };
   }
 
-  /** One more user, who calls `release` as the first one does. */
+  /** Adds a reference. Each reference must be released with `release`. */
   share(): this {
-    this.#users++;
+    this.#references++;
     return this;
   }
 
   release(): void {
-    if (--this.#users === 0) this.#options.transaction.done();
+    if (--this.#references === 0) this.#options.transaction.done();
   }
 
   get(bucket: Bucket, key: Uint8Array): Uint8Array | null {
@@ -56,7 +59,7 @@ export class CommitReader implements BucketReader {
       throw this.#unreadable(bucket, error);
     }
     if (found === undefined) throw this.#damaged(`${describe(bucket, key)} is missing`);
-    // Its length is a property that LMDB sets; as memory it is longer.
+    // `lmdb` overrides `length` on a reused buffer whose underlying memory is longer, so slice explicitly.
     const value = copies
       ? copyOf(found, 0, found.length)
       : new Uint8Array(found.buffer, found.byteOffset, found.length);
@@ -78,7 +81,7 @@ export class CommitReader implements BucketReader {
     const records = this.database.getRange({ start, end, ...this.#options })[Symbol.iterator]();
     let last: Uint8Array | null = null;
     try {
-      // The table, not LMDB, says where the range ends: LMDB may stop early at a damaged page.
+      // The checksum table decides where the range ends, because LMDB may stop early at a corrupt page.
       for (let count = 0, bytes = 0; count < limit && bytes < maxBytes && expected.hasMore(to); count++) {
         const record = this.#next(bucket, records);
         const checksum = record === null ? null : expected.take(record.key[1]);

@@ -1,4 +1,4 @@
-/** The `lmdb` package as the backend uses it: how a file is opened, and what the package has but does not declare. */
+/** Wraps the `lmdb` package: open options, key and value encoders, and types that the package does not declare. */
 import { open, type RootDatabase, type Transaction } from "lmdb";
 import { copyOf } from "../../../base/shared-bytes.ts";
 import { BackendError } from "../backend.ts";
@@ -12,7 +12,7 @@ interface Undeclared {
   put(name: Name, value: Uint8Array, options: { readonly append: true }): Promise<boolean>;
 }
 
-/** In pages. */
+/** Page counts of one B+tree. */
 interface TreeStats {
   readonly treeBranchPageCount: number;
   readonly treeLeafPageCount: number;
@@ -23,12 +23,12 @@ interface RawStats {
   readonly pageSize: number;
   readonly lastPageNumber: number;
   readonly lastTxnId: number;
-  /** The tree of the records, and that of the free lists. */
+  /** `root` is the tree of records, `free` the tree of free lists. */
   readonly root: TreeStats;
   readonly free: TreeStats & { readonly entryCount: number };
 }
 
-/** As of the last commit. */
+/** Database statistics as of the last commit. */
 export interface Stats {
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;
@@ -52,7 +52,7 @@ const VALUES = {
   decode: (source: Uint8Array, size: number): Uint8Array => new Uint8Array(source.buffer, source.byteOffset, size),
 };
 
-/** The file must be verified, or absent: LMDB crashes over a damaged one. Throws `BackendError`. */
+/** The file must be verified or absent, because LMDB crashes on a corrupt one. Throws `BackendError`. */
 export function openDatabase(path: string, readOnly: boolean): Database {
   try {
     return open<Uint8Array, Name>({
@@ -73,7 +73,7 @@ export function openDatabase(path: string, readOnly: boolean): Database {
 export function statsOf(database: Database): Stats {
   const { pageSize, lastPageNumber, lastTxnId, root, free } = database.getStats() as RawStats;
   const pages = [root, free].map((tree) => tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages);
-  // Nothing verifies these counters, and a damaged one must not keep the store from being defragmented.
+  // These counters are not verified, so clamp them: a corrupt one must not prevent defragmentation.
   const inUse = Math.min(lastPageNumber + 1, META_PAGES + pages.reduce((sum, count) => sum + count));
   return {
     sizeBytes: (lastPageNumber + 1) * pageSize,
@@ -83,7 +83,10 @@ export function statsOf(database: Database): Stats {
   };
 }
 
-/** LMDB's error names a promise for the cause, which may never say it and which nobody else awaits. LMDB prints the cause itself. */
+/**
+ * Throws `BackendError` for a failed commit. `lmdb` attaches the cause as a promise, which may never settle and would
+ * otherwise be an unhandled rejection. LMDB prints the cause itself.
+ */
 export function throwCommitFailure(error: unknown): never {
   (error as { commitError?: Promise<unknown> }).commitError?.catch(() => {});
   throw new BackendError("a commit of the store could not be written");

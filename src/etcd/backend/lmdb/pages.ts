@@ -1,13 +1,13 @@
 /**
- * Reads an LMDB file by its pages, without LMDB, and checks its structure on the way. LMDB trusts its file: over a damaged page it
- * crashes or silently skips records. Opening one also blocks the event loop for 10 ms and more.
+ * Reads an LMDB file page by page, without LMDB, and validates its structure. LMDB trusts its file: on a corrupt page
+ * it crashes or silently skips records. Opening a file in LMDB also blocks the event loop for 10 ms or more.
  */
 import { readSync } from "node:fs";
 import { open as openFile } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { DamageError } from "../backend.ts";
 
-/** A file begins with them; the one with the newer transaction counts. */
+/** A file starts with two meta pages. The one with the higher transaction id is current. */
 export const META_PAGES = 2;
 /** Offsets in a meta page. */
 const META = { bytes: 168, magic: 24, version: 28, pageBytes: 48, free: 48, main: 96, lastPage: 144, transaction: 152 };
@@ -15,20 +15,28 @@ const MAGIC = 0xbeefc0de;
 const DATA_VERSION = 2;
 /** Offsets in a meta page's description of a tree. */
 const TREE = { flags: 4, depth: 6, entries: 32, root: 40 } as const;
-/** The free list's tree has integer keys, and also carries the environment's flags, of which only "no subdirectory" may be set. */
+/** Expected flags of the free list's tree: integer keys, plus the environment flag MDB_NOSUBDIR. */
 const FREE_FLAGS = 0x4008;
-/** Offsets in any page, which begins with its own number. `lower`, `upper` and the offsets of nodes count from the header's end. */
+/**
+ * Offsets in a page header, which starts with the page number. `lower`, `upper` and node offsets are relative to the
+ * end of the header.
+ */
 const PAGE = { bytes: 24, transaction: 8, flags: 18, lower: 20, upper: 22, overflowPages: 20 } as const;
 const KIND = { branch: 1, leaf: 2, overflow: 4, meta: 8 } as const;
-/** A node's header holds a page number (branch) or the size of the value (leaf). The key follows, and in a leaf the value. */
+/**
+ * A node's header holds a page number (branch) or the size of the value (leaf). The key follows, and in a leaf the
+ * value.
+ */
 const NODE = { bytes: 8, flags: 4, keyBytes: 6, isLarge: 1 } as const;
-/** In place of a large value: the first of its overflow pages, and how many there are. */
+/** Layout of the reference that a leaf stores for a large value: its first overflow page and the page count. */
 const OVERFLOW = { bytes: 24, pages: 16 } as const;
 const DEPTH_MAX = 32;
-/** Read between two turns of the event loop: 2 to 3 ms of work. */
+/** Bytes to read per event loop turn: 2 to 3 ms of work. */
 const SLICE_BYTES = 1024 ** 2;
 
-/** The bytes are valid only until it returns. `transaction`: the one that wrote the record's page. */
+/**
+ * The bytes are valid only during the call. `transaction` is the id of the transaction that wrote the record's page.
+ */
 export type RecordVisitor = (key: Uint8Array, value: Uint8Array, transaction: number) => void;
 
 interface Tree {
@@ -45,7 +53,7 @@ interface Meta {
   readonly free: Tree;
 }
 
-/** One tree's traversal. */
+/** The state of one tree traversal. */
 interface Walk {
   readonly depth: number;
   readonly compare: (a: Uint8Array, b: Uint8Array) => number;
@@ -54,8 +62,9 @@ interface Walk {
 }
 
 /**
- * Visits every record of the file's newest transaction in key order, in slices, with memory for one value and one byte per page. Rejects
- * with `DamageError` when the structure is broken, with the system's error when the file cannot be read.
+ * Visits every record of the file's newest transaction in key order, yielding to the event loop between slices. Needs
+ * memory for one value plus one byte per page. Rejects with `DamageError` if the structure is corrupt, or with the
+ * system error if the file cannot be read.
  */
 export async function readRecords(path: string, visit: RecordVisitor): Promise<void> {
   const file = await openFile(path, "r");
@@ -72,9 +81,9 @@ class PageReader {
   readonly #descriptor: number;
   readonly #fileBytes: number;
   readonly #meta: Meta;
-  /** Per page of the file: 1 once it was found in a tree or in the free list. */
-  readonly #isTaken: Uint8Array;
-  /** One page per level of the tree. */
+  /** One flag per page: 1 once the page was seen in a tree or in the free list. */
+  readonly #isSeen: Uint8Array;
+  /** One page buffer per tree level. */
   readonly #levels: Uint8Array[] = [];
   #large = new Uint8Array(0);
   #sliceBytes = 0;
@@ -84,23 +93,23 @@ class PageReader {
     this.#descriptor = descriptor;
     this.#fileBytes = fileBytes;
     this.#meta = this.#newestMeta();
-    this.#isTaken = new Uint8Array(Math.floor(fileBytes / this.#meta.pageBytes));
+    this.#isSeen = new Uint8Array(Math.floor(fileBytes / this.#meta.pageBytes));
   }
 
-  /** Yields between slices. */
+  /** Validates both trees and visits the records. Yields after each slice. */
   *read(visit: RecordVisitor): Generator<void> {
     const { free, main, lastPage } = this.#meta;
     const runs: number[] = [];
     yield* this.#tree(free, compareIntegers, (_, list) => this.#addFreeRuns(list, runs));
     yield* this.#tree(main, compareBytes, visit);
-    // LMDB does not write pages that a transaction took and gave back, so the file may end before its last page.
-    const filePages = this.#isTaken.length;
+    // LMDB does not write pages that a transaction allocated and freed again, so the file may end before `lastPage`.
+    const filePages = this.#isSeen.length;
     let missing = lastPage + 1 - filePages;
     for (let at = 0; at < runs.length; at += 2) {
       const [first, end] = [runs[at] as number, runs[at + 1] as number];
       missing -= Math.max(0, end - Math.max(first, filePages));
-      // The next commit would overwrite it, or write it twice.
-      if (!this.#take(first, Math.min(end, filePages)))
+      // A free page that is in use, or listed twice, would be overwritten by a later commit.
+      if (!this.#markSeen(first, Math.min(end, filePages)))
         throw this.#damage(`the free list has a page in use near ${first}`);
     }
     if (missing > 0) throw this.#truncated();
@@ -110,7 +119,7 @@ class PageReader {
     const first = this.#metaAt(0, 0);
     const second = this.#metaAt(1, first.pageBytes);
     const [older, newer] = second.transaction > first.transaction ? [first, second] : [second, first];
-    // Commits alternate between the two pages. In a new or defragmented file the other one is blank.
+    // Commits alternate between the two meta pages. In a new or defragmented file, the older one is blank.
     const isInTurn = newer.transaction % 2 === (newer === first ? 0 : 1);
     const isNext = older.transaction === 0 || older.transaction === newer.transaction - 1;
     if (!isInTurn || !isNext || first.pageBytes !== second.pageBytes) throw this.#damage("its meta pages disagree");
@@ -144,7 +153,7 @@ class PageReader {
   *#tree({ root, depth, entries }: Tree, compare: Walk["compare"], visit: RecordVisitor): Generator<void> {
     const walk: Walk = { depth, compare, visit, entries: 0 };
     if (depth > DEPTH_MAX) throw this.#damage(`its meta page gives a tree ${depth} levels`);
-    // An empty tree has all ones in place of a root.
+    // An empty tree has a root of all one bits, which rounds to 2^64.
     if (root !== 2 ** 64) yield* this.#page(walk, root, 1, null, null);
     if (walk.entries !== entries) throw this.#damage(`a tree has ${walk.entries} records, expected ${entries}`);
   }
@@ -176,7 +185,7 @@ class PageReader {
     }
   }
 
-  /** The offsets of a page's nodes, which together must fill it from `upper` to its end. */
+  /** Returns the offsets of a page's nodes, which must exactly fill the page from `upper` to its end. */
   #nodesOf(page: Uint8Array, number: number, isLeaf: boolean): readonly number[] {
     const [lower, upper] = [PAGE.bytes + uint16(page, PAGE.lower), PAGE.bytes + uint16(page, PAGE.upper)];
     const nodes: number[] = [];
@@ -208,10 +217,10 @@ class PageReader {
     return this.#large.subarray(PAGE.bytes, end);
   }
 
-  /** Fills `target` from a run of pages that nothing else may refer to: that also ends a cycle. */
+  /** Reads a run of pages into `target`. Each page may be referenced only once, which also catches cycles. */
   #readPages(target: Uint8Array, first: number, pages: number, kind: number): void {
     this.#checkBounds(first, pages);
-    if (!this.#take(first, first + pages)) throw this.#damage(`page ${first} is used twice`);
+    if (!this.#markSeen(first, first + pages)) throw this.#damage(`page ${first} is used twice`);
     const bytes = readSync(this.#descriptor, target, 0, target.length, first * this.#meta.pageBytes);
     if (bytes < target.length) throw this.#truncated();
     this.#sliceBytes += bytes;
@@ -223,21 +232,21 @@ class PageReader {
   #checkBounds(first: number, pages: number): void {
     if (first < META_PAGES || first + pages - 1 > this.#meta.lastPage)
       throw this.#damage(`page ${first} is out of range`);
-    if (first + pages > this.#isTaken.length) throw this.#truncated();
+    if (first + pages > this.#isSeen.length) throw this.#truncated();
   }
 
-  /** False when one of the pages [first, end) was taken already. */
-  #take(first: number, end: number): boolean {
+  /** Marks the pages [first, end) as seen. Returns false if one of them was seen before. */
+  #markSeen(first: number, end: number): boolean {
     for (let page = first; page < end; page++) {
-      if (this.#isTaken[page] === 1) return false;
-      this.#isTaken[page] = 1;
+      if (this.#isSeen[page] === 1) return false;
+      this.#isSeen[page] = 1;
     }
     return true;
   }
 
   /**
-   * Adds the first and the end of each run of pages in a free list. After its length, a list holds page numbers; a negative entry is
-   * the length of the run that begins at the next one, and 0 is padding.
+   * Appends the start and end of each run of pages in a free list to `runs`. A list holds its length, then page
+   * numbers. A negative entry is the length of the run that starts at the next entry, and 0 is padding.
    */
   #addFreeRuns(list: Uint8Array, runs: number[]): void {
     const end = 8 * (1 + uint64(list, 0));
@@ -288,7 +297,7 @@ function compareIntegers(a: Uint8Array, b: Uint8Array): number {
   return uint64(a, 0) - uint64(b, 0);
 }
 
-/** Little-endian, like all that follow; bytes past the end read as 0. */
+/** Reads little-endian, as do `uint32` and `uint64`. Bytes past the end read as 0. */
 function uint16(bytes: Uint8Array, at: number): number {
   return (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
 }

@@ -1,9 +1,9 @@
 /**
- * Verifies a whole store file against its manifest, before LMDB opens it or a copy of it is used.
+ * Verifies a whole database file against its manifest, before LMDB opens it or a copy is used.
  *
- * Releases without a manifest read and write these files too, after a rollback or from a snapshot, and leave the manifest as it was.
- * Such a manifest is told from damage by the page that holds the log base: every commit of any release rewrites that page, and LMDB
- * stamps it with the transaction's id, which the manifest records as well.
+ * Releases without a manifest also write these files, after a rollback or from a snapshot, and leave the manifest
+ * stale. The page with the log position distinguishes a stale manifest from corruption: every commit of any release
+ * rewrites that page, and LMDB stamps it with the transaction id, which the manifest also records.
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import type { LogBase } from "../../model.ts";
@@ -15,24 +15,29 @@ import { BASE_NAME, FORMER_NUMBER, MANIFEST_NAME, numberOf } from "./layout.ts";
 import { readRecords } from "./pages.ts";
 
 export interface VerifiedFile {
-  /** Null: nothing was ever committed. */
+  /** The log position of the last commit; null if nothing was ever committed. */
   readonly base: LogBase | null;
   readonly checksums: Checksums;
   /**
-   * current: written by the last commit, and matches. matching: matches, but the pages were rewritten since, as by defragmenting.
-   * outdated: absent, or a release without checksums has changed the records since; only the file's structure was verified.
+   * The state of the manifest.
+   * - current: written by the last commit, and matches the records.
+   * - matching: matches the records, but the pages were rewritten since, for example by defragmentation.
+   * - outdated: missing, or a release without checksums has changed the records; only the file structure was verified.
    */
   readonly manifest: "current" | "matching" | "outdated";
 }
 
 const BUCKET_OF = new Map(BUCKETS.map((bucket) => [numberOf(bucket), bucket]));
 
-/** Rejects with `DamageError`, with `BackendError` for a format that this version does not read, or with the system's error. */
+/**
+ * Rejects with `DamageError`, with `BackendError` for a format that this version does not read, or with the system's
+ * error.
+ */
 export function verifyFile(path: string): Promise<VerifiedFile> {
   return verify(path, true);
 }
 
-/** As `verifyFile`, without the memory for a checksum per record. */
+/** Like `verifyFile`, but keeps only the totals, which saves the memory for a checksum per record. */
 export async function verifyTotals(
   path: string,
 ): Promise<Omit<VerifiedFile, "checksums"> & { readonly totals: Totals }> {
@@ -51,13 +56,13 @@ async function verify(path: string, fillsTables: boolean): Promise<VerifiedFile>
   let records = 0;
   await readRecords(path, (name, value, transaction) => {
     const [number = -1, key] = [name[0], name.subarray(1)];
-    const place = records++;
-    if (place === 0) {
+    const position = records++;
+    if (position === 0) {
       if (number !== BASE_NAME[0] || key.length > 0 || !isEncodedBase(value))
         throw new DamageError(path, "its first record is not the applied index");
       head.base = { bytes: value.slice(), transaction };
-    } else if (place === 1 && equalBytes(key, MANIFEST_NAME[1])) {
-      // Whatever its number: with a damaged one the file would pass for one without a manifest.
+    } else if (position === 1 && equalBytes(key, MANIFEST_NAME[1])) {
+      // Match the key in any bucket: otherwise a corrupt bucket number would pass for a file without a manifest.
       head.manifest = readManifest(path, number === MANIFEST_NAME[0] ? value : null);
     } else {
       const bucket = BUCKET_OF.get(number);
