@@ -7,7 +7,7 @@
 import type { LogIndex, Revision, Term } from "../base/ids.ts";
 import type { Member } from "../etcd/member/member.ts";
 import type { ClusterMember, LogBase } from "../etcd/model.ts";
-import { NEWEST } from "../etcd/mvcc/store.ts";
+import { NEWEST } from "../etcd/mvcc/view.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { runChecks } from "../harness/checks/run-checks.ts";
 import type { RunEvent } from "../harness/model/events.ts";

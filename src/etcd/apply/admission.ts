@@ -6,7 +6,7 @@
 import type { Compare, DeleteRangeRequest, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { keyRange } from "../mvcc/key.ts";
-import { NEWEST, type StoreView } from "../mvcc/store.ts";
+import { NEWEST, type StoreView } from "../mvcc/view.ts";
 import { holds } from "./compare.ts";
 import { ReadBudget } from "./read-budget.ts";
 

@@ -14,7 +14,7 @@ import {
 } from "../../proto/gen/etcdserverpb.ts";
 import type { EtcdError } from "../errors.ts";
 import { keyRange } from "../mvcc/key.ts";
-import { NEWEST, type StoreView } from "../mvcc/store.ts";
+import { NEWEST, type StoreView } from "../mvcc/view.ts";
 import type { MakeHeader } from "./header.ts";
 import { checkRevision, isFiltered } from "./range.ts";
 

@@ -9,7 +9,7 @@ import { type RangeRequest, RangeResponse, type ResponseHeader, SortTarget } fro
 import type { EtcdError } from "../errors.ts";
 import { COUNT_SLICE_KEYS, READ_SLICE, type StoredKeyValue } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
-import { NEWEST, type SliceOptions, type StoreView } from "../mvcc/store.ts";
+import { NEWEST, type SliceOptions, type StoreView } from "../mvcc/view.ts";
 import { EncodedRange, isPassedOn } from "./encoded-range.ts";
 import { FirstInOrder } from "./first-in-order.ts";
 import type { MakeHeader } from "./header.ts";

@@ -119,9 +119,17 @@ function changesUsers(command: InternalRaftRequest): boolean {
   const { authEnable, authDisable, authUserAdd, authUserDelete, authUserChangePassword } = command;
   const { authUserGrantRole, authUserRevokeRole, authRoleAdd, authRoleDelete } = command;
   return [
-    authEnable, authDisable, authUserAdd, authUserDelete, authUserChangePassword,
-    authUserGrantRole, authUserRevokeRole, authRoleAdd, authRoleDelete,
-    command.authRoleGrantPermission, command.authRoleRevokePermission,
+    authEnable,
+    authDisable,
+    authUserAdd,
+    authUserDelete,
+    authUserChangePassword,
+    authUserGrantRole,
+    authUserRevokeRole,
+    authRoleAdd,
+    authRoleDelete,
+    command.authRoleGrantPermission,
+    command.authRoleRevokePermission,
   ].some((request) => request !== null);
 }
 

@@ -11,7 +11,7 @@ import type { RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { COUNT_SLICE_KEYS } from "../model.ts";
 import { keyName, keyRange } from "../mvcc/key.ts";
-import type { StoreView } from "../mvcc/store.ts";
+import type { StoreView } from "../mvcc/view.ts";
 import { EncodedRange } from "./encoded-range.ts";
 import type { MakeHeader } from "./header.ts";
 import { checkRevision } from "./range.ts";

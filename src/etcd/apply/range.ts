@@ -7,7 +7,7 @@ import { type RangeRequest, type RangeResponse, SortOrder, SortTarget } from "..
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { StoredKeyValue } from "../model.ts";
 import { keyRange } from "../mvcc/key.ts";
-import { NEWEST, type StoreView } from "../mvcc/store.ts";
+import { NEWEST, type StoreView } from "../mvcc/view.ts";
 import type { MakeHeader } from "./header.ts";
 
 const NO_BYTES = new Uint8Array(0);

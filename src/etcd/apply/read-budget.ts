@@ -7,7 +7,7 @@ import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { KV_OVERHEAD_BYTES, type StoredKeyValue } from "../model.ts";
 import type { KeyRange } from "../mvcc/key.ts";
-import { NEWEST, type RangeOptions, type RangeResult, type StoreView } from "../mvcc/store.ts";
+import { NEWEST, type RangeOptions, type RangeResult, type StoreView } from "../mvcc/view.ts";
 import { copyOf, type RangeSource } from "./range.ts";
 
 /** The default of --max-txn-read-bytes. */

@@ -9,7 +9,8 @@
 import { assert } from "../../base/assert.ts";
 import type { RangeResponse, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
-import type { MvccStore, StoreView } from "../mvcc/store.ts";
+import type { MvccStore } from "../mvcc/store.ts";
+import type { StoreView } from "../mvcc/view.ts";
 import { holds } from "./compare.ts";
 import { innerHeader, type MakeHeader } from "./header.ts";
 import { answerRange } from "./range.ts";

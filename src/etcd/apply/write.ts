@@ -4,7 +4,8 @@ import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { NO_LEASE } from "../lease/leases.ts";
 import type { StoredKeyValue } from "../model.ts";
 import { keyRange } from "../mvcc/key.ts";
-import { type MvccStore, NEWEST, type StoreView } from "../mvcc/store.ts";
+import type { MvccStore } from "../mvcc/store.ts";
+import { NEWEST, type StoreView } from "../mvcc/view.ts";
 import type { MakeHeader } from "./header.ts";
 import type { ReadBudget } from "./read-budget.ts";
 

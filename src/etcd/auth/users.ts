@@ -99,7 +99,6 @@ export class Users {
     this.announce(null);
   }
 
-
   /** While auth is disabled, every request is allowed. */
   get isEnabled(): boolean {
     return this.#isEnabled;
@@ -128,7 +127,6 @@ export class Users {
   get roleNames(): readonly string[] {
     return sorted(this.#roles.keys());
   }
-
 
   /** Returns null if the caller may read or write the whole range, or else the error. */
   check({ username, authRevision, isRevoked }: Caller, access: Access, range: KeyRange): EtcdError | null {
@@ -166,7 +164,6 @@ export class Users {
     this.#access.set(name, access);
     return access;
   }
-
 
   enable(): EtcdError | null {
     if (this.#isEnabled) return null;

@@ -66,7 +66,8 @@ export async function openLmdbBackend(path: string, options: LmdbOptions = {}): 
     ? { base: null, checksums: noChecksums(), manifest: "current" }
     : await verifyFile(path);
   // Remove stale lock files and any unfinished defragmentation copy.
-  for (const left of [lockPathOf(path), compactPathOf(path), lockPathOf(compactPathOf(path))]) await rm(left, { force: true });
+  for (const left of [lockPathOf(path), compactPathOf(path), lockPathOf(compactPathOf(path))])
+    await rm(left, { force: true });
   const database = await openToWrite(path, file, options);
   if (file.manifest === "outdated") options.migrated?.();
   return new LmdbBackend(database, path, file, options);

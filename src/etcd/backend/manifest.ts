@@ -40,7 +40,10 @@ export class Tally {
 export type PerBucket<Value> = Readonly<Record<Bucket, Value>>;
 
 export function perBucket<Value>(make: (bucket: Bucket, position: number) => Value): PerBucket<Value> {
-  return Object.fromEntries(BUCKETS.map((bucket, position) => [bucket, make(bucket, position)])) as Record<Bucket, Value>;
+  return Object.fromEntries(BUCKETS.map((bucket, position) => [bucket, make(bucket, position)])) as Record<
+    Bucket,
+    Value
+  >;
 }
 
 /** The record counts and digests of a whole store. */

@@ -91,7 +91,10 @@ async function* withoutPrefix(
 /**
  * Appends an empty placeholder row if a restore bumped the revision above the last change: etcd's tools read it there.
  */
-async function* withRevisionPlaceholder(revision: number, slices: AsyncIterable<readonly BoltRow[]>): AsyncGenerator<readonly BoltRow[]> {
+async function* withRevisionPlaceholder(
+  revision: number,
+  slices: AsyncIterable<readonly BoltRow[]>,
+): AsyncGenerator<readonly BoltRow[]> {
   let last = 0;
   for await (const rows of slices) {
     last = mainOf((rows.at(-1) as BoltRow).key);

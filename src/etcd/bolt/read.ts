@@ -162,7 +162,8 @@ async function newestMeta(source: BoltSource): Promise<Meta | null> {
 function pageOf(bytes: Buffer): Page {
   const kind = bytes.length < PAGE_HEADER_BYTES ? 0 : bytes.readUInt16LE(8);
   const count = kind === 0 ? 0 : bytes.readUInt16LE(10);
-  if (kind !== PAGE_KIND.branch && kind !== PAGE_KIND.leaf) throw new BoltError("a tree page is neither a branch nor a leaf");
+  if (kind !== PAGE_KIND.branch && kind !== PAGE_KIND.leaf)
+    throw new BoltError("a tree page is neither a branch nor a leaf");
   if (PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length)
     throw new BoltError("a page's element count exceeds its size");
   if (kind === PAGE_KIND.branch && count === 0) throw new BoltError("a branch page has no children");

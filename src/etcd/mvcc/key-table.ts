@@ -108,7 +108,6 @@ export class KeyTable {
     return this.#chunkOf(slot).names.compare(slot & POSITION_MASK, key);
   }
 
-
   /** The main revision of the key's newest change. */
   main(slot: Slot): number {
     return this.#chunkOf(slot).main[slot & POSITION_MASK] as number;

@@ -49,6 +49,10 @@ function addChange(index: Names, change: StoredKeyValue, sub: number): boolean {
   if (version === 0) table.tombstone(slot, main, sub);
   else table.put(slot, main, sub);
   const newest = table.newest(slot);
-  assert(newest.version === version && newest.created === created, "a stored change has the version and create revision that the index expects", { main });
+  assert(
+    newest.version === version && newest.created === created,
+    "a stored change has the version and create revision that the index expects",
+    { main },
+  );
   return false;
 }

@@ -11,7 +11,6 @@
  * transaction reads its own writes. Keys and values are copied on write.
  */
 import { AssertionError, assert } from "../../base/assert.ts";
-import type { BlockMemory } from "../../base/block-memory.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../backend/backend.ts";
@@ -35,6 +34,18 @@ import {
   type StoreStorage,
   writeChange,
 } from "./storage.ts";
+import {
+  type ChangeSpan,
+  type EncodedSlice,
+  NEWEST,
+  type PartialCount,
+  type RangeOptions,
+  type RangeResult,
+  type SliceOptions,
+  type SpanLimit,
+  type StoreCounts,
+  type StoreView,
+} from "./view.ts";
 
 export interface StoreOptions {
   /** Called when compaction has new work. The owner must then call `compactStep` until it returns false. */
@@ -124,7 +135,6 @@ export class MvccStore implements StoreView {
   get counts(): StoreCounts {
     return { keys: this.#table.living, puts: this.#puts, deletes: this.#deletes };
   }
-
 
   get(key: Uint8Array, at: Revision): StoredKeyValue | null {
     const slot = this.#loadedIndex().get(key);
@@ -273,7 +283,6 @@ export class MvccStore implements StoreView {
     return this.#compaction.pin();
   }
 
-
   /** Writes one key in the open revision. Returns the previous version, or null if the key is new. */
   put(key: Uint8Array, value: Uint8Array, lease: bigint): StoredKeyValue | null {
     assert(key.length > 0, "a key has at least one byte");
@@ -334,7 +343,6 @@ export class MvccStore implements StoreView {
     this.#previousBytes = 0;
     return events;
   }
-
 
   /**
    * Applies a compaction entry: revisions below `revision` become unreadable at once. Creates no revision. Returns an

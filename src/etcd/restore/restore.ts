@@ -52,7 +52,8 @@ const SPARE_BYTES = 2 * 1024 ** 2;
 /** Rejects with `ConfigError` for a bad flag, or with `EnvironmentError`. A failed restore leaves no files behind. */
 export async function restore(path: string, options: RestoreOptions): Promise<Restored> {
   const values = new Values(settleFlags(options.flags, []));
-  if (values.text("wal-dir", "") !== "") throw new ConfigError("--wal-dir: not supported; the WAL is always in --data-dir");
+  if (values.text("wal-dir", "") !== "")
+    throw new ConfigError("--wal-dir: not supported; the WAL is always in --data-dir");
   const cluster = clusterConfig(values);
   checkInitialCluster(cluster);
   const dataDir = values.text("data-dir", "") || `${cluster.name}.etcd`;
@@ -62,7 +63,9 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
   const unfinished = join(dataDir, UNFINISHED_FOLDER);
   try {
     const rule = options.skipHashCheck ? "ignored" : "required";
-    const revision = await readBackup(path, rule, (backup) => createMemberFolder(unfinished, cluster, backup, options.bumpRevision));
+    const revision = await readBackup(path, rule, (backup) =>
+      createMemberFolder(unfinished, cluster, backup, options.bumpRevision),
+    );
     const disk = nodeDisk(dataDir);
     await disk.rename(UNFINISHED_FOLDER, MEMBER_FOLDER);
     await disk.syncDirectory(".");

@@ -110,7 +110,6 @@ const KIND = { head: 1, batchStart: 2, entry: 3, hardState: 4, snapshot: 5 } as 
 const ENTRY_KINDS = ["normal", "config"] as const;
 const SNAPSHOT_KINDS = ["made", "received"] as const;
 
-
 export function encodeHead(head: SegmentHead): Encoded {
   const writer = new RecordWriter(new Uint8Array(HEAD_BYTES));
   const at = writer.begin();
@@ -146,7 +145,6 @@ export function readHead(bytes: Uint8Array): (SegmentHead & { readonly end: numb
     next: crc32c(bytes, 0, 0, HEAD_BYTES),
   };
 }
-
 
 export function encodeBatch(batch: WalBatch, position: BatchPlace): Encoded {
   const recordsBytes = recordsBytesOf(batch);
@@ -248,7 +246,6 @@ export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
   return true;
 }
 
-
 /** Decodes the batch expected at `position`, or returns why it is invalid. */
 export function readBatch(bytes: Uint8Array, position: BatchPlace): ReadBatch | Broken {
   const { offset } = position;
@@ -311,7 +308,9 @@ function readSnapshot(view: DataView, payload: number, end: number): SnapshotRec
   const voters = view.getUint8(payload + 29);
   const ids: MemberId[] = [];
   for (let at = payload + 31; at + ID_BYTES <= end; at += ID_BYTES) ids.push(view.getBigUint64(at, true) as MemberId);
-  assert(kind !== undefined && voters <= ids.length, "a snapshot record with a valid checksum is well-formed", { payload });
+  assert(kind !== undefined && voters <= ids.length, "a snapshot record with a valid checksum is well-formed", {
+    payload,
+  });
   return {
     kind,
     base: {
@@ -338,7 +337,6 @@ export function recordPlaces(
     return { offset: at - bytes, bytes };
   });
 }
-
 
 /**
  * Searches from `from` on for the start of a batch numbered above `number`. Returns its offset, or null. This tries

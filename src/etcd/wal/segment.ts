@@ -76,7 +76,6 @@ export function segmentPath(directory: string, sequence: number, firstIndex: Log
   return `${directory}/${hex16(sequence)}-${hex16(firstIndex)}.wal`;
 }
 
-
 /**
  * Creates the WAL directory with its first segment under a temporary name, then renames it. So a WAL directory always
  * has a head that identifies its member.
@@ -137,7 +136,6 @@ export async function removeSegments(
     kept = kept.slice(1);
   }
 }
-
 
 /** Reads the cluster and member id from the first segment; null if there is no log. Rejects with `WalError`. */
 export async function readIdentity(disk: Disk, directory: string): Promise<Identity | null> {
@@ -272,7 +270,6 @@ function checkIdentity(file: string, found: Identity, expected: Identity): void 
 function corruption(file: string, { broken, offset }: Broken, why: string): WalError {
   return new WalDamageError(`${file}: corrupt at offset ${offset} (${broken}): not a torn write, because ${why}`);
 }
-
 
 /**
  * Prepares a log for appending: truncates a torn batch, completes a seal, and removes an unfinished segment. Returns

@@ -27,8 +27,6 @@ function parse(bytes: Uint8Array): number {
   const text = Buffer.from(bytes).toString("latin1");
   const number = Number(text);
   if (!/^[0-9]+\n$/.test(text) || !Number.isSafeInteger(number))
-    throw new WalError(
-      `${FILE}: damaged: expected a number and a newline, got ${JSON.stringify(text.slice(0, 40))}`,
-    );
+    throw new WalError(`${FILE}: damaged: expected a number and a newline, got ${JSON.stringify(text.slice(0, 40))}`);
   return number;
 }

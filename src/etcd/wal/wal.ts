@@ -81,8 +81,16 @@ export async function openWal(options: WalOptions): Promise<OpenedWal> {
   const segments = existed ? read.segments : [{ file: path, sequence, firstIndex: 1 as LogIndex }];
   const file = await repair(disk, directory, position, read.end);
   const wal = new Wal({
-    disk, identity, directory, segmentMaxBytes, preallocateBytes,
-    position, segments, file, fileBytes: await file.size(), replayed,
+    disk,
+    identity,
+    directory,
+    segmentMaxBytes,
+    preallocateBytes,
+    position,
+    segments,
+    file,
+    fileBytes: await file.size(),
+    replayed,
   });
   const { end } = read;
   const repaired = end.kind === "torn" ? { file: path, offset: end.offset, droppedBytes: end.droppedBytes } : null;

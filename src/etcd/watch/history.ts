@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
-import type { SpanLimit, StoreView } from "../mvcc/store.ts";
+import type { SpanLimit, StoreView } from "../mvcc/view.ts";
 import { SharedChange } from "./responses.ts";
 
 export type HistoryView = Pick<StoreView, "revision" | "compactedRevision" | "changesFrom" | "previousOf">;
@@ -33,7 +33,11 @@ export class History {
   /** Returns the changes from revision `from` on: at least one whole revision, if any. `from` must not be compacted. */
   read(from: Revision): Span {
     const view = this.#view;
-    assert(from <= view.revision && from >= view.compactedRevision, "the revision is neither compacted nor in the future", { from });
+    assert(
+      from <= view.revision && from >= view.compactedRevision,
+      "the revision is neither compacted nor in the future",
+      { from },
+    );
     const cached = this.#span;
     if (cached !== null && cached.from <= from && from < cached.next) return cut(cached, from);
     const { changes, next } = view.changesFrom(from < FIRST_CHANGE ? FIRST_CHANGE : from, this.#limit);

@@ -21,7 +21,7 @@ import type { Revision } from "../../base/ids.ts";
 import type { ResponseHeader } from "../../proto/gen/etcdserverpb.ts";
 import { READ_SLICE, type StoredKeyValue, type StoreEvent } from "../model.ts";
 import { keyName } from "../mvcc/key.ts";
-import type { SpanLimit } from "../mvcc/store.ts";
+import type { SpanLimit } from "../mvcc/view.ts";
 import { History, type HistoryView } from "./history.ts";
 import { LiveWatchers } from "./live.ts";
 import { RangeIndex } from "./range-index.ts";

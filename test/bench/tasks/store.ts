@@ -4,7 +4,8 @@ import type { Revision } from "../../../src/base/ids.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import type { StoredKeyValue } from "../../../src/etcd/model.ts";
 import { keyRange } from "../../../src/etcd/mvcc/key.ts";
-import { MvccStore, NEWEST } from "../../../src/etcd/mvcc/store.ts";
+import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
+import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import { PutRequest, RangeRequest, RangeResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { keyAt, PREFIX_END } from "../store/requests.ts";
 

@@ -13,7 +13,8 @@ import { Alarms } from "../../../src/etcd/cluster/alarms.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../../src/etcd/errors.ts";
 import { Leases } from "../../../src/etcd/lease/leases.ts";
 import type { StoreEvent } from "../../../src/etcd/model.ts";
-import { MvccStore, NEWEST } from "../../../src/etcd/mvcc/store.ts";
+import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
+import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import {
   type DeleteRangeResponse,
   InternalRaftRequest,

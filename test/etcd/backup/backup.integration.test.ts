@@ -199,7 +199,10 @@ test("what cannot be restored says why, and nothing is left of it", async (conte
   for (const row of [[put(2, "a")[0], "no message"], put(2, ""), ["short", put(2, "a")[1]]] as const)
     await refusesRows(/snap: damaged: record [0-9a-f]+ of bucket key is not a valid key-value$/, { key: [row] });
   await assert.rejects(restoreTo(dataDir, join(folder, "absent")), /ENOENT/);
-  await assert.rejects(restoreTo(dataDir, folder), /: is a directory; the database of a data directory is member\/snap\/db$/);
+  await assert.rejects(
+    restoreTo(dataDir, folder),
+    /: is a directory; the database of a data directory is member\/snap\/db$/,
+  );
   assert.deepEqual(readdirSync(folder), ["snap"]);
 });
 

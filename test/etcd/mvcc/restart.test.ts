@@ -13,7 +13,8 @@ import type { StoredKeyValue } from "../../../src/etcd/model.ts";
 import { keyName, keyRange } from "../../../src/etcd/mvcc/key.ts";
 import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
 import { KEY_BUCKET } from "../../../src/etcd/mvcc/storage.ts";
-import { MvccStore, NEWEST } from "../../../src/etcd/mvcc/store.ts";
+import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
+import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { StoreTwin, type TwinChange } from "../../support/reference-store.ts";
 

@@ -9,7 +9,8 @@ import { contains, isEmptyRange, keyName, keyRange } from "../../../src/etcd/mvc
 import type { Slot } from "../../../src/etcd/mvcc/key-table.ts";
 import { Recent } from "../../../src/etcd/mvcc/recent.ts";
 import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
-import { MvccStore, NEWEST } from "../../../src/etcd/mvcc/store.ts";
+import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
+import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import fc from "../../support/fast-check.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));

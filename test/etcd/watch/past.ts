@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Revision } from "../../../src/base/ids.ts";
 import type { StoredKeyValue, StoreEvent } from "../../../src/etcd/model.ts";
-import type { ChangeSpan, SpanLimit } from "../../../src/etcd/mvcc/store.ts";
+import type { ChangeSpan, SpanLimit } from "../../../src/etcd/mvcc/view.ts";
 import type { HistoryView } from "../../../src/etcd/watch/history.ts";
 
 const NOTHING = new Uint8Array(0);

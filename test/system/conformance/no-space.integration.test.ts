@@ -99,7 +99,10 @@ test("a disk without room for a copy of the store: it is not defragmented, the c
   await kv.put({ key: bytes("k"), value: new Uint8Array(500_000) });
   await assert.rejects(maintenance.defragment(), (error: GrpcError) => {
     assert.equal(error.code, 2);
-    assert.match(error.message, /^no space left on device: a copy of the store needs 17 MiB, but only \d MiB are free$/);
+    assert.match(
+      error.message,
+      /^no space left on device: a copy of the store needs 17 MiB, but only \d MiB are free$/,
+    );
     return true;
   });
   const left = readdirSync(disk.folder, { recursive: true }).filter((name) => String(name).includes("db.tmp"));

@@ -1,0 +1,120 @@
+/** The read interface of the MVCC store, used by ranges, transactions, watches and status reports. */
+import type { BlockMemory } from "../../base/block-memory.ts";
+import type { Revision } from "../../base/ids.ts";
+import type { EtcdError } from "../errors.ts";
+import type { StoredKeyValue } from "../model.ts";
+import type { RevisionHash } from "./hash.ts";
+import type { KeyRange } from "./key.ts";
+
+/** Pass this as the revision to read the newest state. */
+export const NEWEST = Number.MAX_SAFE_INTEGER as Revision;
+
+export interface RangeOptions {
+  /** NEWEST, or a revision between the compacted one and the current one. */
+  readonly at: Revision;
+  /** Maximum number of key-values to return; 0 means no limit. */
+  readonly limit: number;
+  /** Serves the range from the index alone, without values and leases. */
+  readonly keysOnly?: boolean;
+}
+
+export interface SliceOptions extends RangeOptions {
+  /** The slice ends with the key-value that brings its total size to this limit. */
+  readonly maxBytes: number;
+  /** The pool from which `encoded` allocates its result. Default: a new buffer. */
+  readonly memory?: BlockMemory;
+}
+
+/** The first key-values of a range, protobuf-encoded. */
+export interface EncodedSlice {
+  /** The repeated `kvs` field of a RangeResponse. */
+  readonly kvs: Uint8Array;
+  readonly keys: number;
+  /** The key at which the next slice starts, or null if the range is exhausted. */
+  readonly next: string | null;
+}
+
+export interface RangeResult {
+  readonly kvs: readonly StoredKeyValue[];
+  /** Number of keys in the range at that revision, regardless of the limit. */
+  readonly count: number;
+}
+
+export interface PartialCount {
+  readonly count: number;
+  readonly next: string | null;
+  /** Number of keys examined, including deleted ones. */
+  readonly visited: number;
+}
+
+/** The changes of consecutive whole revisions, in order. */
+export interface ChangeSpan {
+  readonly changes: readonly StoredKeyValue[];
+  /** The revision to continue from: all requested revisions below it are included. */
+  readonly next: Revision;
+}
+
+export interface SpanLimit {
+  /** Soft limits: the span ends with the revision that reaches either one, and holds at least one revision. */
+  readonly changes: number;
+  readonly bytes: number;
+}
+
+/** Counters for the server's metrics. */
+export interface StoreCounts {
+  /** Number of live keys. */
+  readonly keys: number;
+  /** Put and delete operations since the process started, including deletes that matched no key. */
+  readonly puts: number;
+  readonly deletes: number;
+}
+
+export interface StoreView {
+  /** The last committed revision; 1 before the first write. */
+  readonly revision: Revision;
+  /** `revision`, plus one while the open revision has changes. */
+  readonly writeRevision: Revision;
+  /** Revisions below this one cannot be read; -1 if the store was never compacted. */
+  readonly compactedRevision: Revision;
+  /**
+   * Size of the database on disk, for the quota. It differs between members, so applying an entry must not depend on
+   * it.
+   */
+  readonly sizeBytes: number;
+  /** `sizeBytes` minus free pages. */
+  readonly sizeInUseBytes: number;
+  readonly counts: StoreCounts;
+  get(key: Uint8Array, at: Revision): StoredKeyValue | null;
+  range(range: KeyRange, options: RangeOptions): RangeResult;
+  /** Returns the first key-values of a range, encoded, without examining the rest. */
+  encoded(range: KeyRange, options: SliceOptions): EncodedSlice;
+  /**
+   * Visits the first key-values of a range; their bytes are valid only during `visit`. Returns the key at which to
+   * continue, or null at the end.
+   */
+  scan(range: KeyRange, options: SliceOptions, visit: (kv: StoredKeyValue) => void): string | null;
+  count(range: KeyRange, at: Revision): number;
+  /**
+   * Like `count`, but examines at most `maxKeys` keys, live or deleted. `next` is the key at which to continue, or null
+   * at the end.
+   */
+  countSome(range: KeyRange, at: Revision, maxKeys: number): PartialCount;
+  /**
+   * An identity token that changes whenever the store's contents are replaced, so that sliced work can detect it. Null
+   * while the store is detached.
+   */
+  readonly contents: object | null;
+  /** Returns the changes of one committed revision above 1, in sub revision order. Tombstones have version 0. */
+  changesAt(revision: Revision): readonly StoredKeyValue[];
+  /** Returns the changes from `revision` on, which must not be compacted, using one scan of the storage. */
+  changesFrom(revision: Revision, limit: SpanLimit): ChangeSpan;
+  /** Returns the version that a change replaced, or null if the key did not exist or that version is compacted. */
+  previousOf(change: StoredKeyValue): StoredKeyValue | null;
+  /**
+   * etcd's HashKV up to `revision` (0 means the newest). Awaits `pause` between slices, so requests continue. Resolves
+   * with an error if the revision is compacted or in the future.
+   */
+  hashByRevision(revision: number, pause: () => Promise<void>): Promise<RevisionHash | EtcdError>;
+  /** Keeps every currently readable version until the returned function is called. Hold it only for a bounded time. */
+  pin(): () => void;
+}
