@@ -10,7 +10,7 @@ import type { EtcdError } from "../errors.ts";
 import { COUNT_SLICE_KEYS, READ_SLICE, type StoredKeyValue } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import { NEWEST, type SliceOptions, type StoreView } from "../mvcc/view.ts";
-import { EncodedRange, isPassedOn } from "./encoded-range.ts";
+import { EncodedRange, canSkipDecoding } from "./encoded-range.ts";
 import { FirstInOrder } from "./first-in-order.ts";
 import type { MakeHeader } from "./header.ts";
 import { checkRevision, cutRange, passesFilters, readLimit } from "./range.ts";
@@ -86,7 +86,7 @@ class LargeRange {
       const count = await this.#count(this.#range);
       return count === null ? null : { header: this.#header, kvs: [], more: false, count };
     }
-    return await (isPassedOn(this.#request) ? this.#inOrder() : this.#sortedOrFiltered());
+    return await (canSkipDecoding(this.#request) ? this.#inOrder() : this.#sortedOrFiltered());
   }
 
   /** Serves a range in key order from the stored bytes, without decoding them. */

@@ -25,7 +25,7 @@ import {
   type TxnResponse,
 } from "../../proto/gen/etcdserverpb.ts";
 import { admit, needsAdmission } from "../apply/admission.ts";
-import { encodeRange, isPassedOn } from "../apply/encoded-range.ts";
+import { encodeRange, canSkipDecoding } from "../apply/encoded-range.ts";
 import { answerLargeRange, isLargeRange } from "../apply/large-range.ts";
 import { refuseRange, refuseTxn } from "../apply/permission.ts";
 import { costOfPut, costOfTxn, LEASE_COST_BYTES } from "../apply/quota.ts";
@@ -92,7 +92,7 @@ export class KvService {
     if (error !== null) return error;
     const member = this.#member;
     if (isLargeRange(member.store, request)) return this.#largeRange(request, caller);
-    const encodes = isPassedOn(request);
+    const encodes = canSkipDecoding(request);
     const answer = (): Result<RangeResponse> =>
       refuseRange(member, caller, request) ??
       (encodes ? encodeRange : answerRange)(member.store, request, member.makeHeader);

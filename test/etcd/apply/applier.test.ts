@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, Revision } from "../../../src/base/ids.ts";
 import { Applier } from "../../../src/etcd/apply/applier.ts";
-import { encodeRange, isPassedOn } from "../../../src/etcd/apply/encoded-range.ts";
+import { encodeRange, canSkipDecoding } from "../../../src/etcd/apply/encoded-range.ts";
 import { innerHeader } from "../../../src/etcd/apply/header.ts";
 import { answerRange } from "../../../src/etcd/apply/range.ts";
 import { validateTxn } from "../../../src/etcd/apply/validate.ts";
@@ -76,7 +76,7 @@ test("random commands leave the answers, events and every past state that their 
       for (const range of ranges) {
         const expected = twin.command(() => twin.range(range));
         assert.deepEqual(plainRange(answerRange(store, range, innerHeader)), expected);
-        if (isPassedOn(range)) assert.deepEqual(plainRange(encodeRange(store, range, innerHeader)), expected);
+        if (canSkipDecoding(range)) assert.deepEqual(plainRange(encodeRange(store, range, innerHeader)), expected);
       }
       checkHistory(store, twin);
       for (const { id, ttlSeconds, remainingSeconds } of leases.list())

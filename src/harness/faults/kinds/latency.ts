@@ -144,8 +144,8 @@ async function meterOf(
   const bytes = transferBytes(latency);
   const isClients = between === "clients";
   // A leader gets little from its peers but what they pass on: who wants it to get much asks one of them.
-  const isPassedOn = way === "in" && bytes > 0 && (await cluster.leader())?.member === chosen;
-  const asked = cluster.members.filter(({ name }) => chosen === null || (name === chosen) !== isPassedOn);
+  const canSkipDecoding = way === "in" && bytes > 0 && (await cluster.leader())?.member === chosen;
+  const asked = cluster.members.filter(({ name }) => chosen === null || (name === chosen) !== canSkipDecoding);
   const urls = asked.map(
     ({ name, clientEndpoint, directClientEndpoint }) =>
       [name, isClients ? clientEndpoint : directClientEndpoint] as const,
