@@ -48,7 +48,7 @@ async function receive(context: Context, file: FileHandle): Promise<void> {
     size += bytes.length;
   });
   if (!hasSum(size)) throw new Error(`sha256 checksum not found [bytes: ${size}]`);
-  if (!sha256.isRight()) throw new Error("the snapshot was damaged on its way: its sha256 is not that of its bytes");
+  if (!sha256.matches()) throw new Error("the snapshot was damaged on its way: its sha256 is not that of its bytes");
   await file.sync();
 }
 

@@ -5,7 +5,7 @@
 import { type LogIndex, NO_MEMBER } from "../base/ids.ts";
 import { withMethods } from "../base/with-methods.ts";
 import type { DiskFile } from "../env/disk.ts";
-import { SOUND } from "../etcd/backend/mutation-points.ts";
+import { CORRECT_BACKEND } from "../etcd/backend/mutation-points.ts";
 import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
 import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
@@ -135,7 +135,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "defragment-brittle",
     sin: "defragments its store into a file that ends it at the next large commit, and at each start from then on",
-    backend: { ...SOUND, needsFreeList: () => false },
+    backend: { ...CORRECT_BACKEND, needsFreeList: () => false },
   },
 ];
 

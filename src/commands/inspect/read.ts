@@ -4,7 +4,7 @@ import { hex } from "../../base/ids.ts";
 import { nodeDisk } from "../../env/node/disk.ts";
 import type { Configuration, Entry } from "../../etcd/model.ts";
 import { decodeConfigEntry } from "../../etcd/raft/configuration.ts";
-import { type ReadBatch, recordPlaces } from "../../etcd/wal/record.ts";
+import { type ReadBatch, recordExtents } from "../../etcd/wal/record.ts";
 import { type LogEnd, readLog, WalError } from "../../etcd/wal/segment.ts";
 import { parseSnapshotName } from "../../etcd/wal/snapshot-files.ts";
 import { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
@@ -97,7 +97,7 @@ function recordsOf(batch: ReadBatch, offset: number): readonly PlacedRecord[] {
     const { commit, term, vote } = hardState;
     contents.push({ kind: "hard-state", index: commit, term, what: vote === 0n ? "no vote" : `vote ${hex(vote)}` });
   }
-  return recordPlaces(batch, offset).map((place, i) => ({ ...place, ...(contents[i] as (typeof contents)[number]) }));
+  return recordExtents(batch, offset).map((place, i) => ({ ...place, ...(contents[i] as (typeof contents)[number]) }));
 }
 
 function commandOf(entry: Entry): string {

@@ -7,7 +7,7 @@ import type { Compare, DeleteRangeRequest, TxnRequest } from "../../proto/gen/et
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { keyRange } from "../mvcc/key.ts";
 import { NEWEST, type StoreView } from "../mvcc/view.ts";
-import { holds } from "./compare.ts";
+import { evaluateCompare } from "./compare.ts";
 import { ReadBudget } from "./read-budget.ts";
 
 /** Transactions within these limits skip the estimate: at worst they scan the store a few times. */
@@ -36,7 +36,7 @@ export function admit(view: StoreView, request: TxnRequest, readMaxBytes: number
   const reads = new ReadBudget(view, readMaxBytes);
   // Each deletion may also scan the keys that the transaction itself adds.
   reads.visit(puts * rangeDeletions.length);
-  for (const compare of compares) holds(reads, compare);
+  for (const compare of compares) evaluateCompare(reads, compare);
   for (const { key, rangeEnd } of rangeDeletions) reads.count(keyRange(key, rangeEnd), NEWEST);
   return reads.isExceeded ? ETCD_ERRORS.readLimitExceeded : null;
 }

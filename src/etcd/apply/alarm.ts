@@ -5,7 +5,7 @@ import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { costOfTxn } from "./quota.ts";
 
 /** Returns the error for a command that an active alarm forbids, or null if it may run. */
-export function alarmRefusal(alarms: AlarmsView, command: InternalRaftRequest): EtcdError | null {
+export function checkAlarms(alarms: AlarmsView, command: InternalRaftRequest): EtcdError | null {
   if (alarms.raised.length === 0) return null;
   const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke } = command;
   const changes = put ?? deleteRange ?? txn ?? compaction ?? leaseGrant ?? leaseRevoke;

@@ -31,12 +31,12 @@ import type { Leases } from "../lease/leases.ts";
 import type { StoreEvent } from "../model.ts";
 import { keyName } from "../mvcc/key.ts";
 import type { MvccStore } from "../mvcc/store.ts";
-import { alarmRefusal } from "./alarm.ts";
+import { checkAlarms } from "./alarm.ts";
 import { applyAuth, applyLogin } from "./auth.ts";
 import { applyCompaction } from "./compaction.ts";
 import type { MakeHeader } from "./header.ts";
 import { applyLeaseCheckpoint, applyLeaseGrant, applyLeaseRevoke } from "./lease.ts";
-import { refuseCommand } from "./permission.ts";
+import { authorizeCommand } from "./permission.ts";
 import { READ_MAX_BYTES, ReadBudget } from "./read-budget.ts";
 import { applyTxn } from "./txn.ts";
 import { applyDeleteRange, applyPut, type HasLease } from "./write.ts";
@@ -111,7 +111,7 @@ export class Applier {
 
   #run(command: InternalRaftRequest, index: LogIndex, reads: ReadBudget): Outcome {
     const { store, leases, alarms, makeHeader } = this.#options;
-    const error = alarmRefusal(alarms, command) ?? refuseCommand(this.#options, command);
+    const error = checkAlarms(alarms, command) ?? authorizeCommand(this.#options, command);
     if (error !== null) return { kind: "refused", error };
     if (command.put !== null) {
       const result = applyPut(store, this.#hasLease, command.put, makeHeader);

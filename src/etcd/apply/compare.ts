@@ -8,7 +8,7 @@ import type { ReadBudget } from "./read-budget.ts";
  * Whether a compare holds for every key in its range. An absent key has version, revisions and lease 0, and fails any
  * value compare. The result is meaningless once `reads` is exceeded.
  */
-export function holds(reads: ReadBudget, compare: Compare): boolean {
+export function evaluateCompare(reads: ReadBudget, compare: Compare): boolean {
   const { key, rangeEnd, target } = compare;
   if (rangeEnd.length === 0) {
     const kv = reads.inspect(key);

@@ -57,7 +57,7 @@ export function canSkipDecoding(request: RangeRequest): boolean {
   return rangeEnd.length > 0 && !countOnly && isInKeyOrder && !isFiltered(request);
 }
 
-/** Like `answerRange`, for a request that satisfies `canSkipDecoding`. */
+/** Like `serveRange`, for a request that satisfies `canSkipDecoding`. */
 export function encodeRange(view: StoreView, request: RangeRequest, makeHeader: MakeHeader): RangeResponse | EtcdError {
   const error = checkRevision(view, request.revision, view.revision);
   if (error !== null) return error;

@@ -15,7 +15,7 @@ interface Candidate {
 /** Number of items to sort or merge between pauses. */
 const SORT_SLICE_ITEMS = 2000;
 
-export class FirstInOrder {
+export class TopK {
   readonly #wanted: number;
   /** Null means key order. */
   readonly #order: RangeOrder | null;
@@ -59,7 +59,7 @@ export class FirstInOrder {
   }
 
   /** Returns the result of the last `arrange`. */
-  taken(): readonly StoredKeyValue[] {
+  result(): readonly StoredKeyValue[] {
     const kvs = this.#kept.map(({ kv }) => kv);
     return this.#isBackwards ? kvs.reverse() : kvs;
   }

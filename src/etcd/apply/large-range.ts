@@ -10,10 +10,10 @@ import type { EtcdError } from "../errors.ts";
 import { COUNT_SLICE_KEYS, READ_SLICE, type StoredKeyValue } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import { NEWEST, type SliceOptions, type StoreView } from "../mvcc/view.ts";
-import { EncodedRange, canSkipDecoding } from "./encoded-range.ts";
-import { FirstInOrder } from "./first-in-order.ts";
+import { canSkipDecoding, EncodedRange } from "./encoded-range.ts";
+import { TopK } from "./first-in-order.ts";
 import type { MakeHeader } from "./header.ts";
-import { checkRevision, cutRange, passesFilters, readLimit } from "./range.ts";
+import { applyLimit, checkRevision, passesFilters, readLimit } from "./range.ts";
 
 /** Ranges of up to this many keys are served in one turn. */
 const SMALL_KEYS = 2000;
@@ -29,29 +29,29 @@ interface SliceResult {
 
 /** A cheap test that examines at most SMALL_KEYS keys. */
 export function isLargeRange(view: StoreView, request: RangeRequest): boolean {
-  if (request.rangeEnd.length === 0 || view.contents === null) return false;
-  return view.countSome(keyRange(request.key, request.rangeEnd), NEWEST, SMALL_KEYS).next !== null;
+  if (request.rangeEnd.length === 0 || view.generation === null) return false;
+  return view.countSlice(keyRange(request.key, request.rangeEnd), NEWEST, SMALL_KEYS).next !== null;
 }
 
-/** Like `answerRange`, in slices. The request must have passed `validateRange` and any read barrier. */
-export async function answerLargeRange(
+/** Like `serveRange`, in slices. The request must have passed `validateRange` and any read barrier. */
+export async function serveLargeRange(
   view: StoreView,
   request: RangeRequest,
   makeHeader: MakeHeader,
   pause: () => Promise<void>,
 ): Promise<RangeResponse | EtcdError> {
   for (;;) {
-    const { contents } = view;
-    if (contents !== null) {
+    const { generation } = view;
+    if (generation !== null) {
       const error = checkRevision(view, request.revision, view.revision);
       if (error !== null) return error;
       const at = request.revision > 0 ? (request.revision as Revision) : view.revision;
       const unpin = view.pin();
       const reading = new LargeRange(view, request, at, makeHeader(view.revision), async () => {
         await pause();
-        return view.contents === contents;
+        return view.generation === generation;
       });
-      const response = await reading.answer().finally(unpin);
+      const response = await reading.serve().finally(unpin);
       if (response !== null) return response;
     }
     await pause();
@@ -81,7 +81,7 @@ class LargeRange {
     this.#pause = pause;
   }
 
-  async answer(): Promise<RangeResponse | null> {
+  async serve(): Promise<RangeResponse | null> {
     if (this.#request.countOnly) {
       const count = await this.#count(this.#range);
       return count === null ? null : { header: this.#header, kvs: [], more: false, count };
@@ -109,7 +109,7 @@ class LargeRange {
   async #sortedOrFiltered(): Promise<RangeResponse | null> {
     const { limit, sortTarget } = this.#request;
     // Keep one more than the limit, to compute `more`.
-    const first = new FirstInOrder(this.#request, limit > 0 ? limit + 1 : Number.POSITIVE_INFINITY, this.#pause);
+    const first = new TopK(this.#request, limit > 0 ? limit + 1 : Number.POSITIVE_INFINITY, this.#pause);
     // Sorting by value needs the values, even for a keys-only response.
     const keysOnly = this.#request.keysOnly && sortTarget !== SortTarget.VALUE;
     const count = await this.#read(readLimit(this.#request) || Number.POSITIVE_INFINITY, keysOnly, (range, slice) => {
@@ -121,7 +121,7 @@ class LargeRange {
       return { keys, next, ready: first.isFull ? first.arrange() : null };
     });
     if (count === null || !(await first.arrange())) return null;
-    const cut = cutRange(this.#request, { kvs: first.taken(), count });
+    const cut = applyLimit(this.#request, { kvs: first.result(), count });
     const parts: Uint8Array[] = [];
     for (let at = 0; at < cut.kvs.length; ) {
       const part = sliceOf(cut.kvs, at);
@@ -157,7 +157,7 @@ class LargeRange {
     let total = 0;
     let from: string | null = first;
     while (from !== null) {
-      const { count, next } = this.#view.countSome({ from, to }, this.#at, COUNT_SLICE_KEYS);
+      const { count, next } = this.#view.countSlice({ from, to }, this.#at, COUNT_SLICE_KEYS);
       total += count;
       from = next;
       if (from !== null && !(await this.#pause())) return null;

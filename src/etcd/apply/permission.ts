@@ -16,7 +16,7 @@ import type { LeasesView } from "../lease/leases.ts";
 import { ANONYMOUS, type Caller } from "../model.ts";
 import { keyRange } from "../mvcc/key.ts";
 
-export interface Guarded {
+export interface AuthState {
   readonly users: Users;
   readonly leases: LeasesView;
 }
@@ -26,21 +26,21 @@ interface Keys {
   readonly rangeEnd: Uint8Array;
 }
 
-export function refuseCommand(state: Guarded, command: InternalRaftRequest): EtcdError | null {
+export function authorizeCommand(state: AuthState, command: InternalRaftRequest): EtcdError | null {
   if (!state.users.isEnabled) return null;
   const caller = command.header ?? ANONYMOUS;
   if (command.put !== null) return authorizePut(state, caller, command.put, new Set());
   if (command.deleteRange !== null) return authorizeDeleteRange(state, caller, command.deleteRange);
-  if (command.txn !== null) return refuseTxn(state, caller, command.txn);
-  if (command.leaseRevoke !== null) return refuseLease(state, caller, "write", command.leaseRevoke.id);
+  if (command.txn !== null) return authorizeTxn(state, caller, command.txn);
+  if (command.leaseRevoke !== null) return authorizeLease(state, caller, "write", command.leaseRevoke.id);
   return changesUsers(command) ? state.users.checkAdmin(caller) : null;
 }
 
-export function refuseRange({ users }: Guarded, caller: Caller, { key, rangeEnd }: Keys): EtcdError | null {
+export function authorizeRange({ users }: AuthState, caller: Caller, { key, rangeEnd }: Keys): EtcdError | null {
   return users.isEnabled ? users.check(caller, "read", keyRange(key, rangeEnd)) : null;
 }
 
-export function refuseTxn(state: Guarded, caller: Caller, request: TxnRequest): EtcdError | null {
+export function authorizeTxn(state: AuthState, caller: Caller, request: TxnRequest): EtcdError | null {
   return state.users.isEnabled ? authorizeOperations(state, caller, request, new Set()) : null;
 }
 
@@ -49,20 +49,20 @@ export function refuseTxn(state: Guarded, caller: Caller, request: TxnRequest): 
  * repeat.
  */
 function authorizeOperations(
-  state: Guarded,
+  state: AuthState,
   caller: Caller,
   request: TxnRequest,
   allowedLeases: Set<bigint>,
 ): EtcdError | null {
-  const compared = firstError(request.compare, (compare) => refuseRange(state, caller, compare));
+  const compared = firstError(request.compare, (compare) => authorizeRange(state, caller, compare));
   const operation = ({ request }: RequestOp): EtcdError | null =>
     authorizeOperation(state, caller, request, allowedLeases);
   return compared ?? firstError(request.success, operation) ?? firstError(request.failure, operation);
 }
 
 /** Revoking a lease requires write access to all its attached keys, and listing those keys requires read access. */
-export function refuseLease(
-  { users, leases }: Guarded,
+export function authorizeLease(
+  { users, leases }: AuthState,
   caller: Caller,
   access: "read" | "write",
   id: bigint,
@@ -72,14 +72,14 @@ export function refuseLease(
 }
 
 function authorizeOperation(
-  state: Guarded,
+  state: AuthState,
   caller: Caller,
   request: RequestOp["request"],
   allowedLeases: Set<bigint>,
 ): EtcdError | null {
   switch (request?.kind) {
     case "requestRange":
-      return refuseRange(state, caller, request.value);
+      return authorizeRange(state, caller, request.value);
     case "requestPut":
       return authorizePut(state, caller, request.value, allowedLeases);
     case "requestDeleteRange":
@@ -92,7 +92,7 @@ function authorizeOperation(
 }
 
 function authorizePut(
-  state: Guarded,
+  state: AuthState,
   caller: Caller,
   { key, lease, prevKv }: PutRequest,
   allowedLeases: Set<bigint>,
@@ -103,12 +103,12 @@ function authorizePut(
   const range = keyRange(key, NO_END);
   return (
     state.users.check(caller, "write", range) ??
-    (isLeaseAllowed ? null : refuseLease(state, caller, "write", lease)) ??
+    (isLeaseAllowed ? null : authorizeLease(state, caller, "write", lease)) ??
     (prevKv ? state.users.check(caller, "read", range) : null)
   );
 }
 
-function authorizeDeleteRange({ users }: Guarded, caller: Caller, request: DeleteRangeRequest): EtcdError | null {
+function authorizeDeleteRange({ users }: AuthState, caller: Caller, request: DeleteRangeRequest): EtcdError | null {
   const range = keyRange(request.key, request.rangeEnd);
   return users.check(caller, "write", range) ?? (request.prevKv ? users.check(caller, "read", range) : null);
 }

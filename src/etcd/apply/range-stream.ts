@@ -104,7 +104,7 @@ export class RangeStream implements RangeChunks {
   }
 
   #checkReadable(): EtcdError | null {
-    if (this.#view.contents === null) return ETCD_ERRORS.timeout;
+    if (this.#view.generation === null) return ETCD_ERRORS.timeout;
     return checkRevision(this.#view, this.#at, this.#view.revision);
   }
 
@@ -116,7 +116,7 @@ export class RangeStream implements RangeChunks {
     this.#rest ??= { from: start, count: 0 };
     const rest = this.#rest;
     if (rest.from !== null) {
-      const { count, next } = this.#view.countSome({ from: rest.from, to }, this.#at, COUNT_SLICE_KEYS);
+      const { count, next } = this.#view.countSlice({ from: rest.from, to }, this.#at, COUNT_SLICE_KEYS);
       rest.count += count;
       rest.from = next;
     }

@@ -16,7 +16,7 @@ const NO_KEY_VALUES: readonly StoredKeyValue[] = [];
 /** The subset of the store that a range reads. */
 export type RangeSource = Pick<StoreView, "get" | "count" | "range" | "writeRevision" | "compactedRevision">;
 
-export function answerRange(
+export function serveRange(
   view: RangeSource,
   request: RangeRequest,
   makeHeader: MakeHeader,
@@ -38,7 +38,7 @@ export function answerRange(
   const keysOnly = request.keysOnly && request.sortTarget !== SortTarget.VALUE;
   const range = keyRange(request.key, request.rangeEnd);
   const found = view.range(range, { at, limit: readLimit(request), keysOnly });
-  return { header, ...cutRange(request, { kvs: arrange(found.kvs, request), count: found.count }) };
+  return { header, ...applyLimit(request, { kvs: arrange(found.kvs, request), count: found.count }) };
 }
 
 export interface RangeFound {
@@ -48,7 +48,7 @@ export interface RangeFound {
 }
 
 /** The last step, after filtering and sorting: applies the limit, and strips values that were read only for sorting. */
-export function cutRange(request: RangeRequest, found: Omit<RangeFound, "more">): RangeFound {
+export function applyLimit(request: RangeRequest, found: Omit<RangeFound, "more">): RangeFound {
   let { kvs } = found;
   const more = request.limit > 0 && kvs.length > request.limit;
   if (more) kvs = kvs.slice(0, request.limit);

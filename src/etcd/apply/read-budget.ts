@@ -63,7 +63,7 @@ export class ReadBudget implements RangeSource {
 
   count(range: KeyRange, at: Revision): number {
     if (this.isExceeded) return 0;
-    const { count, visited } = this.#view.countSome(range, at, Math.floor(this.#leftBytes / VISIT_BYTES) + 1);
+    const { count, visited } = this.#view.countSlice(range, at, Math.floor(this.#leftBytes / VISIT_BYTES) + 1);
     this.visit(visited);
     return count;
   }

@@ -11,9 +11,9 @@ import type { RangeResponse, RequestOp, ResponseOp, TxnRequest, TxnResponse } fr
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 import type { StoreView } from "../mvcc/view.ts";
-import { holds } from "./compare.ts";
+import { evaluateCompare } from "./compare.ts";
 import { innerHeader, type MakeHeader } from "./header.ts";
-import { answerRange } from "./range.ts";
+import { serveRange } from "./range.ts";
 import { ReadBudget, UNLIMITED } from "./read-budget.ts";
 import { applyDeleteRange, checkPut, type HasLease, runPut } from "./write.ts";
 
@@ -54,7 +54,7 @@ export function isSerializableTxn(request: TxnRequest): boolean {
  * Serves a read-only transaction without Raft. No state depends on its path, so its compares count against the limit
  * too.
  */
-export function answerTxn(
+export function serveReadOnlyTxn(
   store: MvccStore,
   request: TxnRequest,
   makeHeader: MakeHeader,
@@ -77,7 +77,7 @@ function everyOperation(request: TxnRequest, test: (operation: RequestOp) => boo
 }
 
 function choosePath(reads: ReadBudget, request: TxnRequest): Path {
-  const succeeded = request.compare.every((compare) => holds(reads, compare));
+  const succeeded = request.compare.every((compare) => evaluateCompare(reads, compare));
   const operations = succeeded ? request.success : request.failure;
   const nested: Path[] = [];
   for (const { request: operation } of operations) {
@@ -114,7 +114,7 @@ function runPath(store: MvccStore, path: Path, reads: ReadBudget): readonly Resp
     switch (request?.kind) {
       case "requestRange":
         if (reads.isExceeded) return NO_RESPONSE;
-        return { response: { kind: "responseRange", value: checked(answerRange(reads, request.value, innerHeader)) } };
+        return { response: { kind: "responseRange", value: checked(serveRange(reads, request.value, innerHeader)) } };
       case "requestPut": {
         const value = runPut(store, request.value, innerHeader);
         if (value.prevKv !== null) reads.keep(value.prevKv);

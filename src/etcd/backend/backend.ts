@@ -113,4 +113,4 @@ export class DamageError extends BackendError {
 }
 
 /** Error message for reading a closed view. */
-export const VIEW_IS_OVER = "the store was closed, or is being replaced by a snapshot";
+export const VIEW_CLOSED_MESSAGE = "the store was closed, or is being replaced by a snapshot";

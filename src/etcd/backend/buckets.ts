@@ -80,7 +80,7 @@ export class MemoryBuckets implements BucketReader {
   }
 
   /** No-op: in-memory buckets have no commits to schedule. */
-  unlogged(): void {}
+  endUnloggedBatch(): void {}
 
   #of(bucket: Bucket): SortedMap<Uint8Array> {
     return this.#buckets.get(bucket) as SortedMap<Uint8Array>;

@@ -30,15 +30,15 @@ export class LayerBucket {
   }
 
   /** Returns a cursor over the keys in [from, to); a null `to` is unbounded. Do not call `set` while using it. */
-  walk(from: string, to: string | null): LayerWalk {
+  cursor(from: string, to: string | null): LayerCursor {
     if (!this.#isSorted) this.#keys.sort((a, b) => (a < b ? -1 : 1));
     this.#isSorted = true;
     const end = to === null ? this.#keys.length : lowerBound(this.#keys, to);
-    return new LayerWalk(this.#keys, this.#changes, lowerBound(this.#keys, from), end);
+    return new LayerCursor(this.#keys, this.#changes, lowerBound(this.#keys, from), end);
   }
 }
 
-export class LayerWalk {
+export class LayerCursor {
   readonly #keys: readonly string[];
   readonly #changes: ReadonlyMap<string, Change>;
   readonly #end: number;
@@ -112,7 +112,7 @@ export function visitAll(
 
 /** Reads a range from the layers (oldest first) and the backend. The newest layer that has a key wins. */
 export function mergeRange(
-  above: readonly LayerWalk[],
+  above: readonly LayerCursor[],
   below: BucketReader,
   bucket: Bucket,
   range: Range,

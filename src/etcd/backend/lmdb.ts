@@ -23,19 +23,19 @@ import {
   DamageError,
   type KeyValue,
   type Range,
-  VIEW_IS_OVER,
+  VIEW_CLOSED_MESSAGE,
 } from "./backend.ts";
 import { encodeBase } from "./base-codec.ts";
 import { type Checksums, checksumsAfter, noChecksums } from "./lmdb/checksums.ts";
 import { CommitReader } from "./lmdb/commit-reader.ts";
 import { type Database, openDatabase, type Stats, statsOf, throwCommitFailure } from "./lmdb/database.ts";
-import { BASE_NAME, LAST_NUMBER, MANIFEST_NAME, type Name, NO_BYTES, nameOf } from "./lmdb/layout.ts";
+import { BASE_KEY, KEY_BUCKET_NUMBER, MANIFEST_KEY, NO_BYTES, type RecordKey, recordKeyOf } from "./lmdb/layout.ts";
 import { type VerifiedFile, verifyFile, verifyTotals } from "./lmdb/verify.ts";
 import { differenceOf, encodeManifest, type Totals } from "./manifest.ts";
-import { type BackendDecisions, SOUND } from "./mutation-points.ts";
+import { type BackendMutationPoints, CORRECT_BACKEND } from "./mutation-points.ts";
 
 export interface LmdbOptions {
-  readonly decisions?: BackendDecisions | undefined;
+  readonly mutationPoints?: BackendMutationPoints | undefined;
   /**
    * Reports corruption in the open store. Called once, before the error is thrown, so that no caller can swallow it.
    */
@@ -122,11 +122,11 @@ async function isAbsentOrEmpty(path: string): Promise<boolean> {
 async function openToWrite(
   path: string,
   { base, checksums, manifest }: VerifiedFile,
-  { decisions = SOUND }: LmdbOptions,
+  { mutationPoints = CORRECT_BACKEND }: LmdbOptions,
 ): Promise<Database> {
   const database = openDatabase(path, false);
   const stats = statsOf(database);
-  const needsCommit = decisions.needsFreeList(stats.freeLists) || (stats.freeLists > 0 && manifest !== "current");
+  const needsCommit = mutationPoints.needsFreeList(stats.freeLists) || (stats.freeLists > 0 && manifest !== "current");
   if (base === null || !needsCommit) return database;
   try {
     await database.batch(() => putHead(database, encodeBase(base), checksums, stats)).catch(throwCommitFailure);
@@ -142,8 +142,8 @@ async function openToWrite(
  * stats as `before`.
  */
 function putHead(database: Database, base: Uint8Array, { baseChecksum, tallies }: Totals, before: Stats): void {
-  void database.put(BASE_NAME, base);
-  void database.put(MANIFEST_NAME, encodeManifest({ transaction: before.transaction + 1, baseChecksum, tallies }));
+  void database.put(BASE_KEY, base);
+  void database.put(MANIFEST_KEY, encodeManifest({ transaction: before.transaction + 1, baseChecksum, tallies }));
 }
 
 class LmdbBackend implements Backend {
@@ -206,7 +206,7 @@ class LmdbBackend implements Backend {
 
   #usable(): CommitReader {
     if (this.#damage !== null) throw this.#damage;
-    if (this.#isReleased) throw new BackendError(VIEW_IS_OVER);
+    if (this.#isReleased) throw new BackendError(VIEW_CLOSED_MESSAGE);
     return this.#reader;
   }
 
@@ -225,12 +225,12 @@ class LmdbBackend implements Backend {
   }
 
   view(): BackendView {
-    if (this.#isClosed) throw new BackendError(VIEW_IS_OVER);
+    if (this.#isClosed) throw new BackendError(VIEW_CLOSED_MESSAGE);
     const base = this.#base;
     assert(base !== null, "a view requires a commit");
     const reader = this.#usable().share();
     const open = (): CommitReader => {
-      if (!this.#views.has(view)) throw new BackendError(VIEW_IS_OVER);
+      if (!this.#views.has(view)) throw new BackendError(VIEW_CLOSED_MESSAGE);
       return reader;
     };
     const view: BackendView = {
@@ -278,7 +278,7 @@ class LmdbBackend implements Backend {
   }
 
   #write(database: Database, { bucket, key, value }: Change): void {
-    const name = nameOf(bucket, key);
+    const name = recordKeyOf(bucket, key);
     const isLast = bucket === "key" && Buffer.compare(key, this.#last) > 0;
     if (isLast) this.#last = key;
     if (value === null) void database.remove(name);
@@ -369,7 +369,10 @@ class LmdbBackend implements Backend {
 
 /** Returns the last key of the `key` bucket, or an empty key if the bucket is empty. */
 function lastKeyIn(database: Database): Uint8Array {
-  const [start, end] = [LAST_NUMBER + 1, LAST_NUMBER].map((number): Name => [number, NO_BYTES]) as [Name, Name];
+  const [start, end] = [KEY_BUCKET_NUMBER + 1, KEY_BUCKET_NUMBER].map((number): RecordKey => [number, NO_BYTES]) as [
+    RecordKey,
+    RecordKey,
+  ];
   const [name] = database.getKeys({ start, end, reverse: true, limit: 1 });
   return name?.[1] ?? NO_BYTES;
 }

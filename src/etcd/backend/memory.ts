@@ -16,7 +16,7 @@ import {
   KEY_MAX_BYTES,
   type KeyValue,
   type Range,
-  VIEW_IS_OVER,
+  VIEW_CLOSED_MESSAGE,
 } from "./backend.ts";
 import type { MemoryBuckets } from "./buckets.ts";
 import { decodeImage, emptyState, encodeCommit, encodeState, type State } from "./memory-image.ts";
@@ -131,7 +131,7 @@ class MemoryBackend implements Backend {
     let isOpen = true;
     const opened = (): MemoryBuckets => {
       if (isOpen && !this.#isClosed) return copy;
-      throw new BackendError(VIEW_IS_OVER);
+      throw new BackendError(VIEW_CLOSED_MESSAGE);
     };
     return {
       base,

@@ -19,7 +19,7 @@ import {
   type KeyValue,
   type Range,
 } from "./backend.ts";
-import { LayerBucket, type LayerWalk, mergeRange, visitAll } from "./layer.ts";
+import { LayerBucket, type LayerCursor, mergeRange, visitAll } from "./layer.ts";
 import { bytesOf, textOf } from "./sorted.ts";
 
 export interface WriteBufferOptions {
@@ -140,7 +140,7 @@ export class WriteBuffer implements BucketReader {
    * Ends a batch of puts and deletes that belongs to no Raft entry, such as a compaction step. The batch is committed
    * with the current log position.
    */
-  unlogged(): void {
+  endUnloggedBatch(): void {
     if (!this.#pending.isOpen) return;
     const base = this.#appliedBase;
     assert(base !== null, "unlogged changes require an applied entry");
@@ -188,10 +188,10 @@ export class WriteBuffer implements BucketReader {
   }
 
   /** Returns a cursor for each layer that has changes in the range, oldest layer first. */
-  #changesIn(bucket: Bucket, range: Range): readonly LayerWalk[] {
+  #changesIn(bucket: Bucket, range: Range): readonly LayerCursor[] {
     const [from, to] = [range.from ? textOf(range.from) : "", range.to ? textOf(range.to) : null];
     const layers = this.#committing === null ? [this.#pending] : [this.#committing, this.#pending];
-    return layers.map((layer) => layer.of(bucket).walk(from, to)).filter((walk) => walk.key !== null);
+    return layers.map((layer) => layer.of(bucket).cursor(from, to)).filter((walk) => walk.key !== null);
   }
 
   /** Resolves when everything applied so far is visible in the backend. Never rejects: errors go to `failed`. */

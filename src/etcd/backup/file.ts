@@ -7,14 +7,14 @@ import { hasSum, SUM_BYTES, TrailingSum } from "./sum.ts";
 
 export interface OpenBackup {
   /** True for an etcd (bbolt) database, false for an LMDB one. */
-  readonly isEtcds: boolean;
+  readonly isBolt: boolean;
   readonly contents: Contents;
   /** Size of the database, without the trailing SHA-256. */
   readonly bytes: number;
 }
 
 /** How to treat the trailing SHA-256: it must be present and match, must match if present, or is ignored. */
-export type SumRule = "required" | "if-present" | "ignored";
+export type ChecksumRule = "required" | "if-present" | "ignored";
 
 /** Read-ahead size: pages are requested one at a time, mostly in file order. */
 const WINDOW_BYTES = 64 * 1024;
@@ -22,7 +22,7 @@ const WINDOW_BYTES = 64 * 1024;
 /** Verifies and opens a backup, and passes it to `read`. Rejects with `BackupError` or the system error. */
 export async function readBackup<Found>(
   path: string,
-  rule: SumRule,
+  rule: ChecksumRule,
   read: (backup: OpenBackup) => Promise<Found>,
 ): Promise<Found> {
   const file = await open(path, "r");
@@ -33,7 +33,7 @@ export async function readBackup<Found>(
     await checkSum(path, size, rule);
     const bolt = await BoltReader.open(sourceOf(file, size));
     if (bolt === null) return await readLmdbBackup(path, hasSum(size) ? size - SUM_BYTES : size, read);
-    const found = await read({ isEtcds: true, contents: bolt, bytes: bolt.bytes });
+    const found = await read({ isBolt: true, contents: bolt, bytes: bolt.bytes });
     if (await bolt.isUnchanged()) return found;
     throw new BackupError("changed while it was read: stop the etcd that uses it");
   } catch (error) {
@@ -45,7 +45,7 @@ export async function readBackup<Found>(
 }
 
 /** Whether the file is a bbolt database. False if it does not exist. */
-export async function isEtcdsDatabase(path: string): Promise<boolean> {
+export async function isBoltDatabase(path: string): Promise<boolean> {
   try {
     const file = await open(path, "r");
     return await isBolt(sourceOf(file, 0)).finally(() => file.close());
@@ -67,10 +67,10 @@ async function readLmdbBackup<Found>(
 ): Promise<Found> {
   // Imported on demand, because the LMDB module is slow to load.
   const { readLmdbFile } = await import("../backend/lmdb.ts");
-  return readLmdbFile(path, (reader) => read({ isEtcds: false, contents: contentsOfStore(reader), bytes }));
+  return readLmdbFile(path, (reader) => read({ isBolt: false, contents: contentsOfStore(reader), bytes }));
 }
 
-async function checkSum(path: string, size: number, rule: SumRule): Promise<void> {
+async function checkSum(path: string, size: number, rule: ChecksumRule): Promise<void> {
   if (rule === "ignored") return;
   if (!hasSum(size)) {
     if (rule === "if-present") return;
@@ -80,7 +80,7 @@ async function checkSum(path: string, size: number, rule: SumRule): Promise<void
   }
   const sum = new TrailingSum();
   for await (const bytes of createReadStream(path)) sum.add(bytes as Buffer);
-  if (!sum.isRight()) throw new BackupError("damaged: sha256 mismatch");
+  if (!sum.matches()) throw new BackupError("damaged: sha256 mismatch");
 }
 
 function sourceOf(file: FileHandle, size: number): BoltSource {

@@ -21,7 +21,7 @@ export class TrailingSum {
     this.#last = all.subarray(end);
   }
 
-  isRight(): boolean {
+  matches(): boolean {
     return this.#sha256.digest().equals(this.#last);
   }
 }

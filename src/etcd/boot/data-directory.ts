@@ -106,7 +106,7 @@ export async function openData(
         // LMDB maps a file that it has just made: without room for that the system ends the process.
         if (isDiskFull(folder)) throw new BackendError(`${name} is not opened on a full disk`);
         return openLmdbBackend(join(folder, name), {
-          decisions: backend,
+          mutationPoints: backend,
           damaged: (error) => events.failed(error),
           migrated: () => trace.info("added checksums to a store that an earlier release wrote", { file: name }),
         });

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "../../base/shell-word.ts";
-import { isEtcdsDatabase } from "../backup/file.ts";
+import { isBoltDatabase } from "../backup/file.ts";
 import type { Config } from "../config/config.ts";
 import { MEMBER_FOLDER, STORE_FILE, UNFINISHED_FOLDER } from "./folders.ts";
 
@@ -13,7 +13,7 @@ export async function whyLeftAlone(config: Config): Promise<string | null> {
   if (existsSync(unfinished))
     return `a backup is being restored into ${dataDir}, or that was ended half-way: then remove ${unfinished} and restore it again`;
   const database = join(dataDir, MEMBER_FOLDER, STORE_FILE);
-  if (!(await isEtcdsDatabase(database))) return null;
+  if (!(await isBoltDatabase(database))) return null;
   const moved = `${dataDir.replace(/\/+$/, "")}-ts`;
   const also = config.initialCluster.size > 1 ? ", every member's out of this one file," : "";
   return (

@@ -131,12 +131,12 @@ export class ApplyLoop {
   async hash(): Promise<number> {
     const { storage } = this.#options;
     for (;;) {
-      const { contents } = this.store;
+      const { generation } = this.store;
       const pause = async (): Promise<boolean> => {
         await this.pause();
-        return this.store.contents === contents;
+        return this.store.generation === generation;
       };
-      const hash = contents === null ? null : await hashBuckets(storage.buffer, pause);
+      const hash = generation === null ? null : await hashBuckets(storage.buffer, pause);
       if (hash !== null) return hash;
       await this.pause();
     }

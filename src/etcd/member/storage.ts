@@ -197,7 +197,7 @@ export class Storage implements MemberStorage {
 
   /** Rewrites the store without its free space. Rejects, changing nothing, if the disk cannot hold both files. */
   async defragment(): Promise<void> {
-    await this.#files.checkRoom("a copy of the store", this.#buffer.sizeInUseBytes);
+    await this.#files.checkFreeSpace("a copy of the store", this.#buffer.sizeInUseBytes);
     await this.#buffer.defragment();
   }
 

@@ -12,7 +12,7 @@ import type { Revision } from "../../base/ids.ts";
 import type { BucketReader } from "../backend/backend.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { Slot } from "./key-table.ts";
-import type { Names } from "./names.ts";
+import type { KeyIndex } from "./names.ts";
 import { mainOf, revisionKey } from "./revision-key.ts";
 import { KEY_BUCKET, type StoreStorage } from "./storage.ts";
 
@@ -39,7 +39,7 @@ export class Compaction {
   /** Called when there is new work for `step`. */
   readonly #onWork: () => void;
   #storage: StoreStorage;
-  #names: Names;
+  #names: KeyIndex;
   #scheduled: Revision;
   #finished: Revision;
   /** The walk in progress: its compaction revision and the next key to examine. */
@@ -50,7 +50,7 @@ export class Compaction {
   #isStepScheduled = false;
   #waiting: Waiter[] = [];
 
-  constructor(storage: StoreStorage, index: Names, onWork: () => void) {
+  constructor(storage: StoreStorage, index: KeyIndex, onWork: () => void) {
     this.#onWork = onWork;
     this.#storage = storage;
     this.#names = index;
@@ -95,7 +95,7 @@ export class Compaction {
       this.#walk = null;
       this.#storage.put("meta", FINISHED, revisionKey(this.#finished, 0, false));
     }
-    this.#storage.unlogged();
+    this.#storage.endUnloggedBatch();
     this.#notifyWaiters();
     this.#isStepScheduled = this.hasWork;
     return this.#isStepScheduled;
@@ -117,7 +117,7 @@ export class Compaction {
   }
 
   /** Switches to another storage and its index. Pins and waiters are kept. */
-  moveTo(storage: StoreStorage, index: Names): void {
+  moveTo(storage: StoreStorage, index: KeyIndex): void {
     this.#storage = storage;
     this.#names = index;
     this.#walk = null;

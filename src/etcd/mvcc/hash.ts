@@ -12,7 +12,7 @@ import { crc32c } from "../../base/crc32c.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { BucketReader, KeyValue } from "../backend/backend.ts";
 import { READ_SLICE } from "../model.ts";
-import type { Names } from "./names.ts";
+import type { KeyIndex } from "./names.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import { KEY_BUCKET, readChange } from "./storage.ts";
 
@@ -25,7 +25,7 @@ export interface RevisionHash {
 /** The state to hash. The caller pins it, so that nothing up to `revision` is removed meanwhile. */
 export interface HashedState {
   readonly storage: BucketReader;
-  readonly index: Names;
+  readonly index: KeyIndex;
   readonly revision: Revision;
   readonly compactedRevision: Revision;
 }
@@ -34,7 +34,7 @@ export interface HashedState {
 export type AbortablePause = () => Promise<boolean>;
 
 const SLICE_KEYS = 5000;
-export const HASH_OF_NOTHING: number = crc32c(Buffer.from(KEY_BUCKET));
+export const EMPTY_HASH: number = crc32c(Buffer.from(KEY_BUCKET));
 
 export async function hashOf(state: HashedState, pause: AbortablePause): Promise<RevisionHash | null> {
   const { storage, index, revision, compactedRevision } = state;
@@ -44,7 +44,7 @@ export async function hashOf(state: HashedState, pause: AbortablePause): Promise
     if (isAlive === null) return null;
     if (isAlive) keptAt = revision;
   }
-  let hash = HASH_OF_NOTHING;
+  let hash = EMPTY_HASH;
   let from: Uint8Array = new Uint8Array(0);
   const to = revisionKey(revision + 1, 0, false);
   for (;;) {
@@ -59,7 +59,7 @@ export async function hashOf(state: HashedState, pause: AbortablePause): Promise
 }
 
 /** Whether the change is the current version of a key that is live at revision `at`. Never true for a tombstone. */
-function isKept(index: Names, found: KeyValue, at: Revision): boolean {
+function isKept(index: KeyIndex, found: KeyValue, at: Revision): boolean {
   const slot = index.get(readChange(found).key);
   assert(slot !== null, "every stored change has its key in the index");
   const main = mainOf(found.key);
@@ -68,7 +68,7 @@ function isKept(index: Names, found: KeyValue, at: Revision): boolean {
 }
 
 /** Whether any key is live at `revision`. Resolves with null if `pause` aborts the search. */
-async function isAnyAlive(index: Names, revision: Revision, pause: AbortablePause): Promise<boolean | null> {
+async function isAnyAlive(index: KeyIndex, revision: Revision, pause: AbortablePause): Promise<boolean | null> {
   let from: string | null = "";
   while (from !== null) {
     let isAlive = false;

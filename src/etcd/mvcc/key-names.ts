@@ -7,7 +7,7 @@ import { assert } from "../../base/assert.ts";
 /** Up to this size, the buffer is allocated for all positions at once. */
 const SMALL_BYTES = 64 * 1024;
 
-export class KeyNames {
+export class KeyArena {
   readonly #starts: Uint32Array;
   readonly #lengths: Uint32Array;
   #bytes: Uint8Array = new Uint8Array(0);

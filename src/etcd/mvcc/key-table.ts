@@ -11,7 +11,7 @@
  * only if it is exactly at r, so that a watcher that starts at r sees it (etcd since 3.5.16).
  */
 import { assert } from "../../base/assert.ts";
-import { KeyNames } from "./key-names.ts";
+import { KeyArena } from "./key-names.ts";
 
 /** One change of a key. */
 export interface KeyVersion {
@@ -35,7 +35,7 @@ const POSITION_MASK: number = CHUNK_SLOTS - 1;
 const STRIDE = 4;
 
 class Chunk {
-  readonly names: KeyNames = new KeyNames(CHUNK_SLOTS);
+  readonly keys: KeyArena = new KeyArena(CHUNK_SLOTS);
   readonly main: Float64Array = new Float64Array(CHUNK_SLOTS);
   readonly sub: Uint32Array = new Uint32Array(CHUNK_SLOTS);
   readonly created: Float64Array = new Float64Array(CHUNK_SLOTS);
@@ -49,7 +49,7 @@ export class KeyTable {
   /** The slots of removed keys, available for reuse. */
   readonly #free: Slot[] = [];
   #end = 0;
-  #living = 0;
+  #liveKeys = 0;
 
   /** Number of keys in the table, including those whose newest change is a tombstone. */
   get size(): number {
@@ -57,8 +57,8 @@ export class KeyTable {
   }
 
   /** Number of keys that are not deleted. */
-  get living(): number {
-    return this.#living;
+  get liveKeys(): number {
+    return this.#liveKeys;
   }
 
   /** Adds a key with its first known change: a put, or the oldest change that compaction has left. */
@@ -66,46 +66,46 @@ export class KeyTable {
     const slot = this.#free.pop() ?? (this.#end++ as Slot);
     if (slot >> CHUNK_BITS === this.#chunks.length) this.#chunks.push(new Chunk());
     const chunk = this.#chunkOf(slot);
-    chunk.names.set(slot & POSITION_MASK, name);
+    chunk.keys.set(slot & POSITION_MASK, name);
     setNewest(chunk, slot & POSITION_MASK, main, sub, created, version);
-    if (version > 0) this.#living++;
+    if (version > 0) this.#liveKeys++;
     return slot;
   }
 
   /** Removes a key. Its slot may be reused for another key. */
   remove(slot: Slot): void {
-    if (this.version(slot) > 0) this.#living--;
+    if (this.version(slot) > 0) this.#liveKeys--;
     const chunk = this.#chunkOf(slot);
-    chunk.names.delete(slot & POSITION_MASK);
+    chunk.keys.delete(slot & POSITION_MASK);
     if (chunk.pasts !== null) chunk.pasts[slot & POSITION_MASK] = null;
     this.#free.push(slot);
   }
 
   /** Returns a copy of the key's bytes. */
   key(slot: Slot): Uint8Array {
-    return this.#chunkOf(slot).names.copy(slot & POSITION_MASK);
+    return this.#chunkOf(slot).keys.copy(slot & POSITION_MASK);
   }
 
   keyLength(slot: Slot): number {
-    return this.#chunkOf(slot).names.length(slot & POSITION_MASK);
+    return this.#chunkOf(slot).keys.length(slot & POSITION_MASK);
   }
 
   copyKey(slot: Slot, target: Uint8Array, at: number): void {
-    this.#chunkOf(slot).names.copyTo(slot & POSITION_MASK, target, at);
+    this.#chunkOf(slot).keys.copyTo(slot & POSITION_MASK, target, at);
   }
 
   /** Returns the key as a latin-1 string (see `keyName`). */
   name(slot: Slot): string {
-    return this.#chunkOf(slot).names.text(slot & POSITION_MASK);
+    return this.#chunkOf(slot).keys.text(slot & POSITION_MASK);
   }
 
-  isOf(slot: Slot, key: Uint8Array): boolean {
-    return this.#chunkOf(slot).names.equals(slot & POSITION_MASK, key);
+  hasKey(slot: Slot, key: Uint8Array): boolean {
+    return this.#chunkOf(slot).keys.equals(slot & POSITION_MASK, key);
   }
 
   /** Returns a negative number if the slot's key sorts before `key`, 0 if they are equal, else a positive one. */
   compare(slot: Slot, key: Uint8Array): number {
-    return this.#chunkOf(slot).names.compare(slot & POSITION_MASK, key);
+    return this.#chunkOf(slot).keys.compare(slot & POSITION_MASK, key);
   }
 
   /** The main revision of the key's newest change. */
@@ -190,7 +190,7 @@ export class KeyTable {
     if (past === null) this.#setPast(slot, [before.main, before.sub, before.created, before.version]);
     else past.push(before.main, before.sub, before.created, before.version);
     setNewest(this.#chunkOf(slot), slot & POSITION_MASK, main, sub, created, version);
-    this.#living += Math.sign(version) - Math.sign(before.version);
+    this.#liveKeys += Math.sign(version) - Math.sign(before.version);
   }
 
   #chunkOf(slot: Slot): Chunk {

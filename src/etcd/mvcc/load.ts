@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
 import { READ_SLICE, type StoredKeyValue } from "../model.ts";
-import type { Names } from "./names.ts";
+import type { KeyIndex } from "./names.ts";
 import { mainOf, subOf } from "./revision-key.ts";
 import { KEY_BUCKET, readWithoutValue, type StoreStorage } from "./storage.ts";
 
@@ -18,7 +18,7 @@ export interface LoadOptions {
 }
 
 /** Fills `index`, which must be empty. Resolves with the last revision that has a change, or 0. */
-export async function loadNames(storage: StoreStorage, index: Names, options: LoadOptions): Promise<Revision> {
+export async function loadIndex(storage: StoreStorage, index: KeyIndex, options: LoadOptions): Promise<Revision> {
   let from: Uint8Array = new Uint8Array(0);
   let revision = 0 as Revision;
   for (;;) {
@@ -38,7 +38,7 @@ export async function loadNames(storage: StoreStorage, index: Names, options: Lo
  * Records a change, and returns whether it is the key's first. After a compaction, the first may be any put or
  * tombstone.
  */
-function addChange(index: Names, change: StoredKeyValue, sub: number): boolean {
+function addChange(index: KeyIndex, change: StoredKeyValue, sub: number): boolean {
   const { modRevision: main, createRevision: created, version } = change;
   const slot = index.get(change.key);
   if (slot === null) {

@@ -3,9 +3,9 @@ import { HashIndex } from "./hash-index.ts";
 import { KeyTable, type KeyVersion, type Slot } from "./key-table.ts";
 import { TreeIndex } from "./tree-index.ts";
 
-export class Names {
+export class KeyIndex {
   readonly table: KeyTable = new KeyTable();
-  readonly #byName: HashIndex = new HashIndex((slot, key) => this.table.isOf(slot, key));
+  readonly #byKey: HashIndex = new HashIndex((slot, key) => this.table.hasKey(slot, key));
   readonly #inOrder: TreeIndex = new TreeIndex(this.table);
 
   get size(): number {
@@ -13,13 +13,13 @@ export class Names {
   }
 
   get(key: Uint8Array): Slot | null {
-    return this.#byName.get(key);
+    return this.#byKey.get(key);
   }
 
   /** Adds a new key with its first change. */
   add(key: Uint8Array, change: KeyVersion): Slot {
     const slot = this.table.add(key, change);
-    this.#byName.add(key, slot);
+    this.#byKey.add(key, slot);
     this.#inOrder.add(key, slot);
     return slot;
   }
@@ -27,7 +27,7 @@ export class Names {
   /** Removes a key, which must be present. */
   remove(slot: Slot): void {
     const key = this.table.key(slot);
-    this.#byName.remove(key, slot);
+    this.#byKey.remove(key, slot);
     this.#inOrder.remove(key);
     this.table.remove(slot);
   }

@@ -10,7 +10,7 @@ import type { Slot } from "./key-table.ts";
 const KEYS_MAX = 8192;
 const BYTES_MAX = 4 * 1024 * 1024;
 
-export class Recent {
+export class RecentCache {
   #younger = new Map<Slot, StoredKeyValue>();
   #older = new Map<Slot, StoredKeyValue>();
   /** Bytes added to the younger generation, including values that were replaced since. */

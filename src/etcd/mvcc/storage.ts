@@ -18,7 +18,7 @@ export interface StoreStorage extends BucketReader {
   /**
    * Ends a batch of writes that belongs to no Raft entry. It may become durable together with the last applied entry.
    */
-  unlogged(): void;
+  endUnloggedBatch(): void;
   /** Size of the database on disk, which the quota applies to. */
   readonly sizeBytes: number;
   /** `sizeBytes` minus free pages. */

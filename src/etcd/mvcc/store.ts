@@ -18,12 +18,12 @@ import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { StoredKeyValue, StoreEvent } from "../model.ts";
 import { Compaction, type StepLimits } from "./compaction.ts";
 import { EncodedKeyValues } from "./encoded.ts";
-import { HASH_OF_NOTHING, hashOf, type RevisionHash } from "./hash.ts";
+import { EMPTY_HASH, hashOf, type RevisionHash } from "./hash.ts";
 import type { KeyRange } from "./key.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
-import { type LoadOptions, loadNames } from "./load.ts";
-import { Names } from "./names.ts";
-import { Recent } from "./recent.ts";
+import { type LoadOptions, loadIndex } from "./load.ts";
+import { KeyIndex } from "./names.ts";
+import { RecentCache } from "./recent.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import {
   decodeVersion,
@@ -62,13 +62,13 @@ const NO_STORAGE = {
   scan: detached,
   put: detached,
   delete: detached,
-  unlogged: detached,
+  endUnloggedBatch: detached,
 } as const;
 
 export class MvccStore implements StoreView {
   #storage: StoreStorage;
-  #index = new Names();
-  #recent = new Recent();
+  #index = new KeyIndex();
+  #recent = new RecentCache();
   readonly #compaction: Compaction;
   #openEvents: StoreEvent[] = [];
   /** Total size of the versions that the open revision has replaced. */
@@ -92,8 +92,8 @@ export class MvccStore implements StoreView {
   detach(): void {
     assert(this.#openEvents.length === 0, "no revision is open when the storage is detached");
     this.#isDetached = true;
-    this.#index = new Names();
-    this.#recent = new Recent();
+    this.#index = new KeyIndex();
+    this.#recent = new RecentCache();
     const { sizeBytes, sizeInUseBytes } = this.#storage;
     this.#storage = { ...NO_STORAGE, sizeBytes, sizeInUseBytes };
   }
@@ -103,7 +103,7 @@ export class MvccStore implements StoreView {
    */
   async load(storage: StoreStorage, options: LoadOptions): Promise<void> {
     this.detach();
-    const last = await loadNames(storage, this.#index, options);
+    const last = await loadIndex(storage, this.#index, options);
     this.#storage = storage;
     this.#isDetached = false;
     this.#compaction.moveTo(storage, this.#index);
@@ -133,7 +133,7 @@ export class MvccStore implements StoreView {
   }
 
   get counts(): StoreCounts {
-    return { keys: this.#table.living, puts: this.#puts, deletes: this.#deletes };
+    return { keys: this.#table.liveKeys, puts: this.#puts, deletes: this.#deletes };
   }
 
   get(key: Uint8Array, at: Revision): StoredKeyValue | null {
@@ -211,7 +211,7 @@ export class MvccStore implements StoreView {
     return count;
   }
 
-  countSome(range: KeyRange, at: Revision, maxKeys: number): PartialCount {
+  countSlice(range: KeyRange, at: Revision, maxKeys: number): PartialCount {
     let count = 0;
     let left = maxKeys;
     let next: string | null = null;
@@ -226,7 +226,7 @@ export class MvccStore implements StoreView {
     return { count, next, visited: Math.min(maxKeys, maxKeys - left) };
   }
 
-  get contents(): object | null {
+  get generation(): object | null {
     return this.#isDetached ? null : this.#index;
   }
 
@@ -264,7 +264,7 @@ export class MvccStore implements StoreView {
       // As in etcd, a negative revision is taken literally and covers no changes.
       if (requested < 0) {
         const hashRevision = requested as Revision;
-        return { hash: HASH_OF_NOTHING, compactedRevision: this.compactedRevision, hashRevision };
+        return { hash: EMPTY_HASH, compactedRevision: this.compactedRevision, hashRevision };
       }
       if (requested > this.#revision) return ETCD_ERRORS.futureRevision;
       const [index, revision] = [this.#index, (requested > 0 ? requested : this.#revision) as Revision];
@@ -370,7 +370,7 @@ export class MvccStore implements StoreView {
     return (this.#revision + 1) as Revision;
   }
 
-  #loadedIndex(): Names {
+  #loadedIndex(): KeyIndex {
     assert(!this.#isDetached, "the store is loaded before it is used");
     return this.#index;
   }

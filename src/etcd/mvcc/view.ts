@@ -98,12 +98,12 @@ export interface StoreView {
    * Like `count`, but examines at most `maxKeys` keys, live or deleted. `next` is the key at which to continue, or null
    * at the end.
    */
-  countSome(range: KeyRange, at: Revision, maxKeys: number): PartialCount;
+  countSlice(range: KeyRange, at: Revision, maxKeys: number): PartialCount;
   /**
    * An identity token that changes whenever the store's contents are replaced, so that sliced work can detect it. Null
    * while the store is detached.
    */
-  readonly contents: object | null;
+  readonly generation: object | null;
   /** Returns the changes of one committed revision above 1, in sub revision order. Tombstones have version 0. */
   changesAt(revision: Revision): readonly StoredKeyValue[];
   /** Returns the changes from `revision` on, which must not be compacted, using one scan of the storage. */

@@ -88,7 +88,7 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
 async function createMemberFolder(
   folder: string,
   cluster: ClusterConfig,
-  { isEtcds, contents }: OpenBackup,
+  { isBolt, contents }: OpenBackup,
   bumpRevision: number,
 ): Promise<Revision> {
   const disk = nodeDisk(folder);
@@ -96,7 +96,7 @@ async function createMemberFolder(
   await checkFreeSpace(disk, 0);
   const openBackend = (name: string): Promise<Backend> => openLmdbBackend(join(folder, name));
   const store = await openBackend(STORE_FILE);
-  const changes = isEtcds ? changesOfEtcd(contents) : changesOfStore(contents);
+  const changes = isBolt ? changesOfEtcd(contents) : changesOfStore(contents);
   const filling = fill(store, changes, bumpRevision, (bytes) => checkFreeSpace(disk, bytes));
   const revision = await filling.finally(() => store.close());
   const [identity, bootstrap] = [foundersIdentity(cluster), bootstrapStateOf(foundersOf(cluster))];

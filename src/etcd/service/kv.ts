@@ -25,14 +25,14 @@ import {
   type TxnResponse,
 } from "../../proto/gen/etcdserverpb.ts";
 import { admit, needsAdmission } from "../apply/admission.ts";
-import { encodeRange, canSkipDecoding } from "../apply/encoded-range.ts";
-import { answerLargeRange, isLargeRange } from "../apply/large-range.ts";
-import { refuseRange, refuseTxn } from "../apply/permission.ts";
+import { canSkipDecoding, encodeRange } from "../apply/encoded-range.ts";
+import { isLargeRange, serveLargeRange } from "../apply/large-range.ts";
+import { authorizeRange, authorizeTxn } from "../apply/permission.ts";
 import { costOfPut, costOfTxn, LEASE_COST_BYTES } from "../apply/quota.ts";
-import { answerRange } from "../apply/range.ts";
+import { serveRange } from "../apply/range.ts";
 import { type RangeChunks, RangeStream } from "../apply/range-stream.ts";
 import { SortedStreams } from "../apply/sorted-streams.ts";
-import { answerTxn, isReadOnlyTxn, isSerializableTxn } from "../apply/txn.ts";
+import { isReadOnlyTxn, isSerializableTxn, serveReadOnlyTxn } from "../apply/txn.ts";
 import {
   nestingOf,
   validateDeleteRange,
@@ -94,20 +94,20 @@ export class KvService {
     if (isLargeRange(member.store, request)) return this.#largeRange(request, caller);
     const encodes = canSkipDecoding(request);
     const answer = (): Result<RangeResponse> =>
-      refuseRange(member, caller, request) ??
-      (encodes ? encodeRange : answerRange)(member.store, request, member.makeHeader);
+      authorizeRange(member, caller, request) ??
+      (encodes ? encodeRange : serveRange)(member.store, request, member.makeHeader);
     return request.serializable && member.isServing ? answer() : member.read(request.serializable, answer);
   }
 
   async #largeRange(request: RangeRequest, caller: Caller): Promise<Result<RangeResponse>> {
     const member = this.#member;
-    const read = await member.read(request.serializable, () => refuseRange(member, caller, request) ?? {});
+    const read = await member.read(request.serializable, () => authorizeRange(member, caller, request) ?? {});
     const error = typeof read === "function" ? read() : read;
     if (isEtcdError(error)) return error;
-    const { contents } = member.store;
-    const answer = await answerLargeRange(member.store, request, member.makeHeader, () => this.#turn());
+    const { generation } = member.store;
+    const answer = await serveLargeRange(member.store, request, member.makeHeader, () => this.#turn());
     // If a snapshot replaced the store meanwhile, the range was read again from that newer state.
-    return (member.store.contents === contents ? null : refuseRange(member, caller, request)) ?? answer;
+    return (member.store.generation === generation ? null : authorizeRange(member, caller, request)) ?? answer;
   }
 
   /**
@@ -139,7 +139,7 @@ export class KvService {
     const { store, makeHeader } = member;
     const options = { chunkBytes: CHUNK_BYTES, pause: () => this.#turn() };
     const begin = (): Result<RangeStream> =>
-      refuseRange(member, caller, request) ?? new RangeStream(store, request, makeHeader, options);
+      authorizeRange(member, caller, request) ?? new RangeStream(store, request, makeHeader, options);
     const read = await member.read(request.serializable, begin);
     return typeof read === "function" ? read() : read;
   }
@@ -163,7 +163,8 @@ export class KvService {
     return member.read(
       isSerializableTxn(request),
       () =>
-        refuseTxn(member, caller, request) ?? answerTxn(member.store, request, member.makeHeader, member.readMaxBytes),
+        authorizeTxn(member, caller, request) ??
+        serveReadOnlyTxn(member.store, request, member.makeHeader, member.readMaxBytes),
     );
   }
 
@@ -180,7 +181,8 @@ export class KvService {
    */
   async #admit(request: TxnRequest, caller: Caller): Promise<EtcdError | null> {
     const member = this.#member;
-    const check = () => refuseTxn(member, caller, request) ?? admit(member.store, request, member.readMaxBytes) ?? {};
+    const check = () =>
+      authorizeTxn(member, caller, request) ?? admit(member.store, request, member.readMaxBytes) ?? {};
     const read = await member.read(false, check);
     const verdict = typeof read === "function" ? read() : read;
     return isEtcdError(verdict) ? verdict : null;

@@ -16,7 +16,7 @@ import type {
   LeaseTimeToLiveResponse,
   ResponseHeader,
 } from "../../proto/gen/etcdserverpb.ts";
-import { refuseLease, refuseRange } from "../apply/permission.ts";
+import { authorizeLease, authorizeRange } from "../apply/permission.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import { LeaseForwarder } from "../lease/forwarder.ts";
 import { NO_LEASE } from "../lease/leases.ts";
@@ -119,7 +119,7 @@ export class LeaseService {
 
   /** Renews a lease. The response's TTL is 0 if it does not exist. The header predates the renewal. */
   async keepAlive({ id }: LeaseKeepAliveRequest, caller: Caller = ANONYMOUS): Promise<Result<LeaseKeepAliveResponse>> {
-    const error = (await this.#member.whenServing()) ?? refuseLease(this.#member, caller, "write", id);
+    const error = (await this.#member.whenServing()) ?? authorizeLease(this.#member, caller, "write", id);
     if (error !== null) return error;
     const header = this.#header();
     const renewed = await this.#forwarder.renew(id);
@@ -131,7 +131,8 @@ export class LeaseService {
     { id, keys }: LeaseTimeToLiveRequest,
     caller: Caller = ANONYMOUS,
   ): Promise<Result<LeaseTimeToLiveResponse>> {
-    const error = (await this.#member.whenServing()) ?? (keys ? refuseLease(this.#member, caller, "read", id) : null);
+    const error =
+      (await this.#member.whenServing()) ?? (keys ? authorizeLease(this.#member, caller, "read", id) : null);
     if (error !== null) return error;
     const left = await this.#forwarder.timeLeft(id, keys);
     if (left !== null && isEtcdError(left)) return left;
@@ -153,7 +154,7 @@ export class LeaseService {
     if (caller.isRevoked) return ETCD_ERRORS.invalidAuthToken;
     const rangeEnd = new Uint8Array(0);
     for (const key of keys) {
-      const error = refuseRange(member, caller, { key, rangeEnd });
+      const error = authorizeRange(member, caller, { key, rangeEnd });
       if (error !== null) return error;
     }
     return null;
@@ -167,7 +168,7 @@ export class LeaseService {
   #list(caller: Caller): Result<LeaseLeasesResponse> {
     const ids = this.#lessor.list();
     for (const id of this.#member.users.isEnabled ? ids : []) {
-      const hidden = refuseLease(this.#member, caller, "read", id);
+      const hidden = authorizeLease(this.#member, caller, "read", id);
       if (hidden !== null) return hidden;
     }
     return { header: this.#header(), leases: ids.map((id) => ({ id })) };

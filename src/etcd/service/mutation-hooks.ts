@@ -1,6 +1,6 @@
 /** The hooks through which a mutant (a deliberately broken server) alters the production server. */
 import type { Disk } from "../../env/disk.ts";
-import type { BackendDecisions } from "../backend/mutation-points.ts";
+import type { BackendMutationPoints } from "../backend/mutation-points.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberOptions } from "../member/options.ts";
 import type { KvService } from "./kv.ts";
@@ -9,7 +9,7 @@ import type { KvService } from "./kv.ts";
 export interface MutationHooks {
   readonly disk?: (disk: Disk) => Disk;
   /** Mutation points of the store's file. Unused in the simulator, which has no such file. */
-  readonly backend?: BackendDecisions;
+  readonly backend?: BackendMutationPoints;
   /** Wraps the member's options, including the storage with the entries recovered from the WAL. */
   readonly member?: (options: MemberOptions) => MemberOptions;
   readonly requests?: (requests: ClientRequests) => ClientRequests;

@@ -79,7 +79,7 @@ export class RecordWriter {
     this.#at += 8;
   }
 
-  name(value: bigint): void {
+  id(value: bigint): void {
     this.#view.setBigUint64(this.#at, value, true);
     this.#at += 8;
   }

@@ -54,7 +54,7 @@ export interface WalBatch {
 }
 
 /** Where a batch is written: segment, offset, batch number, and the checksum that it chains from. */
-export interface BatchPlace {
+export interface BatchPosition {
   readonly sequence: number;
   readonly offset: number;
   readonly number: number;
@@ -77,7 +77,7 @@ export interface ReadBatch extends WalBatch {
   readonly isSealed: boolean;
 }
 
-export interface Broken {
+export interface DecodeFailure {
   readonly broken: string;
   readonly offset: number;
 }
@@ -117,8 +117,8 @@ export function encodeHead(head: SegmentHead): Encoded {
   writer.uint64(head.sequence);
   writer.uint64(head.firstIndex);
   writer.uint64(head.batchNumber);
-  writer.name(head.identity.cluster);
-  writer.name(head.identity.member);
+  writer.id(head.identity.cluster);
+  writer.id(head.identity.member);
   writer.uint32(head.chain);
   writer.finish(at, KIND.head, 0);
   assert(writer.isFull, "a head has the computed size");
@@ -126,7 +126,9 @@ export function encodeHead(head: SegmentHead): Encoded {
 }
 
 /** Decodes the head at the start of a segment, or returns why it is invalid. */
-export function readHead(bytes: Uint8Array): (SegmentHead & { readonly end: number; readonly next: number }) | Broken {
+export function readHead(
+  bytes: Uint8Array,
+): (SegmentHead & { readonly end: number; readonly next: number }) | DecodeFailure {
   const frame = readFrame(bytes, 0, 0);
   if (frame === null || frame.kind !== KIND.head) return { broken: "the segment's head", offset: 0 };
   const view = viewOf(bytes);
@@ -146,7 +148,7 @@ export function readHead(bytes: Uint8Array): (SegmentHead & { readonly end: numb
   };
 }
 
-export function encodeBatch(batch: WalBatch, position: BatchPlace): Encoded {
+export function encodeBatch(batch: WalBatch, position: BatchPosition): Encoded {
   const recordsBytes = recordsBytesOf(batch);
   const recordsEnd = BATCH_START_BYTES + recordsBytes;
   const bytes = new Uint8Array(sealedEnd(position.offset + recordsEnd) - position.offset).fill(SEAL, recordsEnd);
@@ -188,7 +190,7 @@ function encodeRecords(batch: WalBatch, writer: RecordWriter, seed: number): num
   if (batch.hardState !== null) {
     const at = writer.begin();
     writer.uint64(batch.hardState.term);
-    writer.name(batch.hardState.vote);
+    writer.id(batch.hardState.vote);
     writer.uint64(batch.hardState.commit);
     chain = writer.finish(at, KIND.hardState, chain);
   }
@@ -208,7 +210,7 @@ function encodeSnapshot({ kind, base, file }: SnapshotRecord, writer: RecordWrit
   assert(Math.max(voters.length, learners.length) < 256, "a configuration is bounded");
   writer.uint8(voters.length);
   writer.uint8(learners.length);
-  for (const id of [...voters, ...learners]) writer.name(id);
+  for (const id of [...voters, ...learners]) writer.id(id);
   return writer.finish(at, KIND.snapshot, seed);
 }
 
@@ -247,7 +249,7 @@ export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
 }
 
 /** Decodes the batch expected at `position`, or returns why it is invalid. */
-export function readBatch(bytes: Uint8Array, position: BatchPlace): ReadBatch | Broken {
+export function readBatch(bytes: Uint8Array, position: BatchPosition): ReadBatch | DecodeFailure {
   const { offset } = position;
   const start = readBatchStart(bytes, position.sequence, offset);
   if (start === null) return { broken: "no batch start", offset };
@@ -324,7 +326,7 @@ function readSnapshot(view: DataView, payload: number, end: number): SnapshotRec
 }
 
 /** Returns the offset and size of each record of the batch that starts at `offset`, in write order. */
-export function recordPlaces(
+export function recordExtents(
   { snapshot, entries, hardState }: ReadBatch,
   offset: number,
 ): readonly { readonly offset: number; readonly bytes: number }[] {

@@ -32,8 +32,8 @@ export class Replay {
     this.#lastIndex = this.#base;
   }
 
-  take({ snapshot, entries, hardState }: WalBatch): void {
-    if (snapshot != null) this.#takeSnapshot(snapshot);
+  apply({ snapshot, entries, hardState }: WalBatch): void {
+    if (snapshot != null) this.#applySnapshot(snapshot);
     for (const entry of entries) {
       if (entry.index < 1 || entry.index > this.#lastIndex + 1)
         throw inconsistent(`entry ${entry.index} follows entry ${this.#lastIndex}`);
@@ -45,7 +45,7 @@ export class Replay {
     if (hardState !== null) this.#hardState = hardState;
   }
 
-  #takeSnapshot(snapshot: SnapshotRecord): void {
+  #applySnapshot(snapshot: SnapshotRecord): void {
     const { index } = snapshot.base;
     this.#snapshot = snapshot;
     // A snapshot in an empty log is the cluster's bootstrap state.

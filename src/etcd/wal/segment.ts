@@ -14,8 +14,8 @@ import { hex } from "../../base/ids.ts";
 import type { Disk, DiskFile } from "../../env/disk.ts";
 import type { Identity } from "../model.ts";
 import {
-  type BatchPlace,
-  type Broken,
+  type BatchPosition,
+  type DecodeFailure,
   encodeHead,
   isZero,
   type ReadBatch,
@@ -40,7 +40,7 @@ export interface Segment {
 }
 
 /** The file and position at which the next batch is written. */
-export interface Position extends BatchPlace {
+export interface Position extends BatchPosition {
   readonly file: string;
 }
 
@@ -218,7 +218,7 @@ function beginSegment(
 interface BatchesRead {
   /** The position after the last readable batch. */
   readonly position: Position;
-  readonly broken: Broken | null;
+  readonly broken: DecodeFailure | null;
   /** Whether the unreadable batch is a segment's first, which was made durable with the head and so cannot be torn. */
   readonly isFirst: boolean;
   /** The offset of the last batch's seal if the seal is incomplete, else null. */
@@ -267,7 +267,7 @@ function checkIdentity(file: string, found: Identity, expected: Identity): void 
   );
 }
 
-function corruption(file: string, { broken, offset }: Broken, why: string): WalError {
+function corruption(file: string, { broken, offset }: DecodeFailure, why: string): WalError {
   return new WalDamageError(`${file}: corrupt at offset ${offset} (${broken}): not a torn write, because ${why}`);
 }
 

@@ -98,7 +98,7 @@ export class SnapshotFiles {
    * behind.
    */
   async copy(estimatedBytes: number, write: (name: string) => Promise<LogBase>): Promise<StoreCopy> {
-    await this.checkRoom("a copy of the store", estimatedBytes);
+    await this.checkFreeSpace("a copy of the store", estimatedBytes);
     const name = `${this.#directory}/${MAKING}`;
     await this.#removeIfThere(name);
     let file: DiskFile | null = null;
@@ -120,7 +120,7 @@ export class SnapshotFiles {
    * Starts receiving the leader's snapshot of size `bytes`; only one at a time. `verify` may reject the complete file.
    */
   async receive(base: LogBase, bytes: number, verify?: (name: string) => Promise<void>): Promise<ReceivedSnapshot> {
-    await this.checkRoom("the leader's snapshot", bytes);
+    await this.checkFreeSpace("the leader's snapshot", bytes);
     const name = `${this.#directory}/${RECEIVING}`;
     await this.#removeIfThere(name);
     const file = await this.#disk.open(name, { create: true });
@@ -138,7 +138,7 @@ export class SnapshotFiles {
   }
 
   /** Rejects with ENOSPC unless `bytes` fit with space to spare: a full disk would stop the member's WAL and store. */
-  async checkRoom(what: string, bytes: number): Promise<void> {
+  async checkFreeSpace(what: string, bytes: number): Promise<void> {
     const free = await this.#disk.freeBytes();
     const needed = bytes + SPARE_BYTES;
     if (free >= needed) return;

@@ -23,7 +23,7 @@
 import { assert } from "../../base/assert.ts";
 import {
   BATCH_START_BYTES,
-  type BatchPlace,
+  type BatchPosition,
   beginsBatchStart,
   countZeroPieces,
   findLaterBatch,
@@ -33,7 +33,7 @@ import {
 } from "./record.ts";
 
 /** For an unreadable batch, returns null if it is a torn write, or else why a crash cannot explain it. */
-export function whyNotTorn(bytes: Uint8Array, { sequence, offset, number }: BatchPlace): string | null {
+export function whyNotTorn(bytes: Uint8Array, { sequence, offset, number }: BatchPosition): string | null {
   const used = usedEnd(bytes);
   assert(offset < used, "an unreadable batch has non-zero bytes", { offset, used });
   const start = readBatchStart(bytes, sequence, offset);
@@ -48,7 +48,7 @@ export function whyNotTorn(bytes: Uint8Array, { sequence, offset, number }: Batc
 function whyStartNotLost(
   bytes: Uint8Array,
   used: number,
-  { sequence, offset, number }: Pick<BatchPlace, "sequence" | "offset" | "number">,
+  { sequence, offset, number }: Pick<BatchPosition, "sequence" | "offset" | "number">,
 ): string | null {
   const sectorEnd = offset - (offset % SECTOR_BYTES) + SECTOR_BYTES;
   if (!isZero(bytes, offset, sectorEnd)) {

@@ -72,7 +72,7 @@ export async function openWal(options: WalOptions): Promise<OpenedWal> {
     segment: (segment) => {
       replay ??= new Replay(segment.firstIndex);
     },
-    batch: (batch) => replay?.take(batch),
+    batch: (batch) => replay?.apply(batch),
   });
   const replayed = finish(replay ?? new Replay(1 as LogIndex), read.segments, directory);
   const existed = read.position !== null;

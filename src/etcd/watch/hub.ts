@@ -25,7 +25,7 @@ import type { SpanLimit } from "../mvcc/view.ts";
 import { History, type HistoryView } from "./history.ts";
 import { LiveWatchers } from "./live.ts";
 import { RangeIndex } from "./range-index.ts";
-import { EventList, Head, plainResponse, SharedChange } from "./responses.ts";
+import { EncodedHeader, EventList, plainResponse, SharedChange } from "./responses.ts";
 import { type StreamOwner, type StreamWatcher, type WatchSink, WatchStream } from "./stream.ts";
 import { isCurrent, type WatcherState, wants } from "./watcher.ts";
 
@@ -139,7 +139,7 @@ export class WatchHub {
     this.#gatheredBytes = 0;
     const groups = this.#live.take();
     if (groups.length === 0) return;
-    const head = new Head(this.#options.makeHeader(this.#published));
+    const head = new EncodedHeader(this.#options.makeHeader(this.#published));
     for (const group of groups) {
       const list = group.pending as EventList;
       group.pending = null;
@@ -253,7 +253,7 @@ export class WatchHub {
         if (watcher.next >= from) batch.offer(watcher, change);
       });
     }
-    const head = new Head(makeHeader(view.revision));
+    const head = new EncodedHeader(makeHeader(view.revision));
     for (const watcher of [...this.#queue]) {
       const list = take(watcher);
       if (watcher.state !== "lagging" || watcher.next < from || watcher.next >= next) continue;
@@ -274,7 +274,7 @@ export class WatchHub {
     }
   }
 
-  #send(watcher: StreamWatcher, head: Head, list: EventList): void {
+  #send(watcher: StreamWatcher, head: EncodedHeader, list: EventList): void {
     watcher.quiet = false;
     const { stream, id } = watcher;
     if (!watcher.fragment) stream.send(list.response(head, id));
@@ -314,7 +314,7 @@ export class WatchHub {
       header: makeHeader,
       added: (watcher) => this.#enter(watcher),
       removed: (watcher) => this.#move(watcher, "gone"),
-      relieved: (watchers) => {
+      unblocked: (watchers) => {
         for (const watcher of watchers) if (watcher.state === "slow") this.#move(watcher, "lagging");
       },
       closed: (stream) => {

@@ -8,11 +8,11 @@ import { keyName } from "../mvcc/key.ts";
 import { RangeIndex } from "./range-index.ts";
 import { EventList, type SharedChange } from "./responses.ts";
 import type { StreamWatcher } from "./stream.ts";
-import { type Interest, wants } from "./watcher.ts";
+import { type WatchFilter, wants } from "./watcher.ts";
 
 export interface LiveGroup {
   readonly name: string;
-  readonly interest: Interest;
+  readonly filter: WatchFilter;
   readonly watchers: Set<StreamWatcher>;
   /** The events that await the next flush. */
   pending: EventList | null;
@@ -31,8 +31,8 @@ export class LiveWatchers {
     let group = this.#groups.get(name);
     if (group === undefined) {
       const { range, wantsPuts, wantsDeletes, prevKv, next } = watcher;
-      const interest = { range, wantsPuts, wantsDeletes, prevKv, next };
-      group = { name, interest, watchers: new Set(), pending: null };
+      const filter = { range, wantsPuts, wantsDeletes, prevKv, next };
+      group = { name, filter, watchers: new Set(), pending: null };
       this.#groups.set(name, group);
       this.#index.add(range, group);
     }
@@ -46,16 +46,16 @@ export class LiveWatchers {
     watcher.group = null;
     if (group.watchers.size > 0) return;
     this.#groups.delete(group.name);
-    this.#index.remove(group.interest.range, group);
+    this.#index.remove(group.filter.range, group);
   }
 
   gather(change: SharedChange): void {
     const { kv } = change;
     this.#index.each(keyName(kv.key), (group) => {
-      const { interest, pending } = group;
-      if (!wants(interest, kv)) return;
+      const { filter, pending } = group;
+      if (!wants(filter, kv)) return;
       if (pending === null) this.#gathered.push(group);
-      group.pending = (pending ?? this.#start).with(change.event(interest.prevKv));
+      group.pending = (pending ?? this.#start).with(change.event(filter.prevKv));
     });
   }
 

@@ -47,11 +47,11 @@ export function plainResponse(
 class EventResponse implements OutgoingResponse {
   readonly fragment: boolean;
   readonly shared: Uint8Array;
-  readonly #head: Head;
+  readonly #head: EncodedHeader;
   readonly #watchId: WatchId;
   readonly #list: EventList;
 
-  constructor(head: Head, watchId: WatchId, fragment: boolean, list: EventList) {
+  constructor(head: EncodedHeader, watchId: WatchId, fragment: boolean, list: EventList) {
     this.fragment = fragment;
     this.shared = list.encoded(head, fragment);
     this.#head = head;
@@ -95,7 +95,7 @@ const NO_BYTES = new Uint8Array(0);
 const FRAGMENT: Uint8Array = WatchResponse.encode(WatchResponse.create({ fragment: true }));
 
 /** A response header with its encoding cached, shared by all responses of one flush or catch-up slice. */
-export class Head {
+export class EncodedHeader {
   readonly header: ResponseHeader;
   readonly encoded: Uint8Array;
 
@@ -158,7 +158,7 @@ export class EventList {
   #links: readonly EncodedEvent[] | null = null;
   #events: readonly Event[] | null = null;
   #encoded: Uint8Array | null = null;
-  #head: Head | null = null;
+  #head: EncodedHeader | null = null;
   /** The list split into fragments. It is cached because all watchers use the same fragment size. */
   #pieces: readonly EventList[] | null = null;
 
@@ -196,7 +196,7 @@ export class EventList {
   /**
    * Encodes header, fragment flag and events. The result is cached, so a list must always be sent with the same header.
    */
-  encoded(head: Head, fragment: boolean): Uint8Array {
+  encoded(head: EncodedHeader, fragment: boolean): Uint8Array {
     if (this.#encoded === null) {
       const mark = fragment ? FRAGMENT : NO_BYTES;
       this.#encoded = joined([head.encoded, mark, ...this.#chain().map(({ bytes }) => bytes)]);
@@ -207,7 +207,7 @@ export class EventList {
   }
 
   /** Returns the response that sends these events to one watch. */
-  response(head: Head, watchId: WatchId): OutgoingResponse {
+  response(head: EncodedHeader, watchId: WatchId): OutgoingResponse {
     return new EventResponse(head, watchId, false, this);
   }
 
@@ -215,7 +215,7 @@ export class EventList {
    * Splits the events into responses of about `fragmentBytes`, each with at least one event. All but the last set
    * `fragment`.
    */
-  fragments(head: Head, watchId: WatchId, fragmentBytes: number): readonly OutgoingResponse[] {
+  fragments(head: EncodedHeader, watchId: WatchId, fragmentBytes: number): readonly OutgoingResponse[] {
     this.#pieces ??= this.#cut(fragmentBytes);
     const last = this.#pieces.length - 1;
     return this.#pieces.map((piece, i) => new EventResponse(head, watchId, i < last, piece));

@@ -29,7 +29,7 @@ export interface StreamOwner {
   added(watcher: StreamWatcher): void;
   removed(watcher: StreamWatcher): void;
   /** Called with a stream's watchers when it has drained, so that the slow ones catch up. */
-  relieved(watchers: Iterable<StreamWatcher>): void;
+  unblocked(watchers: Iterable<StreamWatcher>): void;
   closed(stream: WatchStream): void;
 }
 
@@ -119,7 +119,7 @@ export class WatchStream {
   drained(): void {
     if (this.#closed) return;
     this.#blocked = false;
-    this.#owner.relieved(this.#watchers.values());
+    this.#owner.unblocked(this.#watchers.values());
   }
 
   /** Removes all watchers without sending cancel responses. */

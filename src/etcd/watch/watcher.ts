@@ -15,7 +15,7 @@ import { type EventList, WatchId } from "./responses.ts";
 export type WatcherState = "live" | "lagging" | "slow" | "gone";
 
 /** Selects the events that a watcher or a group of watchers receives. */
-export interface Interest {
+export interface WatchFilter {
   readonly range: KeyRange;
   readonly wantsPuts: boolean;
   readonly wantsDeletes: boolean;
@@ -24,7 +24,7 @@ export interface Interest {
   readonly next: Revision;
 }
 
-export interface Watcher<Stream, Group = unknown> extends Interest {
+export interface Watcher<Stream, Group = unknown> extends WatchFilter {
   readonly stream: Stream;
   readonly id: WatchId;
   readonly progressNotify: boolean;
@@ -77,7 +77,7 @@ export function isCurrent(watcher: Watcher<unknown>, revision: Revision): boolea
 }
 
 /** Whether the change passes the put and delete filters and is not below `next`. The key range is not checked. */
-export function wants(interest: Interest, change: StoredKeyValue): boolean {
-  if (change.modRevision < interest.next) return false;
-  return change.version === 0 ? interest.wantsDeletes : interest.wantsPuts;
+export function wants(filter: WatchFilter, change: StoredKeyValue): boolean {
+  if (change.modRevision < filter.next) return false;
+  return change.version === 0 ? filter.wantsDeletes : filter.wantsPuts;
 }

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, Revision } from "../../../src/base/ids.ts";
 import { Applier } from "../../../src/etcd/apply/applier.ts";
-import { encodeRange, canSkipDecoding } from "../../../src/etcd/apply/encoded-range.ts";
+import { canSkipDecoding, encodeRange } from "../../../src/etcd/apply/encoded-range.ts";
 import { innerHeader } from "../../../src/etcd/apply/header.ts";
-import { answerRange } from "../../../src/etcd/apply/range.ts";
+import { serveRange } from "../../../src/etcd/apply/range.ts";
 import { validateTxn } from "../../../src/etcd/apply/validate.ts";
 import { Users } from "../../../src/etcd/auth/users.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
@@ -75,7 +75,7 @@ test("random commands leave the answers, events and every past state that their 
       }
       for (const range of ranges) {
         const expected = twin.command(() => twin.range(range));
-        assert.deepEqual(plainRange(answerRange(store, range, innerHeader)), expected);
+        assert.deepEqual(plainRange(serveRange(store, range, innerHeader)), expected);
         if (canSkipDecoding(range)) assert.deepEqual(plainRange(encodeRange(store, range, innerHeader)), expected);
       }
       checkHistory(store, twin);
@@ -151,7 +151,7 @@ test("a point read finds what was there at each revision from the first to the l
   const seen = [1, 2, 3, 4].map((at) => store.get(bytes("k"), at as Revision)).map((kv) => kv && text(kv.value));
   assert.deepEqual(seen, [null, "1", "2", "3"]);
   const future = RangeRequest.create({ key: bytes("k"), revision: 5 });
-  assert.equal(answerRange(store, future, innerHeader), ETCD_ERRORS.futureRevision);
+  assert.equal(serveRange(store, future, innerHeader), ETCD_ERRORS.futureRevision);
 });
 
 function makeApplier(): { store: MvccStore; leases: Leases; applier: Applier } {

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import { EncodedRange } from "../../../src/etcd/apply/encoded-range.ts";
-import { answerLargeRange, isLargeRange } from "../../../src/etcd/apply/large-range.ts";
-import { answerRange } from "../../../src/etcd/apply/range.ts";
+import { isLargeRange, serveLargeRange } from "../../../src/etcd/apply/large-range.ts";
+import { serveRange } from "../../../src/etcd/apply/range.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
@@ -61,9 +61,9 @@ test("in slices, with writes and compactions between them, the answer is that of
       disturb(store, prng, 20);
       const revision = isOld ? store.revision - 10 : 0;
       const whole = RangeRequest.create({ ...ALL, ...asked, revision });
-      const wanted = answerRange(store, whole, makeHeader);
+      const wanted = serveRange(store, whole, makeHeader);
       let pauses = 0;
-      const answer = await answerLargeRange(store, whole, makeHeader, async () => {
+      const answer = await serveLargeRange(store, whole, makeHeader, async () => {
         pauses++;
         disturb(store, prng, 3);
         if (pauses % 2 === 0) store.compact(store.revision);
@@ -91,7 +91,7 @@ test("in slices, with writes and compactions between them, the answer is that of
 test("a revision that is compacted or still to come is refused as ever", async () => {
   const store = filled(KEYS);
   const answer = (revision: number) =>
-    answerLargeRange(store, RangeRequest.create({ ...ALL, revision }), makeHeader, async () => {});
+    serveLargeRange(store, RangeRequest.create({ ...ALL, revision }), makeHeader, async () => {});
   store.compact(10);
   assert.equal(await answer(9), ETCD_ERRORS.compacted);
   assert.equal(await answer(store.revision + 1), ETCD_ERRORS.futureRevision);
@@ -108,7 +108,7 @@ test("when a snapshot takes the place of the state the range begins anew, on wha
   source.commit();
   let loading: Promise<void> | null = null;
   let pauses = 0;
-  const answer = await answerLargeRange(store, RangeRequest.create(ALL), makeHeader, async () => {
+  const answer = await serveLargeRange(store, RangeRequest.create(ALL), makeHeader, async () => {
     pauses++;
     if (pauses === 2) loading = store.load(other, { pause: async () => {} });
     if (pauses > 5) await loading;

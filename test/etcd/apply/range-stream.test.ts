@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { innerHeader } from "../../../src/etcd/apply/header.ts";
-import { answerRange } from "../../../src/etcd/apply/range.ts";
+import { serveRange } from "../../../src/etcd/apply/range.ts";
 import { RangeStream } from "../../../src/etcd/apply/range-stream.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../../src/etcd/errors.ts";
@@ -43,7 +43,7 @@ test("the chunks together are the range at the revision of the first, whatever i
   for (const limit of [0, 1, 10, 11, 999, 1000, 2000]) {
     const store = storeOf(1000);
     const request = RangeRequest.create({ ...EVERYTHING, limit });
-    const expected = answerRange(store, request, innerHeader) as RangeResponse;
+    const expected = serveRange(store, request, innerHeader) as RangeResponse;
     const chunks = await chunksOf(store, request, (chunk) => {
       store.put(bytes(`k00${chunk}`), bytes("new"), 0n);
       store.deleteRange({ from: "k0099", to: null });

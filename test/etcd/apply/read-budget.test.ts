@@ -5,9 +5,9 @@ import type { LogIndex } from "../../../src/base/ids.ts";
 import { admit, needsAdmission } from "../../../src/etcd/apply/admission.ts";
 import { Applier } from "../../../src/etcd/apply/applier.ts";
 import { innerHeader } from "../../../src/etcd/apply/header.ts";
-import { refuseTxn } from "../../../src/etcd/apply/permission.ts";
+import { authorizeTxn } from "../../../src/etcd/apply/permission.ts";
 import { NO_READS, ReadBudget, UNLIMITED } from "../../../src/etcd/apply/read-budget.ts";
-import { answerTxn } from "../../../src/etcd/apply/txn.ts";
+import { serveReadOnlyTxn } from "../../../src/etcd/apply/txn.ts";
 import { validateTxn } from "../../../src/etcd/apply/validate.ts";
 import { Users } from "../../../src/etcd/auth/users.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
@@ -96,15 +96,15 @@ test("each kind of read costs what the manual says, to the byte", () => {
 test("deleted keys are charged too", () => {
   const { store, apply } = stateWith(100);
   apply({ txn: txnOf([deleteOp()]) }, NO_READS);
-  assert.equal(answerTxn(store, txnOf([rangeOp()]), innerHeader, 1599), ETCD_ERRORS.readLimitExceeded);
-  assert.ok(!isEtcdError(answerTxn(store, txnOf([rangeOp()]), innerHeader, 1600)));
+  assert.equal(serveReadOnlyTxn(store, txnOf([rangeOp()]), innerHeader, 1599), ETCD_ERRORS.readLimitExceeded);
+  assert.ok(!isEtcdError(serveReadOnlyTxn(store, txnOf([rangeOp()]), innerHeader, 1600)));
 });
 
 test("a read-only transaction's compares count against its limit", () => {
   const { store } = stateWith(10);
   const txn = txnOf([], [{ ...EVERYTHING, target: CompareTarget.VALUE, result: CompareResult.NOT_EQUAL }]);
-  assert.equal(answerTxn(store, txn, innerHeader, 1159), ETCD_ERRORS.readLimitExceeded);
-  assert.deepEqual(answerTxn(store, txn, innerHeader, 1160), {
+  assert.equal(serveReadOnlyTxn(store, txn, innerHeader, 1159), ETCD_ERRORS.readLimitExceeded);
+  assert.deepEqual(serveReadOnlyTxn(store, txn, innerHeader, 1160), {
     header: innerHeader(store.revision),
     succeeded: true,
     responses: [],
@@ -146,10 +146,10 @@ test("the keys of a lease are checked once, however many puts of a transaction n
   const caller = { username: "user", authRevision: users.revision };
   const puts = Array.from({ length: 100 }, (_, i) => putOp(`a${i}`, { lease: 1n }));
   const keysOf = context.mock.method(leases, "keysOf");
-  assert.equal(refuseTxn({ users, leases }, caller, txnOf(puts)), null);
+  assert.equal(authorizeTxn({ users, leases }, caller, txnOf(puts)), null);
   assert.equal(keysOf.mock.callCount(), 1);
   const foreign = txnOf([...puts, putOp("a", { lease: 2n })]);
-  assert.equal(refuseTxn({ users, leases }, caller, foreign), ETCD_ERRORS.permissionDenied);
+  assert.equal(authorizeTxn({ users, leases }, caller, foreign), ETCD_ERRORS.permissionDenied);
 });
 
 test("the harness does not take a write without its response for one without effect", () => {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HashIndex } from "../../../src/etcd/mvcc/hash-index.ts";
 import { KeyTable, type KeyVersion, type Slot } from "../../../src/etcd/mvcc/key-table.ts";
-import { Names } from "../../../src/etcd/mvcc/names.ts";
+import { KeyIndex } from "../../../src/etcd/mvcc/names.ts";
 import fc from "../../support/fast-check.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
@@ -41,7 +41,7 @@ test("names come and go in any order: they are found by key and in order, each w
   const name = fc.tuple(fc.integer({ min: 0, max: 400 }), fc.integer({ min: 0, max: 6 }));
   fc.assert(
     fc.property(fc.array(fc.tuple(name, fc.boolean()), { maxLength: 2500 }), (changes) => {
-      const names = new Names();
+      const names = new KeyIndex();
       const twin = new Map<string, Slot>();
       for (const [[n, size], remove] of changes) {
         const text = String.fromCharCode(n & 0xff) + String(n).repeat(size ** 2);

@@ -7,7 +7,7 @@ import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import type { StoredKeyValue } from "../../../src/etcd/model.ts";
 import { contains, isEmptyRange, keyName, keyRange } from "../../../src/etcd/mvcc/key.ts";
 import type { Slot } from "../../../src/etcd/mvcc/key-table.ts";
-import { Recent } from "../../../src/etcd/mvcc/recent.ts";
+import { RecentCache } from "../../../src/etcd/mvcc/recent.ts";
 import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
@@ -119,7 +119,7 @@ test("a key that is read again and again, changed and deleted in between, is alw
 });
 
 test("what is kept of recent versions is bounded, and what was let go is read again", () => {
-  const recent = new Recent();
+  const recent = new RecentCache();
   const slots = Array.from({ length: 20_000 }, (_, n) => n as Slot);
   const kvOf = (n: number, size: number): StoredKeyValue => ({
     key: bytes(String(n)),

@@ -7,7 +7,7 @@ import { copyOf } from "../../../base/shared-bytes.ts";
 import type { Bucket, BucketReader, KeyValue, Range } from "../backend.ts";
 import { type Checksums, checksumOf } from "./checksums.ts";
 import type { Database } from "./database.ts";
-import { type Name, NO_BYTES, nameOf, numberOf } from "./layout.ts";
+import { bucketNumberOf, NO_BYTES, type RecordKey, recordKeyOf } from "./layout.ts";
 
 type Visit = Parameters<BucketReader["scan"]>[2];
 
@@ -51,7 +51,7 @@ export class CommitReader implements BucketReader {
   #read(bucket: Bucket, key: Uint8Array, copies: boolean): Uint8Array | null {
     const expected = this.checksums.tables[bucket].get(key);
     if (expected === null) return null;
-    const name = nameOf(bucket, key);
+    const name = recordKeyOf(bucket, key);
     let found: Uint8Array | undefined;
     try {
       found = this.database.getBinaryFast(name, this.#options);
@@ -76,8 +76,8 @@ export class CommitReader implements BucketReader {
   scan(bucket: Bucket, range: Range, visit: Visit): Uint8Array | null {
     const { from = NO_BYTES, to, limit = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = range;
     const expected = this.checksums.tables[bucket].seek(from);
-    const start = nameOf(bucket, from);
-    const end: Name = [numberOf(bucket) + 1, NO_BYTES];
+    const start = recordKeyOf(bucket, from);
+    const end: RecordKey = [bucketNumberOf(bucket) + 1, NO_BYTES];
     const records = this.database.getRange({ start, end, ...this.#options })[Symbol.iterator]();
     let last: Uint8Array | null = null;
     try {

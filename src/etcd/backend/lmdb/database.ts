@@ -2,14 +2,14 @@
 import { open, type RootDatabase, type Transaction } from "lmdb";
 import { copyOf } from "../../../base/shared-bytes.ts";
 import { BackendError } from "../backend.ts";
-import type { Name } from "./layout.ts";
+import type { RecordKey } from "./layout.ts";
 import { META_PAGES } from "./pages.ts";
 
-export type Database = RootDatabase<Uint8Array, Name> & Undeclared;
+export type Database = RootDatabase<Uint8Array, RecordKey> & Undeclared;
 
 interface Undeclared {
-  getBinaryFast(name: Name, options: { readonly transaction: Transaction }): Uint8Array | undefined;
-  put(name: Name, value: Uint8Array, options: { readonly append: true }): Promise<boolean>;
+  getBinaryFast(name: RecordKey, options: { readonly transaction: Transaction }): Uint8Array | undefined;
+  put(name: RecordKey, value: Uint8Array, options: { readonly append: true }): Promise<boolean>;
 }
 
 /** Page counts of one B+tree. */
@@ -37,12 +37,12 @@ export interface Stats {
 }
 
 const KEYS = {
-  writeKey([bucket, key]: Name, target: Uint8Array, start: number): number {
+  writeKey([bucket, key]: RecordKey, target: Uint8Array, start: number): number {
     target[start] = bucket;
     target.set(key, start + 1);
     return start + 1 + key.length;
   },
-  readKey(source: Uint8Array, start: number, end: number): Name {
+  readKey(source: Uint8Array, start: number, end: number): RecordKey {
     return [source[start] as number, copyOf(source, start + 1, end)];
   },
 };
@@ -55,7 +55,7 @@ const VALUES = {
 /** The file must be verified or absent, because LMDB crashes on a corrupt one. Throws `BackendError`. */
 export function openDatabase(path: string, readOnly: boolean): Database {
   try {
-    return open<Uint8Array, Name>({
+    return open<Uint8Array, RecordKey>({
       path,
       noSubdir: true,
       readOnly,

@@ -3,22 +3,22 @@ import { assert } from "../../../base/assert.ts";
 import { BUCKETS, type Bucket, KEY_MAX_BYTES } from "../backend.ts";
 
 /** A record's key: bucket number and key bytes. They are concatenated only in LMDB's own buffer. */
-export type Name = [number, Uint8Array];
+export type RecordKey = [number, Uint8Array];
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** The first two records, written by every commit. Releases without a manifest ignore the second. */
-export const BASE_NAME: Name = [0, NO_BYTES];
-export const MANIFEST_NAME: Name = [0, Buffer.from("\0manifest")];
+export const BASE_KEY: RecordKey = [0, NO_BYTES];
+export const MANIFEST_KEY: RecordKey = [0, Buffer.from("\0manifest")];
 /** The number of the `key` bucket before the first release. */
-export const FORMER_NUMBER = 1;
-export const LAST_NUMBER: number = BUCKETS.length + 1;
+export const OLD_KEY_BUCKET_NUMBER = 1;
+export const KEY_BUCKET_NUMBER: number = BUCKETS.length + 1;
 
 /** The `key` bucket comes last: its records arrive in order, and LMDB leaves pages full only at the end of the tree. */
-export function numberOf(bucket: Bucket): number {
-  return bucket === "key" ? LAST_NUMBER : BUCKETS.indexOf(bucket) + 1;
+export function bucketNumberOf(bucket: Bucket): number {
+  return bucket === "key" ? KEY_BUCKET_NUMBER : BUCKETS.indexOf(bucket) + 1;
 }
 
-export function nameOf(bucket: Bucket, key: Uint8Array): Name {
+export function recordKeyOf(bucket: Bucket, key: Uint8Array): RecordKey {
   assert(key.length <= KEY_MAX_BYTES, "a key is at most KEY_MAX_BYTES long", { bytes: key.length });
-  return [numberOf(bucket), key];
+  return [bucketNumberOf(bucket), key];
 }

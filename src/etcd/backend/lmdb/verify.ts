@@ -11,7 +11,7 @@ import { BackendError, BUCKETS, DamageError } from "../backend.ts";
 import { decodeBase, isEncodedBase } from "../base-codec.ts";
 import { decodeManifest, differenceOf, FORMAT_VERSION, type Manifest, type Totals } from "../manifest.ts";
 import { type Checksums, checksumOf, noChecksums } from "./checksums.ts";
-import { BASE_NAME, FORMER_NUMBER, MANIFEST_NAME, numberOf } from "./layout.ts";
+import { BASE_KEY, bucketNumberOf, MANIFEST_KEY, OLD_KEY_BUCKET_NUMBER } from "./layout.ts";
 import { readRecords } from "./pages.ts";
 
 export interface VerifiedFile {
@@ -27,7 +27,7 @@ export interface VerifiedFile {
   readonly manifest: "current" | "matching" | "outdated";
 }
 
-const BUCKET_OF = new Map(BUCKETS.map((bucket) => [numberOf(bucket), bucket]));
+const BUCKET_OF = new Map(BUCKETS.map((bucket) => [bucketNumberOf(bucket), bucket]));
 
 /**
  * Rejects with `DamageError`, with `BackendError` for a format that this version does not read, or with the system's
@@ -58,12 +58,12 @@ async function verify(path: string, fillsTables: boolean): Promise<VerifiedFile>
     const [number = -1, key] = [name[0], name.subarray(1)];
     const position = records++;
     if (position === 0) {
-      if (number !== BASE_NAME[0] || key.length > 0 || !isEncodedBase(value))
+      if (number !== BASE_KEY[0] || key.length > 0 || !isEncodedBase(value))
         throw new DamageError(path, "its first record is not the applied index");
       head.base = { bytes: value.slice(), transaction };
-    } else if (position === 1 && equalBytes(key, MANIFEST_NAME[1])) {
+    } else if (position === 1 && equalBytes(key, MANIFEST_KEY[1])) {
       // Match the key in any bucket: otherwise a corrupt bucket number would pass for a file without a manifest.
-      head.manifest = readManifest(path, number === MANIFEST_NAME[0] ? value : null);
+      head.manifest = readManifest(path, number === MANIFEST_KEY[0] ? value : null);
     } else {
       const bucket = BUCKET_OF.get(number);
       if (bucket === undefined) throw unknownBucket(path, number, head.manifest !== null);
@@ -94,7 +94,7 @@ function readManifest(path: string, bytes: Uint8Array | null): Manifest {
 }
 
 function unknownBucket(path: string, number: number, hasManifest: boolean): BackendError {
-  return number === FORMER_NUMBER && !hasManifest
+  return number === OLD_KEY_BUCKET_NUMBER && !hasManifest
     ? new BackendError(`${path}: an earlier version of this server wrote it, whose buckets were in another order`)
     : new DamageError(path, `a record is in the unknown bucket ${number}`);
 }
