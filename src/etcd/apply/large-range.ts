@@ -11,9 +11,9 @@ import { COUNT_SLICE_KEYS, READ_SLICE, type StoredKeyValue } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import { NEWEST, type SliceOptions, type StoreView } from "../mvcc/view.ts";
 import { canSkipDecoding, EncodedRange } from "./encoded-range.ts";
-import { TopK } from "./first-in-order.ts";
 import type { MakeHeader } from "./header.ts";
 import { applyLimit, checkRevision, passesFilters, readLimit } from "./range.ts";
+import { TopK } from "./top-k.ts";
 
 /** Ranges of up to this many keys are served in one turn. */
 const SMALL_KEYS = 2000;

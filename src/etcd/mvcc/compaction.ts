@@ -11,8 +11,8 @@ import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { BucketReader } from "../backend/backend.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
+import type { KeyIndex } from "./key-index.ts";
 import type { Slot } from "./key-table.ts";
-import type { KeyIndex } from "./names.ts";
 import { mainOf, revisionKey } from "./revision-key.ts";
 import { KEY_BUCKET, type StoreStorage } from "./storage.ts";
 

@@ -12,7 +12,7 @@ import { crc32c } from "../../base/crc32c.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { BucketReader, KeyValue } from "../backend/backend.ts";
 import { READ_SLICE } from "../model.ts";
-import type { KeyIndex } from "./names.ts";
+import type { KeyIndex } from "./key-index.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import { KEY_BUCKET, readChange } from "./storage.ts";
 

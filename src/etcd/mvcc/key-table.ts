@@ -11,7 +11,7 @@
  * only if it is exactly at r, so that a watcher that starts at r sees it (etcd since 3.5.16).
  */
 import { assert } from "../../base/assert.ts";
-import { KeyArena } from "./key-names.ts";
+import { KeyArena } from "./key-arena.ts";
 
 /** One change of a key. */
 export interface KeyVersion {

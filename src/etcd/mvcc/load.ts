@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
 import { READ_SLICE, type StoredKeyValue } from "../model.ts";
-import type { KeyIndex } from "./names.ts";
+import type { KeyIndex } from "./key-index.ts";
 import { mainOf, subOf } from "./revision-key.ts";
 import { KEY_BUCKET, readWithoutValue, type StoreStorage } from "./storage.ts";
 

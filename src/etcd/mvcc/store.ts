@@ -20,10 +20,10 @@ import { Compaction, type StepLimits } from "./compaction.ts";
 import { EncodedKeyValues } from "./encoded.ts";
 import { EMPTY_HASH, hashOf, type RevisionHash } from "./hash.ts";
 import type { KeyRange } from "./key.ts";
+import { KeyIndex } from "./key-index.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
 import { type LoadOptions, loadIndex } from "./load.ts";
-import { KeyIndex } from "./names.ts";
-import { RecentCache } from "./recent.ts";
+import { RecentCache } from "./recent-cache.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import {
   decodeVersion,

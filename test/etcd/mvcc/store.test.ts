@@ -7,7 +7,7 @@ import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import type { StoredKeyValue } from "../../../src/etcd/model.ts";
 import { contains, isEmptyRange, keyName, keyRange } from "../../../src/etcd/mvcc/key.ts";
 import type { Slot } from "../../../src/etcd/mvcc/key-table.ts";
-import { RecentCache } from "../../../src/etcd/mvcc/recent.ts";
+import { RecentCache } from "../../../src/etcd/mvcc/recent-cache.ts";
 import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { NEWEST } from "../../../src/etcd/mvcc/view.ts";

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HashIndex } from "../../../src/etcd/mvcc/hash-index.ts";
+import { KeyIndex } from "../../../src/etcd/mvcc/key-index.ts";
 import { KeyTable, type KeyVersion, type Slot } from "../../../src/etcd/mvcc/key-table.ts";
-import { KeyIndex } from "../../../src/etcd/mvcc/names.ts";
 import fc from "../../support/fast-check.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
