@@ -145,7 +145,7 @@ test("servers broken on purpose are caught, each by what it breaks", async () =>
 /**
  * Each decision of raft's core, taken wrongly, and a seed that soon shows it; the search goes on from there when the server has come
  * to run otherwise, and npm run bench:mutants finds new ones. Only commit-earlier-terms needs a chain of accidents that chance hardly
- * brings: test/etcd/raft/stories tells it (P figure 8).
+ * brings: test/etcd/raft/scenarios tells it (P figure 8).
  */
 const WRONG_DECISIONS = {
   "vote-twice": 17,

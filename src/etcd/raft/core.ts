@@ -8,7 +8,7 @@ import { Intake } from "./intake.ts";
 import { ForwardedProposals } from "./proposals.ts";
 import type { VoteResult } from "./quorum.ts";
 import { ReadIndex } from "./read-index.ts";
-import { ReadyBuilder } from "./readies.ts";
+import { ReadyBuilder } from "./ready-builder.ts";
 import { Replication } from "./replication.ts";
 import { type RaftOptions, RaftState } from "./state.ts";
 import { type RaftStatus, statusOf } from "./status.ts";

@@ -71,6 +71,6 @@ function run(story: Story, command: Command): void {
 /** The nearest folder above that has the stories: compiled tests lie somewhere below the repository's root, text is not compiled. */
 function storiesAbove(from: string): string {
   assert.notEqual(from, dirname(from), "the tests lie inside the repository");
-  const folder = join(from, "test", "etcd", "raft", "stories");
+  const folder = join(from, "test", "etcd", "raft", "scenarios");
   return existsSync(join(folder, "election.txt")) ? folder : storiesAbove(dirname(from));
 }
