@@ -7,7 +7,6 @@ import type { Outcome } from "../apply/applier.ts";
 import type { MakeHeader } from "../apply/header.ts";
 import { READ_MAX_BYTES } from "../apply/read-budget.ts";
 import type { Users } from "../auth/users.ts";
-import { type Backup, backupOf } from "../backup/save.ts";
 import type { AlarmsView } from "../cluster/alarms.ts";
 import type { MembersView } from "../cluster/members.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
@@ -22,12 +21,12 @@ import {
 } from "../model.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 import { WatchHub } from "../watch/hub.ts";
-import { CompactionWaiters } from "./compaction-waiters.ts";
 import { ConfigChanges } from "./config-changes.ts";
 import { LeaderHooks, type LeaderListener, type PeerRequestHandler } from "./leader-hooks.ts";
 import { LeaderTransfers } from "./leader-transfer.ts";
 import { LinearizableReads } from "./linearizable-reads.ts";
 import { Loop } from "./loop.ts";
+import { Maintenance } from "./maintenance.ts";
 import { CORRECT_MEMBER } from "./mutation-points.ts";
 import type { MemberOptions } from "./options.ts";
 import { type Command, Proposals } from "./proposals.ts";
@@ -58,6 +57,7 @@ export class Member {
   readonly serving: Promise<void>;
   /** Builds the response header for a revision. */
   readonly makeHeader: MakeHeader;
+  readonly maintenance: Maintenance;
   readonly #options: MemberOptions;
   readonly #loop: Loop;
   readonly #gate = new ReadyGate();
@@ -69,7 +69,6 @@ export class Member {
   readonly #publisher: Publisher;
   readonly #timeoutMs: number;
   readonly #ticker: Ticker;
-  readonly #compactionWaiters = new CompactionWaiters();
   readonly #watchProgressMs: number;
   #nextProgressMs: number;
   #leadership: Leadership;
@@ -95,6 +94,14 @@ export class Member {
     });
     this.#loop = this.#makeLoop();
     this.#transfers = new LeaderTransfers(this.#loop, clock);
+    this.maintenance = new Maintenance({
+      storage,
+      clock,
+      electionMs,
+      applyLoop: this.#loop.applyLoop,
+      hasLeader: () => this.#leadership.leader !== NO_MEMBER,
+      readBarrier: () => this.#readBarrier(),
+    });
     const onWork = (): void => soon(() => this.#syncWatchers());
     this.watches = new WatchHub({ view: this.store, makeHeader: this.makeHeader, onWork });
     this.#timeoutMs = REQUEST_TIMEOUT_MS + 2 * electionMs;
@@ -293,42 +300,6 @@ export class Member {
     return changed;
   }
 
-  /**
-   * Returns a backup of everything applied so far, which the caller must read and close. Creating or reading it rejects
-   * if a snapshot replaces the state, or once `isWanted` returns false.
-   */
-  async backup(isWanted: () => boolean): Promise<Backup> {
-    const pause = async (): Promise<void> => {
-      await this.pause();
-      if (!isWanted()) throw new Error("the snapshot request was cancelled");
-    };
-    const view = await this.#options.storage.buffer.view();
-    return backupOf(view, pause, this.members.downgradeTarget ?? undefined);
-  }
-
-  /**
-   * Rewrites the store's file without its free space, while requests continue. Earlier compactions are completed first,
-   * even those that this follower has not applied yet. Resolves with null or an etcd error; rejects if the rewrite
-   * fails.
-   */
-  async defragment(): Promise<EtcdError | null> {
-    await this.#tryReadBarrier();
-    const error = await this.whenCompactedOnDisk(this.store.compactedRevision);
-    if (error === null) await this.#options.storage.defragment();
-    return error;
-  }
-
-  /** etcd's Hash of this member's whole store. */
-  hash(): Promise<number> {
-    return this.#loop.applyLoop.hash();
-  }
-
-  /** Resolves with null once the applied compaction at `revision` has also been completed on disk. */
-  async whenCompactedOnDisk(revision: number): Promise<EtcdError | null> {
-    if (this.#ended) return ETCD_ERRORS.stopped;
-    return this.#compactionWaiters.wait(this.store, () => this.#options.storage.buffer, revision);
-  }
-
   /** Yields to the event loop between slices of long work. */
   pause(): Promise<void> {
     return this.#loop.applyLoop.pause();
@@ -351,7 +322,7 @@ export class Member {
    * long.
    */
   async prepareShutdown(): Promise<void> {
-    this.#compactionWaiters.stop();
+    this.maintenance.cancelWaiters();
     if (!this.#ended) await this.#transfers.beforeShutdown(this.#options.electionMs);
   }
 
@@ -397,21 +368,6 @@ export class Member {
     return new Promise((resolve) => {
       this.#reads.add(this.#options.clock.monotonicMs(), resolve);
       this.#loop.wake();
-    });
-  }
-
-  /**
-   * Waits until everything committed is applied locally, but at most one election timeout, since there may be no
-   * quorum.
-   */
-  async #tryReadBarrier(): Promise<void> {
-    if (this.#leadership.leader === NO_MEMBER) return;
-    await new Promise<void>((resolve) => {
-      const timer = this.#options.clock.after(this.#options.electionMs, resolve);
-      void this.#readBarrier().then(() => {
-        timer.cancel();
-        resolve();
-      });
     });
   }
 
@@ -536,7 +492,7 @@ export class Member {
     this.#proposals.stop();
     this.#changes.stop();
     this.#transfers.stop();
-    this.#compactionWaiters.stop();
+    this.maintenance.stop();
     this.#leaderHooks.stop();
     return true;
   }

@@ -19,9 +19,9 @@ import { Frame } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
 import type { Message } from "../model.ts";
 import type { PeerCounts } from "./counts.ts";
-import { PriorityConnection } from "./priority-connection.ts";
 import { isGoEtcdError, logGoEtcdPeer } from "./go-etcd-peer.ts";
 import { type HelloSender, isRemovedReason, makeHello } from "./hello.ts";
+import { PriorityConnection } from "./priority-connection.ts";
 import { sizeOf, toWire } from "./wire.ts";
 
 export interface PeerTiming {

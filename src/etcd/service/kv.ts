@@ -195,7 +195,10 @@ export class KvService {
   async compact(request: CompactionRequest): Promise<Result<CompactionResponse>> {
     const response = await this.#write({ compaction: request }, "compaction");
     const removes = response === ETCD_ERRORS.compacted || !isEtcdError(response);
-    return (request.physical && removes ? await this.#member.whenCompactedOnDisk(request.revision) : null) ?? response;
+    return (
+      (request.physical && removes ? await this.#member.maintenance.whenCompactedOnDisk(request.revision) : null) ??
+      response
+    );
   }
 
   /** Listing alarms also goes through the log, so that it sees every alarm raised earlier. */
@@ -222,19 +225,19 @@ export class KvService {
     const member = this.#member;
     const error = await member.whenServing();
     if (error !== null) return error;
-    const hash = await member.hash();
+    const hash = await member.maintenance.hash();
     return { header: member.makeHeader(member.store.revision), hash };
   }
 
   async defragment(): Promise<Result<DefragmentResponse>> {
     const error = await this.#member.whenServing();
     if (error !== null) return error;
-    return (await this.#member.defragment()) ?? { header: null };
+    return (await this.#member.maintenance.defragment()) ?? { header: null };
   }
 
   async snapshot(isWanted: () => boolean): Promise<Result<Backup>> {
     const error = await this.#member.whenServing();
-    return error ?? this.#member.backup(isWanted);
+    return error ?? this.#member.maintenance.backup(isWanted);
   }
 
   /** Sets the cluster's downgrade target version, or cancels the downgrade if `target` is null. */
