@@ -3,9 +3,11 @@
  * server and every client is a process of its own; servers are measured under our client and clients against our server, in
  * interleaved rounds. `--smoke` runs it in seconds, for its own sake.
  */
+
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
+import { median } from "../../src/harness/stats/median.ts";
 import { type Ask, KINDS, type Kind, type Reply } from "./grpc/shared.ts";
 
 interface Shape {
@@ -83,11 +85,6 @@ async function measure(server: Child, port: number, client: Child, run: Run): Pr
     clientMicros: (loaded.cpuMicros as number) / calls,
     perSecond: calls / seconds,
   };
-}
-
-function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  return sorted[Math.floor(sorted.length / 2)] as number;
 }
 
 function medians(samples: readonly Sample[]): Sample {

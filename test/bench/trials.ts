@@ -3,6 +3,7 @@
  *
  *   npm run bench:trials [-- --smoke] [-- --target etcd] [-- --trials 20] [-- --side-by-side 2]
  */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import { Progress } from "../../src/commands/shared/progress.ts";
 import { TrialRuns } from "../../src/commands/shared/trial-runs.ts";
 import { parseTarget } from "../../src/harness/plan/target.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
+import { median } from "../../src/harness/stats/median.ts";
 
 const { values } = parseArgs({
   options: {
@@ -52,7 +54,7 @@ try {
 progress.end();
 const tookSeconds = (performance.now() - startMs) / 1000;
 const sorted = seconds.toSorted((a, b) => a - b);
-const middle = sorted[Math.floor(sorted.length / 2)] ?? Number.NaN;
+const middle = seconds.length === 0 ? Number.NaN : median(seconds);
 console.log(
   `${seconds.length} trials on ${values.target}: ${((seconds.length * 3600) / tookSeconds).toFixed(0)} an hour; ` +
     `one takes ${middle.toFixed(1)} s (median), ${(sorted.at(-1) ?? Number.NaN).toFixed(1)} s at most; ${undecided} did not pass`,

@@ -1,4 +1,4 @@
-import { median } from "../metrics/trends/baseline.ts";
+import { median } from "./median.ts";
 import { studentTails } from "./student-t.ts";
 
 /** Nights on each side of a change, at least. */

@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.ts";
+import { median } from "./median.ts";
 
 /** Their sums of ranks are counted exactly; the counts stay whole numbers of a double. */
 const VALUES_MAX = 50;
@@ -21,12 +22,10 @@ export function estimateMiddle(values: readonly number[], tail: number, highTail
   assert(length >= 1 && length <= VALUES_MAX, "1 to 50 values", { length });
   for (const one of [tail, highTail]) assert(one > 0 && one < 0.5, "a tail is a probability below a half", { one });
   const means = walshAverages(values);
-  const middle = (means.length - 1) / 2;
-  const median = ((means[Math.floor(middle)] as number) + (means[Math.ceil(middle)] as number)) / 2;
   const ways = sumsOfRanks(length);
   const [below, above] = [criticalRank(ways, tail * 2 ** length), criticalRank(ways, highTail * 2 ** length)];
   return {
-    median,
+    median: median(means),
     low: means[below - 1] ?? Number.NEGATIVE_INFINITY,
     high: means[means.length - above] ?? Number.POSITIVE_INFINITY,
   };

@@ -1,10 +1,12 @@
 /** One change told to a thousand watchers: events delivered for each second of server CPU. */
+
 import { assert } from "../../../src/base/assert.ts";
 import type { GrpcConnection } from "../../../src/grpc/connection.ts";
 import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
+import { median } from "../../../src/harness/stats/median.ts";
 import { WatchCreateRequest, WatchRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../src/proto/gen/rpc.ts";
-import { type Figure, median } from "./figures.ts";
+import type { Figure } from "./figures.ts";
 import { connectAll, load, rawMethod } from "./load.ts";
 import { PREFIX, PREFIX_END, putIn } from "./requests.ts";
 import { BenchCluster } from "./servers.ts";

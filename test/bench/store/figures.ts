@@ -48,13 +48,6 @@ export function figuresJson(figures: readonly Figure[]): readonly object[] {
   }));
 }
 
-export function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  const upper = sorted[middle] as number;
-  return sorted.length % 2 === 1 ? upper : (upper + (sorted[middle - 1] as number)) / 2;
-}
-
 function targetText(target: Target | null): string {
   if (target === null) return "";
   if (target.kind === "at-most") return `at most ${target.value}`;

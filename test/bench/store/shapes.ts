@@ -1,6 +1,8 @@
 /** CPU and throughput of single requests beside Go etcd's, in the shapes of the design's table. */
+
 import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
-import { type Figure, median, type Target } from "./figures.ts";
+import { median } from "../../../src/harness/stats/median.ts";
+import type { Figure, Target } from "./figures.ts";
 import { type Calls, connectAll, load } from "./load.ts";
 import { compareAndPut, fillFrom, PUTS_A_TXN, putIn, readMany, readOne } from "./requests.ts";
 import { BenchCluster } from "./servers.ts";

@@ -2,6 +2,7 @@
  * Follows one metric from suite run to suite run: keeps its baseline and confirms regressions against it. The test is
  * sequential, so what was reported for one suite run never changes with later ones.
  */
+import { median } from "../../stats/median.ts";
 
 /** The baseline is the first values of a level, not a sliding window, which would absorb a regression or a slow drift. */
 const BASELINE_MAX = 30;
@@ -215,10 +216,4 @@ function onsetOf(points: readonly Point[], midpoint: number): number {
     if (sum > best) [best, onset] = [sum, place];
   }
   return onset;
-}
-
-/** Of at least one value. */
-export function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  return ((sorted[(sorted.length - 1) >> 1] as number) + (sorted[sorted.length >> 1] as number)) / 2;
 }

@@ -1,8 +1,10 @@
 /** Where one metric of a suite run stands against its history: its baseline, and any open regression. */
+
 import { standardName } from "../../model/metric.ts";
 import type { Acceptance, BaselineThreshold, Night, NightFigure, NightRun } from "../../model/suite-run.ts";
+import { median } from "../../stats/median.ts";
 import { holds } from "../thresholds.ts";
-import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS, median } from "./baseline.ts";
+import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS } from "./baseline.ts";
 import { type MachineShare, machineShare } from "./host-noise.ts";
 import { FLOORS, machineName } from "./trends.ts";
 

@@ -1,6 +1,7 @@
 /** The statistics of a comparison: how a metric changed over the pairs, and whether that exceeds its limit. */
-import { assert } from "../../../base/assert.ts";
+
 import type { FigureUnit } from "../../model/metric.ts";
+import { median } from "../../stats/median.ts";
 import { estimateMiddle } from "../../stats/signed-rank.ts";
 import type { Change, Decision, JudgedChange, Limit, Pair } from "./comparison.ts";
 
@@ -61,15 +62,15 @@ export function changeOf(pairs: readonly Pair[], figure: string, unit: FigureUni
   });
   if (both.length === 0) return { figure, unit, a: 0, b: 0, pairs: 0, median: 0, low: null, high: null, spread: 0 };
   const logs = both.map(({ log }) => log);
-  const { median, low, high } = estimateMiddle(logs, tails.low, tails.high);
+  const { median: center, low, high } = estimateMiddle(logs, tails.low, tails.high);
   const finite = (log: number): number | null => (Number.isFinite(log) ? Math.expm1(log) : null);
   return {
     figure,
     unit,
-    a: medianOf(both.map(({ before }) => before)),
-    b: medianOf(both.map(({ after }) => after)),
+    a: median(both.map(({ before }) => before)),
+    b: median(both.map(({ after }) => after)),
     pairs: both.length,
-    median: Math.expm1(median),
+    median: Math.expm1(center),
     low: finite(low),
     high: finite(high),
     spread: deviation(logs),
@@ -98,13 +99,6 @@ export function judgeChange(change: Change, limit: Limit): JudgedChange {
     large: false,
     pairsNeeded: isOpen ? Math.max(1, Math.ceil(all) - change.pairs) : null,
   };
-}
-
-export function medianOf(values: readonly number[]): number {
-  assert(values.length > 0, "a median is one of something");
-  const sorted = [...values].sort((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  return ((sorted[Math.floor(middle)] as number) + (sorted[Math.ceil(middle)] as number)) / 2;
 }
 
 /** Of a single value there is none to tell: 0. */

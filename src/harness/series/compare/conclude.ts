@@ -1,11 +1,13 @@
 /** Turns what a comparison has found into evidence, and that into its outcome. Pure. */
+
 import { judgeThresholds } from "../../metrics/thresholds.ts";
 import { type FigureUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { thresholdSubject } from "../../model/verdict.ts";
 import { thresholdEvidence } from "../../run/gate.ts";
-import { changeOf, isLarge, judgeLimits, medianOf } from "./changes.ts";
+import { median } from "../../stats/median.ts";
+import { changeOf, isLarge, judgeLimits } from "./changes.ts";
 import type { Change, Comparison, JudgedChange, Limit, Pair } from "./comparison.ts";
 import { safetySubject } from "./safety.ts";
 import { changeText, neededText, signed } from "./text.ts";
@@ -134,7 +136,7 @@ function overRuns(threshold: Threshold, runs: readonly ThresholdResult[]): Thres
   if (first === undefined) return runs[0] ?? (judgeThresholds([threshold], [])[0] as ThresholdResult);
   // A decided result without a value fell on a timeout.
   const values = decided.map(({ value }) => value ?? Number.POSITIVE_INFINITY);
-  const value = /\.(outage|longest|max)$/.test(threshold.figure) ? Math.max(...values) : medianOf(values);
+  const value = /\.(outage|longest|max)$/.test(threshold.figure) ? Math.max(...values) : median(values);
   if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;
   const figure = {
     name: threshold.figure,

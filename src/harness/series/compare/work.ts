@@ -1,9 +1,10 @@
 /** Whether both builds did the same work. A build that rejects requests saves CPU and time, and would look faster. */
+
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { formatFigure } from "../../report/format.ts";
+import { median } from "../../stats/median.ts";
 import { estimateMiddle } from "../../stats/signed-rank.ts";
-import { medianOf } from "./changes.ts";
 import type { Pair } from "./comparison.ts";
 
 export const WORK_SUBJECT = "same work";
@@ -22,9 +23,9 @@ export function judgeWork(pairs: readonly Pair[], phase: string, [a, b]: readonl
     const metric = `${name}.${phase}.errors`;
     const rates = (side: "a" | "b"): number[] => pairs.map((pair) => pair[side][metric] ?? 0);
     const differences = pairs.map((pair) => (pair.b[metric] ?? 0) - (pair.a[metric] ?? 0));
-    const gap = medianOf(differences);
+    const gap = median(differences);
     if (Math.abs(gap) <= ERROR_RATE_GAP_MAX) return [];
-    const text = (side: "a" | "b"): string => formatFigure({ value: medianOf(rates(side)), unit: "share" });
+    const text = (side: "a" | "b"): string => formatFigure({ value: median(rates(side)), unit: "share" });
     const isProven = gap > 0 && estimateMiddle(differences, GAP_TAIL).low > 0;
     const summary = `The builds did not do the same work: ${name} error rate ${text("a")} in ${a}, ${text("b")} in ${b}`;
     return [{ subject: WORK_SUBJECT, kind: isProven ? "regression" : "inconclusive", summary }];
