@@ -1,31 +1,35 @@
+/** Reads which shard of a job this machine runs: from `--shard i/n`, or from the variables that CI runners set. */
+import type { Shard } from "../../harness/model/suite-run.ts";
+import { UNSHARDED } from "../../harness/series/suite/shard.ts";
 import { CommandError } from "./exit.ts";
 
-/** Of a long job, this machine's part: every `of`-th piece, from the `number`-th on (D13). */
-export interface Shard {
-  readonly number: number;
-  readonly of: number;
-}
-
-const WHOLE: Shard = { number: 1, of: 1 };
-
-/** Where runners of many jobs say which one this is; `first` is the lowest index they count from. */
+/** The variables in which CI runners publish a parallel job's index and count. `first` is the index of the first job. */
 const RUNNERS: readonly { readonly index: string; readonly total: string; readonly first: number }[] = [
   // GitLab.
   { index: "CI_NODE_INDEX", total: "CI_NODE_TOTAL", first: 1 },
   { index: "CIRCLE_NODE_INDEX", total: "CIRCLE_NODE_TOTAL", first: 0 },
   { index: "BUILDKITE_PARALLEL_JOB", total: "BUILDKITE_PARALLEL_JOB_COUNT", first: 0 },
   { index: "CLOUD_RUN_TASK_INDEX", total: "CLOUD_RUN_TASK_COUNT", first: 0 },
-  // A Kubernetes Indexed Job sets the index alone: its manifest repeats `completions` in the other.
+  // A Kubernetes Indexed Job sets only the index, so its manifest has to copy `completions` to JOB_COMPLETIONS.
   { index: "JOB_COMPLETION_INDEX", total: "JOB_COMPLETIONS", first: 0 },
 ];
 
-/** `i/n`, from 1/n to n/n; null when it is not that. */
-export function parseShard(text: string): Shard | null {
-  const [number = Number.NaN, of = Number.NaN, ...rest] = text.split("/").map(Number);
-  return rest.length === 0 && isShard(number, of) ? { number, of } : null;
+/**
+ * Parses `i/n`, where 1 <= i <= n, and returns null for anything else. Without `max`, any spelling that `Number` reads
+ * is accepted. With it, n must be at most `max`, and both numbers must be plain digits, no more of them than `max` has.
+ */
+export function parseShard(text: string, max?: number): Shard | null {
+  const parts = text.split("/");
+  const isPlain = (part: string): boolean => /^\d+$/.test(part) && part.length <= String(max).length;
+  if (parts.length !== 2 || (max !== undefined && !parts.every(isPlain))) return null;
+  const shard = { index: Number(parts[0]), of: Number(parts[1]) };
+  return isValid(shard) && shard.of <= (max ?? shard.of) ? shard : null;
 }
 
-/** What the runner's variables say, and by which of them; all of the work without any. Refuses what cannot be meant. */
+/**
+ * The shard that the CI runner's variables name, and the variable that holds its index. Without such variables the job
+ * is not sharded. Throws `CommandError` for invalid values.
+ */
 export function shardOfEnvironment(environment: NodeJS.ProcessEnv): {
   readonly shard: Shard;
   readonly from: string | null;
@@ -33,16 +37,14 @@ export function shardOfEnvironment(environment: NodeJS.ProcessEnv): {
   for (const { index, total, first } of RUNNERS) {
     const [indexText, totalText] = [environment[index], environment[total]];
     if (indexText === undefined || indexText === "" || totalText === undefined || totalText === "") continue;
-    const [number, of] = [Number(indexText) - first + 1, Number(totalText)];
-    if (!isShard(number, of))
-      throw new CommandError(
-        `${index}=${indexText} and ${total}=${totalText} name no part of anything: give --shard i/n`,
-      );
-    return { shard: { number, of }, from: index };
+    const shard = { index: Number(indexText) - first + 1, of: Number(totalText) };
+    if (!isValid(shard))
+      throw new CommandError(`${index}=${indexText} and ${total}=${totalText} are not a valid shard: pass --shard i/n`);
+    return { shard, from: index };
   }
-  return { shard: WHOLE, from: null };
+  return { shard: UNSHARDED, from: null };
 }
 
-function isShard(number: number, of: number): boolean {
-  return Number.isSafeInteger(number) && Number.isSafeInteger(of) && 1 <= number && number <= of;
+function isValid({ index, of }: Shard): boolean {
+  return Number.isSafeInteger(index) && Number.isSafeInteger(of) && 1 <= index && index <= of;
 }

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
+import type { Shard } from "../../harness/model/suite-run.ts";
 import { type Mutant, SIMULATED } from "../../mutants/catalogue.ts";
 import { type Edit, formatEdit, NO_EDIT, parseEdit } from "../../sim/edit.ts";
 import type { SeedResult } from "../../sim/model.ts";
@@ -10,7 +11,7 @@ import { CommandError } from "../shared/exit.ts";
 import { parseSeed } from "../shared/option-values.ts";
 import { print } from "../shared/print.ts";
 import { Progress } from "../shared/progress.ts";
-import { parseShard, type Shard, shardOfEnvironment } from "../shared/shard.ts";
+import { parseShard, shardOfEnvironment } from "../shared/shard.ts";
 import { simulateAll } from "./pool.ts";
 import { SimSummary, summaryText } from "./summary.ts";
 import { mutantNamed, runSeed } from "./work.ts";
@@ -66,10 +67,10 @@ async function simulateMany(count: number, options: SimOptions): Promise<number>
   const { base = 1, mutant } = options;
   const { shard, from } = options.shard ? { shard: options.shard, from: null } : shardOfEnvironment(process.env);
   const seeds: number[] = [];
-  for (let i = shard.number - 1; i < count; i += shard.of) seeds.push(base + i);
+  for (let i = shard.index - 1; i < count; i += shard.of) seeds.push(base + i);
   const summary = new SimSummary();
   const progress = new Progress();
-  if (from !== null) progress.say(`shard ${shard.number}/${shard.of}, as ${from} says`);
+  if (from !== null) progress.say(`shard ${shard.index}/${shard.of}, as ${from} says`);
   await simulateAll(seeds, { mutant: mutant ?? null }, (result) => {
     summary.add(result);
     if (result.failure !== null) progress.say(`${failureText(result)}\n        ${repeatCommand(result.seed, options)}`);

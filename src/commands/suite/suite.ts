@@ -1,11 +1,12 @@
 /** `faultline suite`. */
+
 import { type Command, InvalidArgumentError } from "commander";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { TARGET_FORMS } from "../../harness/plan/target.ts";
 import { timeMachine } from "../../harness/series/suite/host-probes.ts";
 import { runOnce } from "../../harness/series/suite/run-once.ts";
-import { ALONE, parseShard, shareOf } from "../../harness/series/suite/shard.ts";
+import { shareOf, UNSHARDED } from "../../harness/series/suite/shard.ts";
 import { runNight } from "../../harness/series/suite/suite-run.ts";
 import { CommandError } from "../shared/exit.ts";
 import { Interrupt } from "../shared/interrupt.ts";
@@ -13,6 +14,7 @@ import { addTo, checkTarget, drawSeed, labelOption, parseSeed, parseTime } from 
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { programText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
+import { parseShard } from "../shared/shard.ts";
 import { loadSuite } from "./file.ts";
 import { nightResult } from "./text.ts";
 
@@ -28,6 +30,7 @@ interface SuiteOptions extends OutputOptions {
   readonly label?: string;
 }
 
+const SHARDS_MAX = 1000;
 const BUDGET_MIN_MS = 10_000;
 const BUDGET_MAX_MS = 7 * 24 * 3_600_000;
 
@@ -57,7 +60,7 @@ export function addSuite(program: Command, exit: (code: number) => void): void {
 }
 
 async function run(argument: string, options: SuiteOptions): Promise<number> {
-  const shard = options.shard ?? ALONE;
+  const shard = options.shard ?? UNSHARDED;
   const suite = await loadSuite(argument, options);
   if (shareOf(suite, shard).entries.every(({ part }) => part === "mustFail"))
     throw new CommandError(`${argument}: has no \`search\`, and only that is spread over machines`);
@@ -92,7 +95,7 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
 }
 
 function readShard(text: string): Shard {
-  const shard = parseShard(text);
+  const shard = parseShard(text, SHARDS_MAX);
   if (shard === null) throw new InvalidArgumentError("write 2/3 for the second of three machines.");
   return shard;
 }

@@ -41,7 +41,7 @@ test("without --shard the runner's own index says which part is meant, counted f
     // An index of nothing known says nothing.
     [{ JOB_COMPLETION_INDEX: "7" }, 1, 1],
   ] as const)
-    assert.deepEqual(shardOfEnvironment(environment).shard, { number, of }, JSON.stringify(environment));
+    assert.deepEqual(shardOfEnvironment(environment).shard, { index: number, of }, JSON.stringify(environment));
   assert.throws(() => shardOfEnvironment({ CI_NODE_INDEX: "6", CI_NODE_TOTAL: "5" }), /CI_NODE_INDEX=6/);
 });
 

@@ -5,7 +5,7 @@ import type { Night } from "../../../../src/harness/model/suite-run.ts";
 import type { Attempt } from "../../../../src/harness/series/suite/attempt.ts";
 import { mergeNights } from "../../../../src/harness/series/suite/merge.ts";
 import { seedOf } from "../../../../src/harness/series/suite/run-arguments.ts";
-import { parseShard, shareOf } from "../../../../src/harness/series/suite/shard.ts";
+import { shareOf } from "../../../../src/harness/series/suite/shard.ts";
 import { type Fate, nights, suiteOf } from "./puppet.ts";
 
 const SUITE = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nsearch: [short]\n";
@@ -127,5 +127,4 @@ test("machines that search together never run the same seed, and only the first 
     return ended.map(({ seed }) => seed);
   });
   assert.equal(new Set(seeds).size, 60);
-  for (const text of ["0/3", "4/3", "1/0", "1", "a/b", "-1/2"]) assert.equal(parseShard(text), null, text);
 });

@@ -11,7 +11,7 @@ import type { ProbeTimes } from "../../../../src/harness/series/suite/host-probe
 import type { DecidedNight } from "../../../../src/harness/series/suite/outcome.ts";
 import { parseSuite } from "../../../../src/harness/series/suite/parse.ts";
 import type { RunWanted } from "../../../../src/harness/series/suite/run-once.ts";
-import { ALONE } from "../../../../src/harness/series/suite/shard.ts";
+import { UNSHARDED } from "../../../../src/harness/series/suite/shard.ts";
 import type { Suite } from "../../../../src/harness/series/suite/suite.ts";
 import { runNight } from "../../../../src/harness/series/suite/suite-run.ts";
 import { findShipped } from "./find.ts";
@@ -55,7 +55,7 @@ export class PuppetNights {
   async night(
     suite: Suite,
     fateOf: FateOf,
-    { anew = false, version = "1", seed = null, shard = ALONE }: Asked = {},
+    { anew = false, version = "1", seed = null, shard = UNSHARDED }: Asked = {},
   ): Promise<DecidedNight> {
     const now = new Date(this.startMs);
     this.startMs += DAY_MS;
