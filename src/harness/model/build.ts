@@ -1,9 +1,9 @@
-/** Which build of the store a run tested, and how it is written for people. */
+/** Identifies the build of the store that a run tested, and formats it for display. */
 
 export interface BuildIdentity {
-  /** "3.7.3". Of endpoints that run different versions: all of them, separated by commas. */
+  /** For example "3.7.3". A comma-separated list if the endpoints run different versions. */
   readonly version: string;
-  /** A git hash, full or abbreviated. Null if the build does not tell. */
+  /** A git hash, full or abbreviated. Null if the build does not report one. */
   readonly commit: string | null;
   /** The checkout had uncommitted changes. */
   readonly dirty: boolean;

@@ -1,9 +1,11 @@
-/** By which a run is told to stop: it heals, stops and writes down what there is. */
+/** The timeline of a run (events.jsonl): phases, faults, leader changes and member processes. */
+
+/** A signal that stops a run gracefully: faults are healed, members stopped and the results so far written. */
 export type StopSignal = "SIGHUP" | "SIGINT" | "SIGTERM";
 
-/** One number that says what a fault did. */
+/** A measurement of a fault's effect. */
 export interface FaultFigure {
-  /** For people, to stand before its value: "held back", "connections cut", "new leader after". Unique in its event. */
+  /** A display label that precedes the value, such as "connections cut". Unique within its event. */
   readonly name: string;
   readonly value: number;
   readonly unit: "bytes" | "count" | "ns";
@@ -13,7 +15,7 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "phase-started"; readonly phase: string }
   | { readonly kind: "phase-ended"; readonly phase: string }
   | { readonly kind: "member-started"; readonly member: string; readonly pid: number }
-  /** `planned` false: nobody in the plan asked for it. `crashed`: nobody at all did, it ended by itself. */
+  /** `planned`: the plan caused the exit. `crashed`: the process ended without any signal from outside. */
   | {
       readonly kind: "member-exited";
       readonly member: string;
@@ -21,16 +23,16 @@ export type RunEvent = { readonly atNs: number } & (
       readonly signal: string | null;
       readonly planned: boolean;
       readonly crashed: boolean;
-      /** Of a crash, by the member's own last words; absent where it had none, and in runs of earlier versions. */
+      /** The crash signature from the member's log. Absent if there was none, and in runs of earlier versions. */
       readonly reason?: string;
     }
   /**
-   * The member declined to serve after a fault that entitles it to (its data was corrupted), and stays down. From then
-   * on no check expects anything of it, nor availability of a cluster that has lost its quorum this way.
+   * The member refused to start after a fault that permits this (data corruption), and stays down. From then on the
+   * checks exempt it, and do not expect availability from a cluster that lost its quorum this way.
    */
   | { readonly kind: "member-refused"; readonly member: string; readonly fault?: string; readonly reason?: string }
   | { readonly kind: "leader"; readonly member: string; readonly term: number }
-  /** By its own log it begins to send another member the whole store. */
+  /** The member logged that it started sending a snapshot to a peer. */
   | { readonly kind: "snapshot-sent"; readonly member: string }
   | {
       readonly kind: "fault-injected";
@@ -38,12 +40,12 @@ export type RunEvent = { readonly atNs: number } & (
       readonly members: readonly string[];
       readonly description: string;
     }
-  /** Its effect was not seen, so having withstood it means nothing. */
+  /** The fault had no observable effect, so surviving it proves nothing. */
   | { readonly kind: "fault-unproven"; readonly fault: string; readonly reason: string }
   | { readonly kind: "fault-healed"; readonly fault: string }
-  /** What it did, once that is known: at its end, or some time after it. */
+  /** Measurements of the fault's effect, recorded when it ends or some time later. */
   | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultFigure[] }
-  /** The time in which each member answered over the ways that the fault is about; null: it did not answer. */
+  /** Round-trip time to each member over the links that the fault affects; null for a member that did not respond. */
   | {
       readonly kind: "round-trips";
       readonly fault: string;
@@ -52,8 +54,9 @@ export type RunEvent = { readonly atNs: number } & (
     }
   | { readonly kind: "interrupted"; readonly signal: StopSignal }
   /**
-   * After the load: every member shows the same revision, or did not within the limit; -1 for one that does not answer. Where
-   * others write, too, revisions never stand still: there every member has reached `needed`, the newest change of the run's keys.
+   * Whether all members reached the same revision after the load, before the timeout. The revision of an unresponsive
+   * member is -1. In a shared store revisions keep advancing, so members need only reach `needed`, the revision of the
+   * last change to the run's keys.
    */
   | {
       readonly kind: "converged";
@@ -63,30 +66,34 @@ export type RunEvent = { readonly atNs: number } & (
       /** Members that did not serve before the wait timed out, and what they did not serve. Absent in earlier runs. */
       readonly unserved?: Readonly<Record<string, "reads" | "writes">>;
       readonly waitedNs?: number;
-      /** The wait reached its overall limit while members still made progress. */
+      /** The wait reached its overall timeout while members were still making progress. */
       readonly progressing?: true;
     }
-  /** What a check asked the members at the end, and what each of them said; null: nothing. */
+  /**
+   * The state that a check collected from each member at the end of the run; null for a member that did not respond.
+   */
   | {
       readonly kind: "observed";
       readonly check: string;
       readonly members: Readonly<Record<string, string | null>>;
-      /** For people. */
+      /** A description of the observation, for display. */
       readonly text: string;
     }
-  /** After that: every watcher has delivered the newest change of the run's keys that any answer showed, or has not within the limit. */
+  /**
+   * Whether every watcher delivered the latest known change to the run's keys before the timeout. Follows `converged`.
+   */
   | {
       readonly kind: "watchers-waited";
       readonly caughtUp: boolean;
-      /** The wait reached its overall limit while events still arrived: what is missing is late, not lost. */
+      /** The wait reached its overall timeout while events were still arriving: missing events are late, not lost. */
       readonly progressing?: true;
     }
   /**
-   * After the phases: how many leases each member had revoked because they had run out, by its own counter, since the load began;
-   * -1 for one that does not say.
+   * Number of expired leases that each member revoked during the load, from the member's own counter; -1 if it reports
+   * none.
    */
   | { readonly kind: "leases-revoked"; readonly counts: Readonly<Record<string, number>> }
-  /** Something of ours failed: nothing follows from this run. */
+  /** faultline itself failed, so the run proves nothing. */
   | { readonly kind: "harness-broke"; readonly reason: string }
   | { readonly kind: "note"; readonly text: string }
 );

@@ -1,4 +1,4 @@
-/** Members of which nothing more is expected, because a fault entitled them to refuse service. */
+/** Finds the members that checks exempt because a fault permitted them to refuse to start. */
 import type { RunEvent } from "./events.ts";
 
 /** The members that refused to start; all `members` when the others are too few for a quorum. */

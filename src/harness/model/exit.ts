@@ -1,18 +1,19 @@
+/** The process exit codes of faultline. */
 import type { StopSignal } from "./events.ts";
 
-/** What each exit code says; 1 and 2 follow only from a written verdict. */
+/** Codes 1 and 2 are only returned after a verdict has been written. */
 export const EXIT = {
   pass: 0,
-  /** Performance or availability below what the gate asks. */
+  /** A crash, a liveness failure, a failed threshold or a performance regression. */
   gate: 1,
-  /** A promise of the store was broken. */
+  /** A consistency violation. */
   safety: 2,
-  /** Not proven either way. */
+  /** Too little evidence for either PASS or FAIL. */
   inconclusive: 3,
   usage: 64,
   environment: 69,
   bug: 70,
 } as const;
 
-/** Of a program that a signal ended, as shells count. */
+/** Exit code after a signal: 128 plus the signal number, as in shells. */
 export const SIGNAL_EXITS: Readonly<Record<StopSignal, number>> = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 };

@@ -1,18 +1,20 @@
-/** What members say of their data at one revision: HashKV's hash, and behind a comma where the store is compacted; null: nothing. */
+/** Compares the HashKV results of members. */
+
+/** Each member's HashKV result at one revision, as "HASH, COMPACTION"; null for a member that did not respond. */
 export type SaidHashes = Readonly<Record<string, string | null>>;
 
 /**
- * Where a member's store was compacted when it was hashed. A compaction does not change the revision: members that agree on that may be
- * compacted at different ones for a moment, and then hold different histories rightly.
+ * The compaction part of a member's hash. Compaction does not change the revision, so members at the same revision may
+ * briefly have different compact revisions, and then legitimately have different hashes.
  */
 export function compactionOf(hash: string): string {
   return hash.split(", ")[1] ?? "";
 }
 
-/** Whether any two that are compacted at the same revision have different hashes. */
-export function holdDifferentData(said: SaidHashes): boolean {
+/** Whether two members with the same compact revision have different hashes. */
+export function holdDifferentData(byMember: SaidHashes): boolean {
   const hashes = new Map<string, string>();
-  return Object.values(said).some((hash) => {
+  return Object.values(byMember).some((hash) => {
     if (hash === null) return false;
     const other = hashes.get(compactionOf(hash));
     hashes.set(compactionOf(hash), hash);

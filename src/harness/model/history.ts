@@ -1,3 +1,6 @@
+/**
+ * The records of a run's history (history.jsonl.gz): the requests that clients sent and the responses they received.
+ */
 import type { GetForm, PutForm } from "./operations.ts";
 
 export interface HistoryHeader {
@@ -5,24 +8,24 @@ export interface HistoryHeader {
   readonly version: 1;
   readonly run: string;
   readonly members: readonly string[];
-  /** Revision of the store when the run began and none of its keys had been written: 1 for an empty store. */
+  /** The store's revision before any of the run's keys was written: 1 for an empty store. */
   readonly initialRevision: number;
-  /** Numbered from 0; each must be heard of. */
+  /** Number of watchers. Their ids start at 0, and each must appear in the history. */
   readonly watchers: number;
-  /** Watch events that came after the recorder was full: above 0 no check of watches can pass. */
+  /** Number of watch events dropped because the recorder was full. The watch check cannot pass if there are any. */
   readonly watchEventsLost: number;
-  /** False when others may write to the store, too, under other keys: revisions then move by themselves. Absent: true. */
+  /** False if other clients may write other keys, which advances the revision outside the history. Default: true. */
   readonly exclusive?: boolean;
 }
 
-/** What a client asked. Keys and values are text; a value is its unique head, padding left out. */
+/** A client's request. Keys and values are text; a value is recorded as its unique prefix, without the padding. */
 export type OperationRequest =
   | {
       readonly kind: "get";
       readonly key: string;
       readonly serializable: boolean;
       readonly condition?: Condition;
-      /** Absent: that key alone was asked for. */
+      /** Absent for a plain single-key get. */
       readonly form?: GetForm;
     }
   | {
@@ -30,20 +33,23 @@ export type OperationRequest =
       readonly key: string;
       readonly value: string;
       readonly condition?: Condition;
-      /** Absent: nothing but the put. */
+      /** Absent for a plain put. */
       readonly form?: PutForm;
-      /** Of a `look-back`: the revision that it read its key at. What it was shown stands in a list of its own. */
+      /**
+       * For a `look-back`: the past revision at which it read its key. The result of that read is a separate
+       * `ListRecord`.
+       */
       readonly at?: number;
     }
   | { readonly kind: "delete"; readonly key: string; readonly condition?: Condition };
 
 /**
- * Of a transaction that compared before it wrote. One whose comparison failed stands in the history as the get that it was instead:
- * so all that is known of gets, puts and deletes holds for it, too.
+ * The comparison of a conditional transaction. If it failed, the transaction is recorded as the get of its else branch,
+ * so every check of gets, puts and deletes applies to transactions too.
  */
 export interface Condition {
   readonly target: "mod-revision" | "version";
-  /** 0: the key must not be there. */
+  /** The expected value of `target`; 0 means that the key must not exist. */
   readonly equals: number;
   readonly wanted: "put" | "delete";
 }
@@ -55,20 +61,23 @@ export interface ObservedKeyValue {
   readonly version: number;
 }
 
-/** What the store said. `revision` is the header's. */
+/** The store's response. `revision` comes from the response header. */
 export type OperationResponse =
   | { readonly kind: "get"; readonly revision: number; readonly kv: ObservedKeyValue | null }
   | { readonly kind: "put"; readonly revision: number }
   | { readonly kind: "delete"; readonly revision: number; readonly deleted: number };
 
-/** D9. `failed` certainly had no effect; `unknown` may take effect, even later. */
-type NotDone =
+/**
+ * An operation that did not succeed (decision D9). `failed` definitely had no effect; `unknown` may take effect at any
+ * later time.
+ */
+type Unsuccessful =
   | { readonly kind: "failed"; readonly reason: string }
   | { readonly kind: "unknown"; readonly reason: string };
 
-export type Outcome = { readonly kind: "ok"; readonly response: OperationResponse } | NotDone;
+export type Outcome = { readonly kind: "ok"; readonly response: OperationResponse } | Unsuccessful;
 
-/** The reason recorded for a request that the client gave up at its deadline. */
+/** The reason recorded for a request that timed out in the client. Stored histories contain this text. */
 export const DEADLINE_REASON = "no answer by the deadline";
 
 /** Whether a recorded reason is a timeout: the client's deadline, gRPC's, or etcd's own "request timed out". */
@@ -76,22 +85,22 @@ export function isTimeout(reason: string): boolean {
   return reason === DEADLINE_REASON || /deadline exceeded|request timed out/.test(reason);
 }
 
-/** The phase, not of the plan, in which lagging watchers are sent a fence and every key is read, after the load. */
+/** The extra phase after the load, in which lagging watchers are sent a marker write and every key is read. */
 export const FINAL_PHASE = "final";
 
 export interface OperationRecord {
   readonly type: "operation";
-  /** Position in the order of starts. */
+  /** Sequence number, in order of start time. */
   readonly id: number;
   readonly client: number;
   readonly member: string;
-  /** One of the plan's, or FINAL_PHASE. */
+  /** The name of a phase of the plan, or FINAL_PHASE. */
   readonly phase: string;
   readonly request: OperationRequest;
-  /** When the schedule wanted it; equals `startNs` in a closed loop. */
+  /** The scheduled start time; equals `startNs` in a closed loop. */
   readonly intendedNs: number;
   readonly startNs: number;
-  /** When the answer, the error or the deadline came. For an unknown outcome the effect may still come later. */
+  /** Time of the response, error or timeout. An operation with an unknown outcome may still take effect later. */
   readonly endNs: number;
   readonly outcome: Outcome;
 }
@@ -108,44 +117,50 @@ export interface WatchEventRecord {
   readonly value: string;
   readonly revision: number;
   readonly version: number;
-  /** Absent: not recorded. */
+  /** Absent if it was not recorded. */
   readonly createRevision?: number;
-  /** What the event says the key held before; null: it says nothing. Absent: that was not asked for. */
+  /** The event's prev_kv: null if it had none, absent if the watch did not request it. */
   readonly previous?: ObservedKeyValue | null;
-  /** Of a put: its revision had deleted the key before, and that was sent, too. Absent: it had not. */
+  /** Set on a put if the same revision deleted the key first and the watcher received that delete too. */
   readonly anew?: true;
-  /** Counts what was sent to its watcher, a response in fragments as one: events of one number came together. Absent: not recorded. */
+  /**
+   * Sequence number of the watch response that carried the event; the fragments of a response count as one. Absent if
+   * it was not recorded.
+   */
   readonly response?: number;
 }
 
-/** What a watch asked for. */
+/** The key range and event filter of a watch. */
 export interface WatchSelection {
-  /** The first key. */
+  /** Start of the range, inclusive. */
   readonly from: string;
-  /** The first key behind the range; null: there is none. */
+  /** End of the range, exclusive; null if unbounded. */
   readonly to: string | null;
   readonly kinds: "all" | "puts" | "deletes";
 }
 
-/** The life of one watcher: opened from a revision on, and how it ended. */
+/** A lifecycle event of one watcher: opened, progress notification, or closed. */
 export interface WatcherRecord {
   readonly type: "watcher";
   readonly watcher: number;
   readonly member: string;
   readonly atNs: number;
-  /** `opened`: `revision` is the first revision it will deliver. `progress`: nothing up to `revision` is still to come. `closed`: the last. */
+  /**
+   * Determines the meaning of `revision`. `opened`: the first revision to deliver. `progress`: all events up to it have
+   * been delivered. `closed`: the last revision delivered.
+   */
   readonly what: "opened" | "progress" | "closed";
   readonly revision: number;
   readonly reason: string;
-  /** As in events; absent for what is no response. */
+  /** As `WatchEventRecord.response`; absent if the record does not come from a response. */
   readonly response?: number;
-  /** Of `opened`; absent: every key that the history knows. */
+  /** Set on `opened` records. Default: every key in the history. */
   readonly selects?: WatchSelection;
 }
 
 /**
- * One request about one lease. `time-to-live` asks without renewing, and 0 is less than a second left. A keepalive answered with 0
- * or less, a time-to-live answered with -1: the store does not know the lease.
+ * One lease request. `time-to-live` does not renew the lease, and returns 0 when under a second is left. A keepalive
+ * that returns 0 or less, or a time-to-live that returns -1, means that the lease was not found.
  */
 export interface LeaseRecord {
   readonly type: "lease";
@@ -155,20 +170,22 @@ export interface LeaseRecord {
   readonly member: string;
   readonly startNs: number;
   readonly endNs: number;
-  readonly outcome: { readonly kind: "ok"; readonly ttlSeconds: number } | NotDone;
+  readonly outcome: { readonly kind: "ok"; readonly ttlSeconds: number } | Unsuccessful;
 }
 
-/** One range over several keys, or one stream of such; of a list in pages, one page; or what a look back was shown. Linearizable. */
+/**
+ * A linearizable multi-key read: a Range, a RangeStream, one page of a paginated list, or the read of a `look-back`.
+ */
 export interface ListRecord {
   readonly type: "list";
   readonly member: string;
   readonly request: {
     readonly from: string;
-    /** The first key behind the range. */
+    /** End of the range, exclusive. */
     readonly to: string;
-    /** 0: all. */
+    /** Maximum number of keys; 0 for no limit. */
     readonly limit: number;
-    /** 0: the newest. */
+    /** The revision to read at; 0 for the current one. */
     readonly revision: number;
     readonly countOnly: boolean;
     readonly stream: boolean;
@@ -178,33 +195,36 @@ export interface ListRecord {
   readonly outcome:
     | {
         readonly kind: "ok";
-        /** The header's: the store's newest, also where an older one was read; of a stream the one that was read. */
+        /**
+         * The header revision, which is the store's current one even for a historical read. For a stream, the revision
+         * that was read.
+         */
         readonly revision: number;
         readonly count: number;
         readonly more: boolean;
         readonly kvs: readonly (ObservedKeyValue & { readonly key: string })[];
       }
-    | NotDone;
+    | Unsuccessful;
 }
 
-/** One request to forget what was before `revision`. */
+/** One request to compact the history before `revision`. */
 export interface CompactionRecord {
   readonly type: "compaction";
   readonly member: string;
   readonly revision: number;
   readonly startNs: number;
   readonly endNs: number;
-  readonly outcome: { readonly kind: "ok" } | NotDone;
+  readonly outcome: { readonly kind: "ok" } | Unsuccessful;
 }
 
 /**
- * One request about one turn at a lock of etcd's Lock service. Each turn has a lease of its own. `line` reads who stood in line at the
- * revision that the answer to `lock` named.
+ * One request of one acquisition of a lock in etcd's Lock service. Each acquisition has its own lease. The action
+ * `line` reads the lock's wait queue at the revision of the `lock` response.
  */
 export interface LockRecord {
   readonly type: "lock";
   readonly name: string;
-  /** As in records of leases. */
+  /** The lease id in hex, as in `LeaseRecord`. */
   readonly lease: string;
   readonly action: "lock" | "line" | "unlock";
   readonly member: string;
@@ -213,12 +233,12 @@ export interface LockRecord {
   readonly outcome:
     | {
         readonly kind: "ok";
-        /** The header's; of `line` the one that was read. */
+        /** The header revision; for `line`, the revision that was read. */
         readonly revision: number;
-        /** Of `line`: the leases in it, who came first before the others, up to the one whose turn it is. */
+        /** For `line`: the leases in the wait queue in order of arrival, up to and including this acquisition's. */
         readonly line?: readonly string[];
       }
-    | NotDone;
+    | Unsuccessful;
 }
 
 /** An entry that a plugin's workload or fault recorded, for a plugin's check. The built-in checks ignore it. */

@@ -3,9 +3,9 @@
 /** One number of a run, under a stable name: thresholds, comparisons and trends refer to it. */
 export interface Figure {
   /**
-   * WHAT.WHERE.MEASURE, such as `put.steady.p99`. WHAT: an operation class, `request` (all classes), `watch` (from a
-   * put's start to its event), `watch-lag` (from its acknowledgement) or `member`. WHERE: a phase until its first
-   * fault, a fault, `after-` a fault (`StretchSummary.name`), or `run`.
+   * WHAT.WHERE.MEASURE, such as `put.steady.p99`. WHAT is an operation class, `request` (all classes), `watch` (from a
+   * put's start to its event), `watch-lag` (from its acknowledgement) or `member`. WHERE is a phase until its first
+   * fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), or `run`.
    */
   readonly name: string;
   readonly value: number;
@@ -17,7 +17,7 @@ export interface Figure {
   readonly aliasOf?: string;
 }
 
-/** `share`: 0 to 1. */
+/** A `share` is a fraction from 0 to 1. */
 export type FigureUnit = "ns" | "share" | "per-second" | "bytes";
 
 /** The WHERE that covers all measured phases. */

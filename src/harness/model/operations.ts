@@ -1,49 +1,56 @@
+/** The classes of key-value operation that the load generator can send, and their properties. */
 import type { Capability } from "./capabilities.ts";
 
-/** A class of operations, as everything that sends, records, counts or draws it needs to know it. */
+/** The properties of an operation class that the load generator, recorder, metrics and charts depend on. */
 export interface Operation {
-  /** What people read. */
+  /** The name shown in reports. */
   readonly label: string;
-  /** What is asked of the store, and stands in the history. */
+  /** The request kind that is recorded in the history. */
   readonly request: "get" | "put" | "delete";
-  /** A read that the member asked may answer alone. */
+  /** Whether this is a serializable read, which a member serves locally without a quorum. */
   readonly serializable: boolean;
-  /** A transaction: done if the key's MOD_REVISION is what was seen last, else a linearizable get. */
+  /**
+   * Whether this is a compare-and-swap: it writes if the key's mod revision is the last one seen, and otherwise does a
+   * linearizable get.
+   */
   readonly conditional: boolean;
-  /** What else there is to it; null: that key alone is read, put or deleted. */
+  /** The variant of the request; null for a plain single-key get, put or delete. */
   readonly form: Form | null;
-  /** A plan whose target lacks one is refused before the run. */
+  /** Capabilities that the target must have; otherwise the plan is rejected before the run. */
   readonly needs: readonly Capability[];
-  /** Its colour on the page, light and dark. */
+  /** Chart colours for the light and the dark theme. */
   readonly colours: readonly [string, string];
 }
 
 /**
- * `range`: of all keys that a range showed, the one that tells most about whether the answer is right; the others leave no trace in the history.
- * `connect`: on a connection made for it, which ends with it.
+ * Variants of a get.
+ * `range`: a range read, of which only the key most likely to reveal an anomaly is recorded.
+ * `connect`: a get on a new connection, which is closed afterwards.
  */
 export const GET_FORMS = ["range", "connect"] as const;
 export type GetForm = (typeof GET_FORMS)[number];
 
 /**
- * `look-back`: a transaction that puts, and reads the key as it was at an earlier revision; without that revision it does neither.
- * `rewrite`: a transaction that deletes everything from the run's last key on, which is that key alone, and puts it again. A transaction
- * that deletes just one key and puts it etcd refuses.
+ * Variants of a put.
+ * `look-back`: a transaction that puts the key and reads it at an earlier revision; it fails as a whole if that
+ * revision is compacted.
+ * `rewrite`: a transaction that deletes the open-ended range from the run's last key (only that key) and puts the key
+ * again. etcd rejects a single-key delete and a put of the same key in one transaction.
  */
 export const PUT_FORMS = ["look-back", "rewrite"] as const;
 export type PutForm = (typeof PUT_FORMS)[number];
 
-/** Histories in memory know a form by its place. */
+/** In-memory histories store a form as its index in this list. */
 export const FORMS: readonly Form[] = [...GET_FORMS, ...PUT_FORMS];
 export type Form = GetForm | PutForm;
 
-/** Request type and read mode: how results are grouped everywhere. */
+/** The request type and read mode, by which all results are grouped. */
 export type OperationClass = "get-linearizable" | "get-serializable" | "put" | "delete" | "update" | "remove" | Form;
 
 const SIMPLE = { serializable: false, conditional: false, form: null, needs: [] } as const;
 const CONDITIONAL = { ...SIMPLE, conditional: true } as const;
 
-/** What the load driver can do. The one place that says what each class is: who needs to know reads it here. */
+/** The single definition of every operation class that the load generator supports. */
 export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
   "get-linearizable": { ...SIMPLE, label: "linearizable get", request: "get", colours: ["#1f6fd1", "#6aa9f7"] },
   "get-serializable": {
@@ -58,10 +65,10 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
   update: { ...CONDITIONAL, label: "update (txn)", request: "put", colours: ["#0b7a83", "#58c6cf"] },
   remove: { ...CONDITIONAL, label: "delete (txn)", request: "delete", colours: ["#a8438f", "#ee97d8"] },
   range: { ...SIMPLE, label: "range", request: "get", form: "range", colours: ["#7a6a00", "#d8c24a"] },
-  connect: { ...SIMPLE, label: "new client's get", request: "get", form: "connect", colours: ["#5b6470", "#b3bdc9"] },
+  connect: { ...SIMPLE, label: "get (new connection)", request: "get", form: "connect", colours: ["#5b6470", "#b3bdc9"] },
   "look-back": {
     ...SIMPLE,
-    label: "put with a look back (txn)",
+    label: "put and historical get (txn)",
     request: "put",
     form: "look-back",
     colours: ["#8a5a2b", "#d9a878"],
@@ -71,11 +78,11 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
     label: "delete and put (txn)",
     request: "put",
     form: "rewrite",
-    // What it deletes is everything from its key on.
+    // The open-ended delete would remove other clients' keys from a shared store.
     needs: ["own-cluster"],
     colours: ["#3d6b2f", "#9ccf8a"],
   },
 };
 
-/** In the order of the table: a class's place is its number while load runs. */
+/** The classes in table order. The load generator identifies a class by its index here. */
 export const OPERATION_CLASSES: readonly OperationClass[] = Object.keys(OPERATIONS) as OperationClass[];

@@ -14,7 +14,7 @@ export type UndecidedKind = StopSignal | "bug" | "usage" | "environment" | "inco
 /** `known`: a failure that the user has listed. A `warning` is shown, but is no evidence for its subject. */
 export type EvidenceKind = FailureKind | UndecidedKind | "known" | "warning" | "pass";
 
-/** What became of one subject: a check, a threshold, a run, a shard or a compared metric. */
+/** The result for one subject: a check, a threshold, a run, a shard or a compared metric. */
 export interface Evidence {
   /** "check linearizable", "reads on ts", "shard 2/3". Becomes the JUnit test name. */
   readonly subject: string;
@@ -26,11 +26,11 @@ export interface Evidence {
   readonly durationMs?: number;
 }
 
-/** What terminal, report, JSON, JUnit, Markdown and annotations all render. */
+/** The single result that the terminal, HTML report, JSON, JUnit, Markdown and CI annotations all render. */
 export interface Outcome {
   readonly status: Status;
   readonly exitCode: number;
-  /** Why it is not a pass, failures first; empty for a pass. */
+  /** The evidence that prevents a pass, failures first; empty for a pass. */
   readonly reasons: readonly Evidence[];
   /** The remaining evidence: known failures, warnings and passes. */
   readonly notes: readonly Evidence[];
@@ -38,7 +38,7 @@ export interface Outcome {
 
 /**
  * Most severe first: the first kind that is present sets the exit code. A signal outranks everything but a violation,
- * so that a calling script stops too, and a proven failure outranks whatever could not be decided.
+ * so that a calling script stops too, and a proven failure outranks anything inconclusive.
  */
 const KINDS: Readonly<Record<EvidenceKind, { readonly status: Status; readonly exitCode: number }>> = {
   violation: { status: "FAIL", exitCode: EXIT.safety },
@@ -139,7 +139,7 @@ export function evidenceOfPart(
   return all.map((one, i) => (i === 0 && durationMs !== undefined ? { ...one, durationMs } : one));
 }
 
-/** The kind of evidence that a bare exit code stands for: of a child process without a result, or a stored result. */
+/** The kind of evidence that a bare exit code implies, for a child process without a result or for a stored result. */
 export function kindOfExitCode(exitCode: number): EvidenceKind {
   if (exitCode === EXIT.pass) return "pass";
   return EVIDENCE_KINDS.find((kind) => KINDS[kind].exitCode === exitCode) ?? "bug";

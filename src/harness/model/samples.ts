@@ -1,9 +1,10 @@
+/** The measurements of a run (samples.json): throughput and latency per interval and over time, and the host. */
 import type { BuildIdentity } from "./build.ts";
 import type { OperationClass } from "./operations.ts";
 
 /**
- * Latencies of successful requests, in nanoseconds from the intended start; null where there are too few samples
- * (`samplesNeeded`). Up to release 2d1094b requests of unknown outcome were included.
+ * Latencies of successful requests, in nanoseconds from the scheduled start; null if there are too few samples
+ * (`samplesNeeded`). Up to release 2d1094b, requests with an unknown outcome were included.
  */
 export interface LatencySummary {
   readonly count: number;
@@ -13,7 +14,9 @@ export interface LatencySummary {
   readonly maxNs: number | null;
   /** Absent in runs of earlier versions. */
   readonly meanNs?: number | null;
-  /** By measure ("p95"): the recorded percentiles that have enough samples. Absent in runs of earlier versions. */
+  /**
+   * The recorded percentiles that have enough samples, keyed by measure ("p95"). Absent in runs of earlier versions.
+   */
   readonly percentilesNs?: Readonly<Record<string, number>>;
 }
 
@@ -38,34 +41,40 @@ export interface ClassSummary extends RequestSummary {
 }
 
 /**
- * The measured open-loop phases on one side of the faults: before the first injection, until the last heal, or after it. An
- * operation belongs where its stretch does. Without a fault everything is `before`.
+ * The measured open-loop phases relative to the faults: before the first injection, until the last heal, or after it.
+ * An operation belongs to the window of its interval. A run without faults has only `before`.
  */
 export interface WindowSummary {
   readonly name: "before" | "during" | "after";
   readonly startNs: number;
   readonly endNs: number;
   readonly classes: readonly ClassSummary[];
-  /** Put called to event delivered, over all watchers. */
+  /** Time from the start of a put to the delivery of its event, over all watchers. */
   readonly watchDelivery: LatencySummary;
 }
 
-/** What was measured in one stretch, or in all of them together. */
+/** The measurements of one interval, or of all intervals together. */
 export interface IntervalSummary {
   readonly durationNs: number;
   readonly classes: readonly ClassSummary[];
   /** All classes together. Absent in runs of earlier versions. */
   readonly requests?: RequestSummary;
-  /** Put called to event delivered, over all watchers. */
+  /** Time from the start of a put to the delivery of its event, over all watchers. */
   readonly watchDelivery: LatencySummary;
-  /** Put acknowledged to event delivered: 0 where the event was there first. Absent in runs of earlier versions. */
+  /**
+   * Time from a put's acknowledgement to the delivery of its event; 0 if the event came first. Absent in runs of
+   * earlier versions.
+   */
   readonly watchLag?: LatencySummary;
-  /** CPU of all members, user and system, for each ok operation; null where it could not be read. */
+  /** User and system CPU time of all members per successful operation; null if it could not be read. */
   readonly serverCpuMicrosPerOperation: number | null;
   readonly clientCpuMicrosPerOperation: number | null;
-  /** Of open loops: the longest time without a successful operation of a class that overlaps the interval. */
+  /** Per class, the longest gap between successful operations that overlaps the interval. Open loops only. */
   readonly outagesNs: Readonly<Partial<Record<OperationClass, number>>>;
-  /** The same for operations of any class. Absent for closed loops, and in runs of earlier versions. */
+  /**
+   * The longest gap between successful operations of any class. Absent for closed loops, and in runs of earlier
+   * versions.
+   */
   readonly outageNs?: number;
   /** The largest resident set that any member reported. Absent when none did, and in runs of earlier versions. */
   readonly memory?: { readonly peakBytes: number; readonly readings: number };
@@ -73,35 +82,36 @@ export interface IntervalSummary {
 
 /**
  * An interval of a measured phase with constant load and faults; intervals with the same faults share one row. Each
- * operation is in exactly one: that of its intended start, or that of a fault that started while it was in flight.
+ * operation is in exactly one: that of its scheduled start, or that of a fault that started while it was in flight.
  */
 export interface StretchSummary extends IntervalSummary {
   /**
-   * What figures of this time are named by, `put.NAME.p99`: the phase until its first fault, then the faults that lasted, joined by "+", or
-   * "after-" and the fault that was healed last.
+   * The NAME in metrics such as `put.NAME.p99`: the phase until its first fault, then the active faults joined by "+",
+   * or "after-" and the fault that healed last.
    */
   readonly name: string;
   readonly phase: string;
   readonly loop: "open" | "closed";
-  /** Those that lasted. */
+  /** Names of the faults that were active. */
   readonly faults: readonly string[];
-  /** Of the first time. */
+  /** Start of the first interval with this name. */
   readonly startNs: number;
 }
 
-/** One closed-loop phase: the most the system did. */
+/** The results of one closed-loop phase, which measures maximum throughput. */
 export interface CapacitySummary {
   readonly phase: string;
   readonly concurrency: number;
   readonly classes: readonly ClassSummary[];
-  /** CPU of all members, user and system, for each ok operation; null where it could not be read. */
+  /** User and system CPU time of all members per successful operation; null if it could not be read. */
   readonly serverCpuMicrosPerOperation: number | null;
   readonly clientCpuMicrosPerOperation: number | null;
 }
 
 /**
- * One column of time, `bucketNs` wide, for the charts: the operations meant to start in it, of the measured open-loop phases (of the
- * closed ones when there are no others). Every class of the mix has a point in every column. p99 from 100 samples on.
+ * One time bucket (`bucketNs` wide) of the charts: the operations scheduled to start in it. Covers the measured
+ * open-loop phases, or the closed-loop ones if there are none. Every class of the mix has a point in every bucket. p99
+ * needs 100 samples.
  */
 export interface SeriesPoint {
   readonly atNs: number;
@@ -121,20 +131,23 @@ export interface Distribution {
   readonly counts: readonly number[];
 }
 
-/** The longest time without an acknowledged write, among those that overlap the fault or follow it, within the open-loop phases. */
+/**
+ * The longest time without an acknowledged write, among those that overlap the fault or follow it, within the open-loop
+ * phases.
+ */
 export interface Outage {
   readonly startNs: number;
   readonly endNs: number;
 }
 
-/** A time in which the host kept the harness itself waiting, and therefore presumably the members, too. */
+/** A period in which the host starved the harness of CPU or disk, and therefore probably the members too. */
 export interface Starvation {
   readonly startNs: number;
   readonly endNs: number;
   readonly resource: "cpu" | "disk";
 }
 
-/** What of the machine decides about the figures. */
+/** The properties of the host that affect performance. */
 export interface MachineEnvironment {
   readonly node: string;
   readonly platform: string;
@@ -172,12 +185,12 @@ export interface Samples {
   readonly series: readonly SeriesPoint[];
   readonly distributions: readonly Distribution[];
   readonly outage: Outage | null;
-  /** How late the driver itself started operations: the noise of the measuring machine. */
+  /** The load generator's scheduling delay: how late it started operations. Indicates a noisy host. */
   readonly startLag: LatencySummary;
-  /** That noise was too large for exact latencies. Absent in runs of earlier versions. */
+  /** True if the scheduling delay was too large for exact latencies. Absent in runs of earlier versions. */
   readonly indicativeOnly?: boolean;
   /** Absent in runs of earlier versions. */
   readonly starvation?: readonly Starvation[];
-  /** Operations that were due but could not be started because too many were in flight. */
+  /** Number of dropped requests: scheduled, but not sent because too many were in flight. */
   readonly unsent: number;
 }

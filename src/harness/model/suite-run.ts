@@ -1,17 +1,23 @@
-/** A suite run as the history stores it. Optional fields are absent in lines of earlier releases, too. */
+/**
+ * A suite run as the suite history stores it. Optional fields may also be absent because an earlier release wrote the
+ * line.
+ */
 import { type BuildIdentity, buildText } from "./build.ts";
 import type { FigureUnit } from "./metric.ts";
 import type { Evidence, Outcome } from "./outcome.ts";
 import type { Threshold } from "./threshold.ts";
 
-/** A suite from its start to its end: a line of `history.jsonl`, format 1. Later lines may gain fields, never lose or rename them. */
+/**
+ * One execution of a suite: a line of `history.jsonl`, format 1. Later releases may add fields, but never remove or
+ * rename any.
+ */
 export interface Night {
   readonly format: 1;
-  /** Unique, and the name of the folder beside history.jsonl that holds its runs: "20261218-020000-nightly". */
+  /** The unique id, which also names the folder of its runs next to history.jsonl: "20261218-020000-nightly". */
   readonly night: string;
-  /** The suite's own name. */
+  /** The name of the suite. */
   readonly suite: string;
-  /** Of which the seeds of its runs are drawn. */
+  /** The seed from which the seeds of its runs are derived. */
   readonly seed?: number;
   /** ISO 8601 in UTC. */
   readonly startedAt: string;
@@ -19,12 +25,12 @@ export interface Night {
   readonly faultlineVersion: string;
   readonly machine: NightMachine;
   readonly exitCode: number;
-  /** One sentence for people. */
+  /** A one-sentence summary of the outcome. */
   readonly headline: string;
   readonly runs: readonly NightRun[];
-  /** `exitCode` and `headline` follow from it. */
+  /** The source of `exitCode` and `headline`. */
   readonly outcome?: Outcome;
-  /** ISO 8601 in UTC. Later than `startedAt` plus `tookMs` where the suite run was resumed. */
+  /** ISO 8601 in UTC. Later than `startedAt` plus `tookMs` if the suite run was resumed. */
   readonly endedAt?: string;
   /** 1/1 without `--shard`; absent in the result of a merge. */
   readonly shard?: Shard;
@@ -32,19 +38,19 @@ export interface Night {
   readonly digest?: string;
   /** From `--label`. */
   readonly label?: string;
-  /** Recorded because a merge, which judges its shards against the history, does not read the suite file. */
+  /** Recorded because a merge compares its shards with the history without reading the suite file. */
   readonly gate?: HistoryGate;
 }
 
-/** One of several machines that search together, counted from 1. */
+/** One of `of` machines that share a suite run; `index` starts at 1. */
 export interface Shard {
   readonly index: number;
   readonly of: number;
 }
 
-/** What a suite asks of its metrics against their history. */
+/** A suite's rules for comparing its metrics with their history. */
 export interface HistoryGate {
-  /** Otherwise a regression is a warning. */
+  /** If false, a regression is only a warning. */
   readonly failsOnRegression: boolean;
   readonly accepted: readonly Acceptance[];
   readonly thresholds: readonly BaselineThreshold[];
@@ -59,7 +65,7 @@ export interface Acceptance {
   readonly metric?: string | undefined;
 }
 
-/** `put.steady.p99 < baseline + 10%`, of one plan on each of its targets. */
+/** A threshold such as `put.steady.p99 < baseline + 10%`, applied to one plan on each of its targets. */
 export interface BaselineThreshold extends Pick<Threshold, "text" | "comparison"> {
   readonly plan: string;
   readonly metric: string;
@@ -67,13 +73,19 @@ export interface BaselineThreshold extends Pick<Threshold, "text" | "comparison"
   readonly factor: number;
 }
 
-/** What of the machine decides about figures, and whether it was itself. A change of the first four breaks a series. */
+/**
+ * The host of a suite run, and probes that detect a noisy host. A change to any of the first four fields starts a new
+ * series.
+ */
 export interface NightMachine {
   readonly cpu: string;
   readonly cores: number;
   readonly node: string;
   readonly filesystem: string;
-  /** Each measured before and after the night: a fixed CPU loop, synced writes, a short run of one fixed build. Absent: not measured. */
+  /**
+   * Benchmarks run before and after the suite: a fixed CPU loop, synced writes, and a short run of a reference build.
+   * Unmeasured probes are omitted.
+   */
   readonly probes: readonly MachineProbe[];
 }
 
@@ -82,31 +94,34 @@ export interface MachineProbe {
   readonly name: string;
   readonly beforeNs: number;
   readonly afterNs: number;
-  /** Against the median of earlier nights on this machine, 1.12 for 12 % slower; null while there are too few. */
+  /**
+   * Ratio to the median of earlier suite runs on this host (1.12 is 12% slower); null while there are too few of them.
+   */
   readonly ratio: number | null;
 }
 
+/** The result of one plan on one target within a suite run. */
 export interface NightRun {
   /** The plan as the suite names it. */
   readonly plan: string;
   /** As on the command line: "etcd@3.7.3". */
   readonly target: string;
-  /** By its own word: "etcd 3.7.3 (go1.26.8)". Null: it was not found. */
+  /** The version that the target reported: "etcd 3.7.3 (go1.26.8)". Null if the target was not found. */
   readonly version: string | null;
   readonly seed: number;
-  /** `known`: failed as the suite's list says that it does. `skipped`: the time was over. */
+  /** `known`: failed with one of the suite's known failures. `skipped`: the suite's time budget ran out. */
   readonly outcome: "passed" | "failed" | "known" | "inconclusive" | "skipped";
   readonly exitCode: number;
   readonly headline: string;
-  /** Repeats this run. */
+  /** The command that reproduces this run. */
   readonly command: string;
-  /** The page, as a path from history.jsonl; null when it was not kept. */
+  /** Path of the HTML report, relative to history.jsonl; null if it was not kept. */
   readonly report: string | null;
-  /** How many runs this line stands for: of a plan that was measured again, or of a search that ended alike. Absent: one. */
+  /** Number of runs that this entry covers: repeats of a plan, or runs of a search with the same result. Default: 1. */
   readonly times?: number;
-  /** Names of the checks that found a broken promise. */
+  /** Names of the checks that found a violation. */
   readonly broken: readonly string[];
-  /** The figures that the suite names, at most 30. */
+  /** The metrics that the suite tracks, at most 30. */
   readonly figures: readonly NightFigure[];
   /** Metrics that the suite names, but for which the run had too few samples. */
   readonly unmeasured?: readonly string[];
@@ -114,27 +129,29 @@ export interface NightRun {
   readonly part?: string;
   /** Absent where the run did not start, or had two builds. */
   readonly build?: BuildIdentity;
-  /** Of all runs that the line stands for. */
+  /** Total duration of the runs that the entry covers. */
   readonly tookMs?: number;
-  /** All evidence but passes, with known failures applied and thresholds measured again. Absent in a skipped line. */
+  /**
+   * All evidence except passes, after applying known failures and re-measuring thresholds. Absent in a skipped entry.
+   */
   readonly evidence?: readonly Evidence[];
-  /** An inconclusive run of a search, which enough conclusive runs of the same search make up for. */
+  /** Set on an inconclusive run of a search, which is tolerated if enough runs of the same search are conclusive. */
   readonly isTolerable?: true;
 }
 
-/** The build that a line tested: its version and commit where they were recorded, and the suite run's label. */
+/** The build that an entry tested: its version and commit if they were recorded, and the suite run's label. */
 export function testedBuild({ build, version }: NightRun, { label }: Pick<Night, "label">): string | null {
   const text = build === undefined ? version : buildText(build);
   return text === null || label === undefined ? text : `${text} [${label}]`;
 }
 
-/** "reads on ts": the subject of a line's evidence. */
+/** The subject of an entry's evidence, such as "reads on ts". */
 export function runSubject({ plan, target }: Pick<NightRun, "plan" | "target">): string {
   return `${plan} on ${target}`;
 }
 
 export interface NightFigure {
-  /** `Figure.name`. */
+  /** A `Metric.name`. */
   readonly name: string;
   readonly value: number;
   readonly unit: FigureUnit;

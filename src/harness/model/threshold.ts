@@ -1,14 +1,15 @@
+/** Pass/fail criteria on a run's metrics, and their results. */
 import type { FigureUnit } from "./metric.ts";
 import type { Status } from "./outcome.ts";
 
-/** What a release must reach, `put.steady.p99 < 50ms`. */
+/** A limit on one metric, such as `put.steady.p99 < 50ms`. */
 export interface Threshold {
-  /** As it was written. */
+  /** The threshold as the user wrote it. */
   readonly text: string;
-  /** `Figure.name`, spelled as in `text`. */
+  /** A `Metric.name`, spelled as in `text`. */
   readonly figure: string;
   readonly comparison: "<" | "<=" | ">" | ">=";
-  /** In the figure's unit. */
+  /** In the metric's unit. */
   readonly limit: number;
 }
 
@@ -19,11 +20,11 @@ export interface ThresholdResult extends Threshold {
   readonly value: number | null;
   readonly unit: FigureUnit | null;
   readonly samples: number;
-  /** Why `value` is null or decides nothing: "57 of 60 requests timed out", "too few samples (114 of 1,000)". */
+  /** Why `value` is null or inconclusive: "57 of 60 requests timed out", "too few samples (114 of 1,000)". */
   readonly reason?: string;
 }
 
-/** How a threshold's verdict is shown to people. */
+/** The status that is displayed for each stored threshold verdict. */
 export const THRESHOLD_STATUS: Readonly<Record<ThresholdResult["verdict"], Status>> = {
   met: "PASS",
   missed: "FAIL",

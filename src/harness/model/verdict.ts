@@ -1,3 +1,4 @@
+/** The result of checking a run (verdict.json): each check's findings, the thresholds and the exit code. */
 import type { Outcome, Status } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
@@ -5,7 +6,7 @@ import type { ThresholdResult } from "./threshold.ts";
 
 export type VerdictKind = "valid" | "invalid" | "unknown";
 
-/** How a check's verdict is shown to people. */
+/** The status that is displayed for each stored check verdict. */
 export const CHECK_STATUS: Readonly<Record<VerdictKind, Status>> = {
   valid: "PASS",
   invalid: "FAIL",
@@ -14,7 +15,7 @@ export const CHECK_STATUS: Readonly<Record<VerdictKind, Status>> = {
 
 export interface Finding {
   readonly text: string;
-  /** History ids of the operations that show it. */
+  /** History ids of the operations that demonstrate the finding. */
   readonly operations: readonly number[];
   readonly atNs: number | null;
 }
@@ -24,7 +25,7 @@ export interface CheckResult {
   /** The heading of a plugin's check, stored so that the report can be written without the plugin. */
   readonly label?: string;
   readonly verdict: VerdictKind;
-  /** One sentence a person reads. */
+  /** A one-sentence summary for display. */
   readonly summary: string;
   /** At most 20; `findingsTotal` counts all. */
   readonly findings: readonly Finding[];
@@ -35,29 +36,29 @@ export interface CheckResult {
    */
   readonly rules?: readonly string[];
   /**
-   * How many of the load's operations it judged, of the kind that it is about; what the harness itself read at the end does not count.
-   * None: unknown, whatever else is said. Absent where the check did not come to its end, and in verdicts of release 0.1.0.
+   * Number of relevant operations of the load that were checked, excluding the harness's final reads. If 0, the verdict
+   * is `unknown`. Absent if the check did not finish, and in verdicts of release 0.1.0.
    */
   readonly judged?: number;
   readonly tookMs: number;
 }
 
-/** A phase of the load in which fewer than one request in ten was answered: its figures, and what was checked, say next to nothing. */
+/** A phase in which under 10% of the requests succeeded, so its metrics and checks mean little. */
 export interface SilentPhase {
   readonly phase: string;
   readonly requests: number;
   readonly answered: number;
-  /** What most of the others ended with; empty when there were no requests at all. */
+  /** The most common error; empty if there were no requests at all. */
   readonly reason: string;
 }
 
-/** The run's serializable reads judged as if they had been linearizable: what the cheaper mode costs in freshness. */
+/** Staleness of the run's serializable reads: how they differ from linearizable reads. */
 export interface StalenessSummary<Window extends string = WindowSummary["name"]> {
   readonly window: Window;
   readonly member: string;
   readonly reads: number;
   readonly stale: number;
-  /** How long a newer revision had been acknowledged before the read was called. */
+  /** The longest time by which the acknowledgement of a newer revision preceded the start of a stale read. */
   readonly worstNs: number;
   readonly worstRevisions: number;
 }
@@ -75,25 +76,28 @@ export function thresholdSubject(text: string): string {
 
 export interface Verdict {
   readonly run: string;
-  /** Of the consistency checks alone: a run that crashed or missed a threshold can be `valid`. */
+  /** Covers the consistency checks only: a run that crashed or failed a threshold can be `valid`. */
   readonly verdict: VerdictKind;
-  /** Of the whole run. `headline` and `exitCode` follow from it. */
+  /** The outcome of the whole run, and the source of `headline` and `exitCode`. */
   readonly outcome: Outcome;
   readonly headline: string;
   readonly exitCode: number;
   readonly interrupted: boolean;
-  /** Members that ended by themselves; absent in verdicts of release 0.1.0. */
+  /** Members that crashed. Absent in verdicts of release 0.1.0. */
   readonly crashed?: readonly string[];
-  /** Each once, by their own last words; absent where there are none, and in verdicts of earlier versions. */
+  /** The distinct crash signatures. Absent if there are none, and in verdicts of earlier versions. */
   readonly crashReasons?: readonly string[];
-  /** Of the plan, in its order; absent where it has none. */
+  /** Results of the plan's thresholds, in plan order; absent if it has none. */
   readonly thresholds?: readonly ThresholdResult[];
   readonly checks: readonly CheckResult[];
   /** Absent in verdicts of release 0.1.0. */
   readonly silentPhases?: readonly SilentPhase[];
   readonly staleness: readonly StalenessSummary[];
-  /** The same by the names of the run's stretches; a name that came back has a row for each time. Absent in verdicts of earlier versions. */
+  /**
+   * Staleness per named interval; a name that recurs has a row for each occurrence. Absent in verdicts of earlier
+   * versions.
+   */
   readonly stretchStaleness?: readonly StalenessSummary<string>[];
-  /** The same reads under the linearizability checker: `invalid` when the partition made them stale. */
+  /** The verdict of the linearizability checker on the serializable reads: `invalid` if a partition made them stale. */
   readonly serializableAsLinearizable: VerdictKind;
 }
