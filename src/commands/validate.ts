@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import { displayName } from "../env/node/text-files.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
-import { type FigureUnit, splitMetricName } from "../harness/model/metric.ts";
+import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
@@ -38,7 +38,7 @@ interface ValidatedPlan {
   readonly checks: readonly string[];
   /** Of a comparison: its limits. */
   readonly thresholds: readonly string[];
-  readonly metrics: readonly { readonly name: string; readonly unit: FigureUnit }[];
+  readonly metrics: readonly { readonly name: string; readonly unit: MetricUnit }[];
 }
 
 /** Keys that only a suite has. Several, so that a suite with one of them misspelt is still read as a suite. */
@@ -114,7 +114,7 @@ function described(name: string, plan: Plan, more: readonly string[]): Validated
   };
 }
 
-function listed(metrics: ReadonlyMap<string, FigureUnit>): ValidatedPlan["metrics"] {
+function listed(metrics: ReadonlyMap<string, MetricUnit>): ValidatedPlan["metrics"] {
   return [...metrics].map(([name, unit]) => ({ name, unit }));
 }
 

@@ -3,7 +3,7 @@ import { cpSync, existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { appendNight, readNights } from "../../harness/history/suite-history.ts";
-import type { Night, NightRun } from "../../harness/model/suite-run.ts";
+import type { SuiteEntry, SuiteRun } from "../../harness/model/suite-run.ts";
 import { writeIndex } from "../../harness/report/dashboard/write.ts";
 import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
 import { nightFiles } from "../../harness/series/suite/journal.ts";
@@ -59,22 +59,22 @@ async function run(folders: readonly string[], options: MergeOptions): Promise<n
 }
 
 /** A suite run that was killed or interrupted is not in the history, whose last line is then an older result. */
-function unfinishedAfter({ suite, startedAt }: Night, folder: string): string | null {
+function unfinishedAfter({ suite, startedAt }: SuiteRun, folder: string): string | null {
   return nightFiles(folder, suite).find(({ header }) => header.startedAt > startedAt)?.night ?? null;
 }
 
-function lastNight(folder: string): Night {
+function lastNight(folder: string): SuiteRun {
   const last = readNights(folder).nights.at(-1);
   if (last === undefined) throw new CommandError(`${folder}: no night has ended there; name a folder of reports`);
   return last;
 }
 
-function nameOf({ suite, faultlineVersion }: Night): string {
+function nameOf({ suite, faultlineVersion }: SuiteRun): string {
   return `a night of ${suite} by faultline ${faultlineVersion}`;
 }
 
 /** Copies what a machine kept of a run, and says where it lies now. */
-function withReport(run: NightRun, from: string, { night }: Night, out: string, into: string): NightRun {
+function withReport(run: SuiteEntry, from: string, { night }: SuiteRun, out: string, into: string): SuiteEntry {
   const { report } = run;
   const folder = report === null ? null : report.split("/").slice(0, -1).join("/");
   if (report === null || folder === null || !existsSync(join(from, report))) return { ...run, report: null };

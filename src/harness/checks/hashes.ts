@@ -1,6 +1,6 @@
 import { Operations } from "../history/operations.ts";
 import { exemptMembers } from "../model/exempt.ts";
-import { compactionOf, holdDifferentData } from "../model/hashes.ts";
+import { compactionOf, hashesDiverge } from "../model/hashes.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { count, Findings, NO_QUORUM } from "./findings.ts";
 import { rowsWhere } from "./index/rows.ts";
@@ -35,7 +35,7 @@ export const HASHES: CheckKind = {
     if (last === undefined) return findings.result(HASHES, writes, "unknown", "Nobody asked the members for hashes.");
     // Also those of a moment at which a fault has seen a difference: that members agree again in the end does not undo it.
     for (const { members, text, atNs } of readings)
-      if (holdDifferentData(members)) findings.add(`members hold different data: ${text}`, [], atNs);
+      if (hashesDiverge(members)) findings.add(`members hold different data: ${text}`, [], atNs);
     if (findings.total > 0) return findings.result(HASHES, writes, "valid", "Members hold different data.");
     const exempt = exemptMembers(events, header.members);
     const members = header.members.filter((member) => !exempt.includes(member));

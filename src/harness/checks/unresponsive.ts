@@ -1,13 +1,13 @@
 import type { Operations } from "../history/operations.ts";
 import type { RunEvent } from "../model/events.ts";
 import { FINAL_PHASE } from "../model/history.ts";
-import type { SilentPhase } from "../model/verdict.ts";
+import type { UnresponsivePhase } from "../model/verdict.ts";
 
 /** Of the requests of a phase, fewer than this were answered. */
 const SILENT_SHARE = 0.1;
 
 /** The phases of the load in which nearly nothing was answered, in the order of their beginnings. */
-export function silentPhases(operations: Operations, events: readonly RunEvent[]): SilentPhase[] {
+export function silentPhases(operations: Operations, events: readonly RunEvent[]): UnresponsivePhase[] {
   const phases = new Map<string, { requests: number; answered: number; readonly reasons: Map<string, number> }>();
   const tallyOf = (phase: string) => {
     const tally = phases.get(phase) ?? { requests: 0, answered: 0, reasons: new Map() };

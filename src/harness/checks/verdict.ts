@@ -13,8 +13,8 @@ import {
   type CheckResult,
   checkSubject,
   RUN_SUBJECT,
-  type SilentPhase,
   type StalenessSummary,
+  type UnresponsivePhase,
   type Verdict,
   type VerdictKind,
 } from "../model/verdict.ts";
@@ -24,7 +24,7 @@ export interface VerdictInput {
   /** What the plan asked for: a check without a result counts as unknown. */
   readonly planned: readonly CheckName[];
   readonly checks: readonly CheckResult[];
-  readonly silentPhases: readonly SilentPhase[];
+  readonly silentPhases: readonly UnresponsivePhase[];
   readonly staleness: readonly StalenessSummary[];
   readonly stretchStaleness?: readonly StalenessSummary<string>[];
   readonly serializableAsLinearizable: VerdictKind;

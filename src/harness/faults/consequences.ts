@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { FaultFigure, RunEvent } from "../model/events.ts";
+import type { FaultMetric, RunEvent } from "../model/events.ts";
 
 const POLL_MS = 10;
 /** After a fault, for writes to go on. */
@@ -37,7 +37,7 @@ export class Consequences {
   }
 
   /** The fault has been healed: waits until something is written, at most until the load is `over` or some seconds have passed. */
-  async end(over: AbortSignal): Promise<readonly FaultFigure[]> {
+  async end(over: AbortSignal): Promise<readonly FaultMetric[]> {
     const healedNs = this.#witness.nowNs();
     try {
       while (this.#changedNs < healedNs && this.#witness.nowNs() < healedNs + LATE_MS * 1e6 && !over.aborted)
@@ -45,7 +45,7 @@ export class Consequences {
     } finally {
       clearInterval(this.#timer);
     }
-    const figures: FaultFigure[] = [];
+    const figures: FaultMetric[] = [];
     if (this.#leaderNs !== null)
       figures.push({ name: "new leader after", value: this.#leaderNs - this.#sinceNs, unit: "ns" });
     if (this.#hasWrites) figures.push({ name: "longest without a write", value: this.#longestNs, unit: "ns" });

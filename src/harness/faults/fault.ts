@@ -3,8 +3,8 @@ import type { Prng } from "../../base/prng.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { Builds, OwnCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
-import type { FaultFigure } from "../model/events.ts";
-import type { SaidHashes } from "../model/hashes.ts";
+import type { FaultMetric } from "../model/events.ts";
+import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { PlannedFault } from "../model/plan.ts";
 import type { FaultSpec } from "../plan/faults.ts";
@@ -51,7 +51,7 @@ export interface FaultContext {
    */
   undo(step: () => Promise<void>): void;
   /** Reports a measurement of the fault's effect. A later metric of the same name replaces it. */
-  metric(metric: FaultFigure): void;
+  metric(metric: FaultMetric): void;
   /** Adds a custom entry to the history. */
   readonly record: RecordCustom;
   /** Adds a note to the run's events. */
@@ -63,7 +63,7 @@ export interface FaultContext {
   /** Records that a member exited rather than serve data that this fault damaged. `reason` is its crash signature. */
   recordRefusal(member: string, reason: string | null): void;
   /** Records that members reported different hashes, for the `hashes` check. */
-  recordDivergence(members: SaidHashes, text: string): void;
+  recordDivergence(members: MemberHashes, text: string): void;
   /** Records round-trip times to the members, in nanoseconds. */
   recordRoundTrips(when: "before" | "during" | "after", roundTripsNs: RoundTrips): void;
 }

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
-import type { FaultFigure, RunEvent } from "../model/events.ts";
+import type { FaultMetric, RunEvent } from "../model/events.ts";
 import type { PlannedFault } from "../model/plan.ts";
 import { Consequences, type Witness } from "./consequences.ts";
 import type { ActiveFault, FaultContext, FaultKind } from "./fault.ts";
@@ -35,7 +35,7 @@ export class Injection {
   readonly #fault: string;
   readonly #interrupted: AbortSignal;
   readonly #done = new UndoList();
-  readonly #figures = new Map<string, FaultFigure>();
+  readonly #figures = new Map<string, FaultMetric>();
   readonly #ended = new AbortController();
   #effect: ActiveFault | null = null;
   #consequences: Consequences | null = null;

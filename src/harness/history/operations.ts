@@ -1,5 +1,11 @@
 import { assert } from "../../base/assert.ts";
-import type { Condition, ObservedKeyValue, OperationRecord, OperationRequest, Outcome } from "../model/history.ts";
+import type {
+  Condition,
+  ObservedKeyValue,
+  OperationOutcome,
+  OperationRecord,
+  OperationRequest,
+} from "../model/history.ts";
 import { FORMS, type Form, type GetForm, type Operation, type PutForm } from "../model/operations.ts";
 import { Numbers } from "./numbers.ts";
 import { type Texts, TextTable, ValueTexts } from "./texts.ts";
@@ -137,7 +143,7 @@ export class Operations {
     return !this.isDelete(row) || this.deleted.get(row) > 0;
   }
 
-  outcome(row: number): Outcome["kind"] {
+  outcome(row: number): OperationOutcome["kind"] {
     const outcome = this.#outcome.get(row);
     assert(outcome !== OPEN, "every operation has ended when the history is read");
     if (outcome >= OK) return "ok";
@@ -316,7 +322,7 @@ export class Operations {
     return { kind, key, ...compared };
   }
 
-  #outcomeOf(row: number): Outcome {
+  #outcomeOf(row: number): OperationOutcome {
     const kind = this.outcome(row);
     if (kind !== "ok") return { kind, reason: this.reason(row) };
     const revision = this.revision.get(row);

@@ -7,10 +7,10 @@ import type {
   ListRecord,
   LockRecord,
   ObservedKeyValue,
+  OperationOutcome,
   OperationRecord,
   OperationRequest,
   OperationResponse,
-  Outcome,
   WatchEventRecord,
   WatcherRecord,
   WatchSelection,
@@ -134,7 +134,7 @@ function readCondition(fields: Fields): Condition {
   return { target, equals: ordinal(fields, "equals"), wanted };
 }
 
-function readOutcome(fields: Fields): Outcome {
+function readOutcome(fields: Fields): OperationOutcome {
   switch (fields["kind"]) {
     case "ok":
       return { kind: "ok", response: readResponse(object(fields["response"], "response")) };

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readFileSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
-import type { Night } from "../model/suite-run.ts";
+import type { SuiteRun } from "../model/suite-run.ts";
 
 /** One line a night, oldest first, beside the folders of the runs. */
 export const NIGHTS_FILE = "history.jsonl";
@@ -10,7 +10,7 @@ const NEWLINE = 0x0a;
 
 export interface Nights {
   /** Oldest first. */
-  readonly nights: readonly Night[];
+  readonly nights: readonly SuiteRun[];
   /** Numbers of the lines that are no night: torn when a machine went down, or of a later format. They stay in the file. */
   readonly unread: readonly number[];
 }
@@ -24,7 +24,7 @@ export function readNights(reportsDir: string): Nights {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     return { nights: [], unread: [] };
   }
-  const nights: Night[] = [];
+  const nights: SuiteRun[] = [];
   const unread: number[] = [];
   text.split("\n").forEach((line, i) => {
     if (line.trim() === "") return;
@@ -36,7 +36,7 @@ export function readNights(reportsDir: string): Nights {
 }
 
 /** Adds a night behind the others. A last line that was torn is ended first, so that only itself is lost. Throws the system's errors. */
-export function appendNight(reportsDir: string, night: Night): void {
+export function appendNight(reportsDir: string, night: SuiteRun): void {
   makeDirectories(reportsDir);
   const file = openSync(join(reportsDir, NIGHTS_FILE), "a+");
   try {
@@ -49,10 +49,10 @@ export function appendNight(reportsDir: string, night: Night): void {
   }
 }
 
-function parse(line: string): Night | null {
+function parse(line: string): SuiteRun | null {
   try {
-    const value = JSON.parse(line) as Partial<Night> | null;
-    return value?.format === 1 && Array.isArray(value.runs) ? (value as Night) : null;
+    const value = JSON.parse(line) as Partial<SuiteRun> | null;
+    return value?.format === 1 && Array.isArray(value.runs) ? (value as SuiteRun) : null;
   } catch {
     return null;
   }

@@ -2,7 +2,7 @@
 import type { RunEvent } from "../model/events.ts";
 import {
   aliasName,
-  type FigureUnit,
+  type MetricUnit,
   percentileOf,
   STANDARD_PERCENTILES,
   splitMetricName,
@@ -13,7 +13,7 @@ import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Plan } from "../model/plan.ts";
 import { measuredStretches, type Stretch } from "./intervals.ts";
 
-type Measures = Readonly<Record<string, FigureUnit>>;
+type Measures = Readonly<Record<string, MetricUnit>>;
 
 const LATENCIES: Measures = {
   ...Object.fromEntries(STANDARD_PERCENTILES.map((percentile) => [`p${percentile}`, "ns"])),
@@ -23,8 +23,8 @@ const LATENCIES: Measures = {
 const OF_REQUESTS: Measures = { throughput: "per-second", errors: "share", ...LATENCIES };
 
 /** The standard names of the plan's metrics, with their units: the list to show to users. */
-export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, FigureUnit> {
-  const known = new Map<string, FigureUnit>();
+export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, MetricUnit> {
+  const known = new Map<string, MetricUnit>();
   const stretches = plannedStretches(plan);
   for (const { name: where, phase } of [...stretches, ...stretches.map((one) => ({ ...one, name: WHOLE_RUN }))]) {
     const add = (what: string, measures: Measures): void => {
@@ -44,14 +44,14 @@ export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<
 }
 
 /** `planMetrics` and their older spellings: every name that `figuresOf` can return for any run of this plan. */
-export function knownFigures(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, FigureUnit> {
+export function knownFigures(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, MetricUnit> {
   const known = new Map(planMetrics(plan));
   for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);
   return known;
 }
 
 /** The unit of a metric in any spelling and with any percentile; undefined when `known` has no such metric. */
-export function unitOf(name: string, known: ReadonlyMap<string, FigureUnit>): FigureUnit | undefined {
+export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): MetricUnit | undefined {
   const standard = standardName(name);
   const parts = splitMetricName(standard);
   const isPercentile = parts !== null && percentileOf(parts.measure) !== null;

@@ -1,6 +1,12 @@
 /** Names every number of a run: WHAT.WHERE.MEASURE. */
-import { aliasName, type Figure, WHOLE_RUN } from "../model/metric.ts";
-import type { IntervalSummary, LatencySummary, RequestSummary, Samples, StretchSummary } from "../model/samples.ts";
+import { aliasName, type Metric, WHOLE_RUN } from "../model/metric.ts";
+import type {
+  IntervalSummary,
+  LatencySummary,
+  NamedIntervalSummary,
+  RequestSummary,
+  Samples,
+} from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { latenciesOf } from "./percentiles.ts";
 
@@ -11,7 +17,7 @@ export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness">;
  * Every metric of a run under its standard name, each followed by a copy under its older spelling if it has one
  * (`aliasOf`). What was not measured, or has too few samples, is absent. Latencies are of successful requests.
  */
-export function figuresOf(samples: Samples, verdict: Staleness): readonly Figure[] {
+export function figuresOf(samples: Samples, verdict: Staleness): readonly Metric[] {
   const { stretches = [], total } = samples;
   return [
     ...stretches.flatMap((stretch) => ofInterval(stretch, stretch.name)),
@@ -23,7 +29,7 @@ export function figuresOf(samples: Samples, verdict: Staleness): readonly Figure
   });
 }
 
-function ofInterval(interval: IntervalSummary, where: string): Figure[] {
+function ofInterval(interval: IntervalSummary, where: string): Metric[] {
   const { classes, requests, watchDelivery, watchLag, serverCpuMicrosPerOperation: cpuMicros, memory } = interval;
   const ok = classes.reduce((sum, one) => sum + one.ok, 0);
   const figures = [
@@ -47,7 +53,7 @@ function ofInterval(interval: IntervalSummary, where: string): Figure[] {
   return figures;
 }
 
-function ofRequests(summary: RequestSummary, name: string): Figure[] {
+function ofRequests(summary: RequestSummary, name: string): Metric[] {
   const { ok, perSecond, latency } = summary;
   const sent = sentOf(summary);
   return [
@@ -57,12 +63,12 @@ function ofRequests(summary: RequestSummary, name: string): Figure[] {
   ];
 }
 
-function latencies(summary: LatencySummary, name: string): Figure[] {
+function latencies(summary: LatencySummary, name: string): Metric[] {
   return [...latenciesOf(summary)].map(([measure, value]) => time(`${name}.${measure}`, value, summary.count));
 }
 
 /** For runs of earlier versions, which have no total: the longest outage of any stretch. */
-function outagesOfRun(stretches: readonly StretchSummary[]): Figure[] {
+function outagesOfRun(stretches: readonly NamedIntervalSummary[]): Metric[] {
   const longest = new Map<string, number>();
   for (const { outagesNs } of stretches)
     for (const [name, value] of Object.entries(outagesNs)) longest.set(name, Math.max(value, longest.get(name) ?? 0));
@@ -73,7 +79,7 @@ function outagesOfRun(stretches: readonly StretchSummary[]): Figure[] {
 }
 
 /** The worst of each time, over all members. */
-function stalenessOf({ staleness, stretchStaleness = [] }: Staleness): Figure[] {
+function stalenessOf({ staleness, stretchStaleness = [] }: Staleness): Metric[] {
   const rows = [...stretchStaleness, ...staleness.map((row) => ({ ...row, window: WHOLE_RUN }))];
   return [...new Set(rows.map(({ window }) => window))].map((window) => {
     const own = rows.filter((row) => row.window === window);
@@ -91,6 +97,6 @@ function sentOf({ ok, failed, unknown }: RequestSummary): number {
   return ok + failed + unknown;
 }
 
-function time(name: string, value: number, samples: number): Figure {
+function time(name: string, value: number, samples: number): Metric {
   return { name, value, unit: "ns", samples, better: "lower" };
 }

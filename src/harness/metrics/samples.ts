@@ -11,10 +11,10 @@ import type {
   CapacitySummary,
   Distribution,
   IntervalSummary,
+  NamedIntervalSummary,
   Outage,
   Samples,
   SeriesPoint,
-  StretchSummary,
   WindowSummary,
 } from "../model/samples.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
@@ -206,7 +206,7 @@ class SamplesBuilder {
   }
 
   /** A row for each name, in the order of their first times. */
-  #summaries(): readonly StretchSummary[] {
+  #summaries(): readonly NamedIntervalSummary[] {
     return [...new Set(this.#stretches.map(({ name }) => name))].map((name) => {
       const spans = this.#stretches.filter((stretch) => stretch.name === name);
       const [{ phase, faults, startNs }] = spans as [Stretch];

@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
-import type { Outcome } from "../model/history.ts";
+import type { OperationOutcome } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { ClassSummary, RequestSummary } from "../model/samples.ts";
 import { percentilesOf, summaryOf } from "./percentiles.ts";
@@ -17,7 +17,7 @@ export class Tally {
   readonly latency: Histogram = new Histogram();
 
   /** `latencyNs` counts from the intended start. */
-  add(outcome: Outcome["kind"], timedOut: boolean, latencyNs: number): void {
+  add(outcome: OperationOutcome["kind"], timedOut: boolean, latencyNs: number): void {
     this[outcome] += 1;
     if (outcome === "ok") this.latency.record(latencyNs);
     else if (timedOut) this.timeouts += 1;

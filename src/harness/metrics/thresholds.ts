@@ -2,8 +2,8 @@
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { nearest } from "../../base/nearest.ts";
 import {
-  type Figure,
-  type FigureUnit,
+  type Metric,
+  type MetricUnit,
   percentileOf,
   splitMetricName,
   standardName,
@@ -22,7 +22,7 @@ const RATE = /^(\d+(?:[_,]\d{3})*(?:\.\d+)?)\s*(?:\/\s*s)?$/;
 const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
 
 /** What a plan's run can measure: the names of its figures, and their units. */
-export type KnownFigures = ReadonlyMap<string, FigureUnit>;
+export type KnownFigures = ReadonlyMap<string, MetricUnit>;
 
 /** Reads a plan's thresholds. A mistake has the threshold's place in the plan's list. */
 export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "thresholds">): {
@@ -79,7 +79,7 @@ function hintFor(name: string, known: KnownFigures): string {
   return close === null ? "" : `; did you mean ${close}?`;
 }
 
-function limitOf(text: string, unit: FigureUnit): number | string {
+function limitOf(text: string, unit: MetricUnit): number | string {
   switch (unit) {
     case "ns": {
       const ms = parseDurationMs(text);
@@ -111,7 +111,7 @@ export function percentilesIn(thresholds: readonly Pick<Threshold, "figure">[]):
 /** Evaluates thresholds on plain values. A metric that is absent is inconclusive, never met. */
 export function judgeThresholds(
   thresholds: readonly Threshold[],
-  figures: readonly Figure[],
+  figures: readonly Metric[],
 ): readonly ThresholdResult[] {
   const byName = new Map(figures.map((figure) => [standardName(figure.name), figure]));
   return thresholds.map((threshold) => {
@@ -140,7 +140,7 @@ export function judgeRunThresholds(
  * finite number. Any metric but a latency with timeouts keeps its value.
  */
 export function valueWithTimeouts(
-  { name, value }: Pick<Figure, "name" | "value">,
+  { name, value }: Pick<Metric, "name" | "value">,
   samples: Samples,
   deadlineNs: number,
 ): number {

@@ -4,7 +4,7 @@
 export type StopSignal = "SIGHUP" | "SIGINT" | "SIGTERM";
 
 /** A measurement of a fault's effect. */
-export interface FaultFigure {
+export interface FaultMetric {
   /** A display label that precedes the value, such as "connections cut". Unique within its event. */
   readonly name: string;
   readonly value: number;
@@ -44,7 +44,7 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "fault-unproven"; readonly fault: string; readonly reason: string }
   | { readonly kind: "fault-healed"; readonly fault: string }
   /** Measurements of the fault's effect, recorded when it ends or some time later. */
-  | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultFigure[] }
+  | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultMetric[] }
   /** Round-trip time to each member over the links that the fault affects; null for a member that did not respond. */
   | {
       readonly kind: "round-trips";

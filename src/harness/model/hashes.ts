@@ -1,7 +1,7 @@
 /** Compares the HashKV results of members. */
 
 /** Each member's HashKV result at one revision, as "HASH, COMPACTION"; null for a member that did not respond. */
-export type SaidHashes = Readonly<Record<string, string | null>>;
+export type MemberHashes = Readonly<Record<string, string | null>>;
 
 /**
  * The compaction part of a member's hash. Compaction does not change the revision, so members at the same revision may
@@ -12,7 +12,7 @@ export function compactionOf(hash: string): string {
 }
 
 /** Whether two members with the same compact revision have different hashes. */
-export function holdDifferentData(byMember: SaidHashes): boolean {
+export function hashesDiverge(byMember: MemberHashes): boolean {
   const hashes = new Map<string, string>();
   return Object.values(byMember).some((hash) => {
     if (hash === null) return false;

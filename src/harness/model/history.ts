@@ -75,7 +75,7 @@ type Unsuccessful =
   | { readonly kind: "failed"; readonly reason: string }
   | { readonly kind: "unknown"; readonly reason: string };
 
-export type Outcome = { readonly kind: "ok"; readonly response: OperationResponse } | Unsuccessful;
+export type OperationOutcome = { readonly kind: "ok"; readonly response: OperationResponse } | Unsuccessful;
 
 /** The reason recorded for a request that timed out in the client. Stored histories contain this text. */
 export const DEADLINE_REASON = "no answer by the deadline";
@@ -102,7 +102,7 @@ export interface OperationRecord {
   readonly startNs: number;
   /** Time of the response, error or timeout. An operation with an unknown outcome may still take effect later. */
   readonly endNs: number;
-  readonly outcome: Outcome;
+  readonly outcome: OperationOutcome;
 }
 
 /** One change delivered to one watcher. */

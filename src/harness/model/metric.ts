@@ -1,7 +1,7 @@
 /** Metrics: the numbers of a run, and the grammar of their names. */
 
 /** One number of a run, under a stable name: thresholds, comparisons and trends refer to it. */
-export interface Figure {
+export interface Metric {
   /**
    * WHAT.WHERE.MEASURE, such as `put.steady.p99`. WHAT is an operation class, `request` (all classes), `watch` (from a
    * put's start to its event), `watch-lag` (from its acknowledgement) or `member`. WHERE is a phase until its first
@@ -9,7 +9,7 @@ export interface Figure {
    */
   readonly name: string;
   readonly value: number;
-  readonly unit: FigureUnit;
+  readonly unit: MetricUnit;
   /** How many operations, events or memory readings the value is based on. */
   readonly samples: number;
   readonly better: "lower" | "higher";
@@ -18,7 +18,7 @@ export interface Figure {
 }
 
 /** A `share` is a fraction from 0 to 1. */
-export type FigureUnit = "ns" | "share" | "per-second" | "bytes";
+export type MetricUnit = "ns" | "share" | "per-second" | "bytes";
 
 /** The WHERE that covers all measured phases. */
 export const WHOLE_RUN = "run";

@@ -17,7 +17,7 @@ export interface Operation {
   /** The variant of the request; null for a plain single-key get, put or delete. */
   readonly form: Form | null;
   /** Capabilities that the target must have; otherwise the plan is rejected before the run. */
-  readonly needs: readonly Capability[];
+  readonly requires: readonly Capability[];
   /** Chart colours for the light and the dark theme. */
   readonly colours: readonly [string, string];
 }
@@ -47,7 +47,7 @@ export type Form = GetForm | PutForm;
 /** The request type and read mode, by which all results are grouped. */
 export type OperationClass = "get-linearizable" | "get-serializable" | "put" | "delete" | "update" | "remove" | Form;
 
-const SIMPLE = { serializable: false, conditional: false, form: null, needs: [] } as const;
+const SIMPLE = { serializable: false, conditional: false, form: null, requires: [] } as const;
 const CONDITIONAL = { ...SIMPLE, conditional: true } as const;
 
 /** The single definition of every operation class that the load generator supports. */
@@ -65,7 +65,13 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
   update: { ...CONDITIONAL, label: "update (txn)", request: "put", colours: ["#0b7a83", "#58c6cf"] },
   remove: { ...CONDITIONAL, label: "delete (txn)", request: "delete", colours: ["#a8438f", "#ee97d8"] },
   range: { ...SIMPLE, label: "range", request: "get", form: "range", colours: ["#7a6a00", "#d8c24a"] },
-  connect: { ...SIMPLE, label: "get (new connection)", request: "get", form: "connect", colours: ["#5b6470", "#b3bdc9"] },
+  connect: {
+    ...SIMPLE,
+    label: "get (new connection)",
+    request: "get",
+    form: "connect",
+    colours: ["#5b6470", "#b3bdc9"],
+  },
   "look-back": {
     ...SIMPLE,
     label: "put and historical get (txn)",
@@ -79,7 +85,7 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
     request: "put",
     form: "rewrite",
     // The open-ended delete would remove other clients' keys from a shared store.
-    needs: ["own-cluster"],
+    requires: ["own-cluster"],
     colours: ["#3d6b2f", "#9ccf8a"],
   },
 };

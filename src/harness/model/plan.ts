@@ -106,7 +106,7 @@ export interface KeySpace {
   readonly perRange?: number | undefined;
 }
 
-export const KEYS_BY_DEFAULT = { prefix: "faultline/", count: 64, distribution: "uniform", valueBytes: 64 } as const;
+export const DEFAULT_KEYS = { prefix: "faultline/", count: 64, distribution: "uniform", valueBytes: 64 } as const;
 
 export interface ClientPlan {
   /** Clients are pinned to their member, without failover, so a partitioned member keeps receiving requests. */
@@ -141,8 +141,8 @@ export const WATCH_STARTS = ["next", "oldest"] as const;
 export type WatchStart = (typeof WATCH_STARTS)[number] | number;
 
 /** The members to which a phase can send its requests. */
-export const ASKED = ["any", "leader", "follower"] as const;
-export type Asked = (typeof ASKED)[number];
+export const RECIPIENTS = ["any", "leader", "follower"] as const;
+export type Recipient = (typeof RECIPIENTS)[number];
 
 export interface Phase {
   readonly name: string;
@@ -162,7 +162,7 @@ export interface Phase {
    * The members that receive requests: all of them round-robin (default), or the leader or followers as of the start of
    * the phase. Set for all operations or per class. Clients stay pinned to their member.
    */
-  readonly ask?: Asked | Readonly<Partial<Record<OperationClass, Asked>>>;
+  readonly ask?: Recipient | Readonly<Partial<Record<OperationClass, Recipient>>>;
   readonly durationMs: number;
   /** Relative weight of each operation class; 0 if absent. */
   readonly mix: Readonly<Partial<Record<OperationClass, number>>>;
@@ -188,7 +188,7 @@ export interface PlannedFault {
 export const LEADER_CHANGE = "leader-change";
 /** Fault trigger: a member starts sending a snapshot to a peer that is behind its compacted log. */
 export const SNAPSHOT = "snapshot";
-export const MOMENTS: readonly string[] = [LEADER_CHANGE, SNAPSHOT];
+export const FAULT_TRIGGERS: readonly string[] = [LEADER_CHANGE, SNAPSHOT];
 
 /** A fault: the name of its kind (see faults/) and its parsed settings. */
 export interface Fault {

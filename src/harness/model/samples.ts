@@ -84,7 +84,7 @@ export interface IntervalSummary {
  * An interval of a measured phase with constant load and faults; intervals with the same faults share one row. Each
  * operation is in exactly one: that of its scheduled start, or that of a fault that started while it was in flight.
  */
-export interface StretchSummary extends IntervalSummary {
+export interface NamedIntervalSummary extends IntervalSummary {
   /**
    * The NAME in metrics such as `put.NAME.p99`: the phase until its first fault, then the active faults joined by "+",
    * or "after-" and the fault that healed last.
@@ -176,7 +176,7 @@ export interface Samples {
   readonly durationNs: number;
   readonly environment: Environment;
   /** Absent in runs of earlier versions. */
-  readonly stretches?: readonly StretchSummary[];
+  readonly stretches?: readonly NamedIntervalSummary[];
   /** All measured phases together. Absent in runs of earlier versions. */
   readonly total?: IntervalSummary;
   readonly capacity: readonly CapacitySummary[];

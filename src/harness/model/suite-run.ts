@@ -3,7 +3,7 @@
  * line.
  */
 import { type BuildIdentity, buildText } from "./build.ts";
-import type { FigureUnit } from "./metric.ts";
+import type { MetricUnit } from "./metric.ts";
 import type { Evidence, Outcome } from "./outcome.ts";
 import type { Threshold } from "./threshold.ts";
 
@@ -11,7 +11,7 @@ import type { Threshold } from "./threshold.ts";
  * One execution of a suite: a line of `history.jsonl`, format 1. Later releases may add fields, but never remove or
  * rename any.
  */
-export interface Night {
+export interface SuiteRun {
   readonly format: 1;
   /** The unique id, which also names the folder of its runs next to history.jsonl: "20261218-020000-nightly". */
   readonly night: string;
@@ -23,11 +23,11 @@ export interface Night {
   readonly startedAt: string;
   readonly tookMs: number;
   readonly faultlineVersion: string;
-  readonly machine: NightMachine;
+  readonly machine: SuiteHost;
   readonly exitCode: number;
   /** A one-sentence summary of the outcome. */
   readonly headline: string;
-  readonly runs: readonly NightRun[];
+  readonly runs: readonly SuiteEntry[];
   /** The source of `exitCode` and `headline`. */
   readonly outcome?: Outcome;
   /** ISO 8601 in UTC. Later than `startedAt` plus `tookMs` if the suite run was resumed. */
@@ -77,7 +77,7 @@ export interface BaselineThreshold extends Pick<Threshold, "text" | "comparison"
  * The host of a suite run, and probes that detect a noisy host. A change to any of the first four fields starts a new
  * series.
  */
-export interface NightMachine {
+export interface SuiteHost {
   readonly cpu: string;
   readonly cores: number;
   readonly node: string;
@@ -101,7 +101,7 @@ export interface MachineProbe {
 }
 
 /** The result of one plan on one target within a suite run. */
-export interface NightRun {
+export interface SuiteEntry {
   /** The plan as the suite names it. */
   readonly plan: string;
   /** As on the command line: "etcd@3.7.3". */
@@ -122,7 +122,7 @@ export interface NightRun {
   /** Names of the checks that found a violation. */
   readonly broken: readonly string[];
   /** The metrics that the suite tracks, at most 30. */
-  readonly figures: readonly NightFigure[];
+  readonly figures: readonly SuiteMetric[];
   /** Metrics that the suite names, but for which the run had too few samples. */
   readonly unmeasured?: readonly string[];
   /** The suite's list that the plan is in: "plans", "search", "mustFail". */
@@ -140,20 +140,20 @@ export interface NightRun {
 }
 
 /** The build that an entry tested: its version and commit if they were recorded, and the suite run's label. */
-export function testedBuild({ build, version }: NightRun, { label }: Pick<Night, "label">): string | null {
+export function testedBuild({ build, version }: SuiteEntry, { label }: Pick<SuiteRun, "label">): string | null {
   const text = build === undefined ? version : buildText(build);
   return text === null || label === undefined ? text : `${text} [${label}]`;
 }
 
 /** The subject of an entry's evidence, such as "reads on ts". */
-export function runSubject({ plan, target }: Pick<NightRun, "plan" | "target">): string {
+export function runSubject({ plan, target }: Pick<SuiteEntry, "plan" | "target">): string {
   return `${plan} on ${target}`;
 }
 
-export interface NightFigure {
+export interface SuiteMetric {
   /** A `Metric.name`. */
   readonly name: string;
   readonly value: number;
-  readonly unit: FigureUnit;
+  readonly unit: MetricUnit;
   readonly better: "lower" | "higher";
 }

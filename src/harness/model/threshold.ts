@@ -1,5 +1,5 @@
 /** Pass/fail criteria on a run's metrics, and their results. */
-import type { FigureUnit } from "./metric.ts";
+import type { MetricUnit } from "./metric.ts";
 import type { Status } from "./outcome.ts";
 
 /** A limit on one metric, such as `put.steady.p99 < 50ms`. */
@@ -18,7 +18,7 @@ export interface ThresholdResult extends Threshold {
   readonly verdict: "met" | "missed" | "inconclusive";
   /** Null when the metric was not measured, or is a timeout, which has no latency. */
   readonly value: number | null;
-  readonly unit: FigureUnit | null;
+  readonly unit: MetricUnit | null;
   readonly samples: number;
   /** Why `value` is null or inconclusive: "57 of 60 requests timed out", "too few samples (114 of 1,000)". */
   readonly reason?: string;

@@ -44,7 +44,7 @@ export interface CheckResult {
 }
 
 /** A phase in which under 10% of the requests succeeded, so its metrics and checks mean little. */
-export interface SilentPhase {
+export interface UnresponsivePhase {
   readonly phase: string;
   readonly requests: number;
   readonly answered: number;
@@ -91,7 +91,7 @@ export interface Verdict {
   readonly thresholds?: readonly ThresholdResult[];
   readonly checks: readonly CheckResult[];
   /** Absent in verdicts of release 0.1.0. */
-  readonly silentPhases?: readonly SilentPhase[];
+  readonly silentPhases?: readonly UnresponsivePhase[];
   readonly staleness: readonly StalenessSummary[];
   /**
    * Staleness per named interval; a name that recurs has a row for each occurrence. Absent in verdicts of earlier

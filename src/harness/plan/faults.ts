@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
-import { LEADER_CHANGE, MOMENTS, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
+import { FAULT_TRIGGERS, LEADER_CHANGE, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
 import { duration, moment } from "./duration.ts";
 import { suggestion } from "./issues.ts";
 import type { ValidationError } from "./text.ts";
@@ -100,11 +100,11 @@ export function faultMistakes(
 }
 
 function momentMistake({ name, phase, after }: PlannedFault, faults: readonly PlannedFault[]): string | null {
-  if (after === undefined || MOMENTS.includes(after)) return null;
+  if (after === undefined || FAULT_TRIGGERS.includes(after)) return null;
   const earlier = faults.find((fault) => fault.name === after);
   const names = faults.map((each) => each.name);
   if (earlier === undefined)
-    return `neither \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` nor a fault's name; there are ${names.join(", ")}${suggestion(after, [...MOMENTS, ...names])}`;
+    return `neither \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` nor a fault's name; there are ${names.join(", ")}${suggestion(after, [...FAULT_TRIGGERS, ...names])}`;
   if (earlier.phase !== phase) return `${after} belongs to another phase`;
   const waits = new Set([name]);
   for (let next: PlannedFault | undefined = earlier; next !== undefined; ) {

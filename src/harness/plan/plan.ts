@@ -3,7 +3,7 @@ import { z } from "zod";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
-import { ASKED, KEYS_BY_DEFAULT, MEMBERS_MAX, type Phase, type Plan, RATE_MAX, WATCH_STARTS } from "../model/plan.ts";
+import { DEFAULT_KEYS, MEMBERS_MAX, type Phase, type Plan, RATE_MAX, RECIPIENTS, WATCH_STARTS } from "../model/plan.ts";
 import { type CheckSpec, checkMistakes, checksByDefault } from "./checks.ts";
 import { parseAsWanted } from "./coerce.ts";
 import { duration } from "./duration.ts";
@@ -61,7 +61,7 @@ const phaseSchema = z
     duration,
     mix: z.partialRecord(z.enum(OPERATION_CLASSES), z.number().nonnegative()),
     ask: z
-      .union([z.partialRecord(z.enum(OPERATION_CLASSES), z.enum(ASKED)), z.enum(ASKED)])
+      .union([z.partialRecord(z.enum(OPERATION_CLASSES), z.enum(RECIPIENTS)), z.enum(RECIPIENTS)])
       .describe("Whose clients send, as the phase begins: everything, or each class of operations.")
       .optional(),
     measured: z.boolean().default(true),
@@ -126,10 +126,10 @@ const planFields = {
   seed: z.int().nonnegative().optional(),
   keys: z
     .strictObject({
-      prefix: z.string().min(1).max(100).default(KEYS_BY_DEFAULT.prefix),
-      count: count(KEYS_MAX).default(KEYS_BY_DEFAULT.count),
-      distribution: z.enum(["uniform", "zipfian", "hot", "sequential"]).default(KEYS_BY_DEFAULT.distribution),
-      valueBytes: valueSizes.default(KEYS_BY_DEFAULT.valueBytes),
+      prefix: z.string().min(1).max(100).default(DEFAULT_KEYS.prefix),
+      count: count(KEYS_MAX).default(DEFAULT_KEYS.count),
+      distribution: z.enum(["uniform", "zipfian", "hot", "sequential"]).default(DEFAULT_KEYS.distribution),
+      valueBytes: valueSizes.default(DEFAULT_KEYS.valueBytes),
       perRange: count(KEYS_MAX)
         .describe("Keys that a `range` reads at once: 1,000 by itself, or all where there are fewer.")
         .optional(),

@@ -1,4 +1,4 @@
-import type { FaultFigure, RunEvent } from "../model/events.ts";
+import type { FaultMetric, RunEvent } from "../model/events.ts";
 import { faultSpans } from "./chart-parts.ts";
 import { formatDuration, formatFaultFigure, formatMoment } from "./format.ts";
 import { type Html, html } from "./html.ts";
@@ -28,6 +28,6 @@ function effect(fault: string, events: readonly RunEvent[]): Html {
   })}${figures.length === 0 ? null : html`<br>${figures.map(figureText)}`}`;
 }
 
-function figureText(figure: FaultFigure, i: number): Html {
+function figureText(figure: FaultMetric, i: number): Html {
   return html`${i === 0 ? "" : " · "}${figure.name} <b>${formatFaultFigure(figure)}</b>`;
 }

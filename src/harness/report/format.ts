@@ -1,5 +1,5 @@
-import type { FaultFigure } from "../model/events.ts";
-import type { Figure } from "../model/metric.ts";
+import type { FaultMetric } from "../model/events.ts";
+import type { Metric } from "../model/metric.ts";
 
 /** Figures as people read them, on the page and in the terminal. Nothing is imported but types: a page's script carries this file. */
 
@@ -45,7 +45,7 @@ export function formatBytes(bytes: number): string {
   return bytes < 1e6 ? `${significant(bytes / 1e3)} KB` : `${significant(bytes / 1e6)} MB`;
 }
 
-export function formatFaultFigure({ value, unit }: FaultFigure): string {
+export function formatFaultFigure({ value, unit }: FaultMetric): string {
   if (unit === "ns") return formatDuration(value);
   return unit === "bytes" ? formatBytes(value) : formatCount(value);
 }
@@ -62,7 +62,7 @@ export function formatShare(part: number, whole: number): string {
 }
 
 /** A number of a run in its own unit. */
-export function formatFigure({ value, unit }: Pick<Figure, "value" | "unit">): string {
+export function formatFigure({ value, unit }: Pick<Metric, "value" | "unit">): string {
   switch (unit) {
     case "ns":
       return formatDuration(value);
@@ -90,7 +90,7 @@ export function isLarge(ratio: number): boolean {
 }
 
 /** Whether a large change is for the worse; empty: it is not large. */
-export function changeKind(ratio: number, better: Figure["better"]): "worse" | "better" | "" {
+export function changeKind(ratio: number, better: Metric["better"]): "worse" | "better" | "" {
   if (!isLarge(ratio)) return "";
   return ratio > 1 === (better === "lower") ? "worse" : "better";
 }

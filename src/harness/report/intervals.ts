@@ -1,10 +1,10 @@
 import { OPERATIONS, type OperationClass } from "../model/operations.ts";
-import type { ClassSummary, LatencySummary, Samples, StretchSummary } from "../model/samples.ts";
+import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from "../model/samples.ts";
 import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "./format.ts";
 import { type Html, html, raw } from "./html.ts";
 
 /** What page and terminal show of one stretch of a run's time. */
-export type StretchRow = Omit<StretchSummary, "startNs">;
+export type StretchRow = Omit<NamedIntervalSummary, "startNs">;
 
 /** Of runs that an earlier version wrote: its closed phases, and its open ones before, during and after the faults. */
 export function stretchRows({ stretches, capacity, windows }: Samples): readonly StretchRow[] {

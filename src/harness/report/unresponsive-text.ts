@@ -1,8 +1,8 @@
-import type { SilentPhase } from "../model/verdict.ts";
+import type { UnresponsivePhase } from "../model/verdict.ts";
 import { formatCount } from "./format.ts";
 
 /** 'Nearly nothing was answered in phase "steady": 3 of 900 requests; most others: deadline exceeded'. */
-export function silenceText({ phase, requests, answered, reason }: SilentPhase): string {
+export function silenceText({ phase, requests, answered, reason }: UnresponsivePhase): string {
   // A history that others wrote may know no phases.
   const where = phase === "" ? "" : ` in phase "${phase}"`;
   if (requests === 0) return `Nothing was asked${where}`;

@@ -16,7 +16,7 @@ export function partsRequiring(capability: Capability, plan: Plan, registry: Reg
     (kind) => settingsOf(plan, kind) !== null && kind.requires?.includes(capability),
   );
   const classes = OPERATION_CLASSES.filter(
-    (name) => asksFor(plan, name) && OPERATIONS[name].needs.includes(capability),
+    (name) => asksFor(plan, name) && OPERATIONS[name].requires.includes(capability),
   );
   const users = isOwnCluster && (plan.clients.users ?? 0) > 0 ? ["clients.users"] : [];
   return [...[...faults, ...workloads].map(({ name }) => name), ...classes, ...users];

@@ -4,7 +4,7 @@
  */
 import type { EtcdError } from "../../etcd/errors.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../etcd/errors.ts";
-import type { ObservedKeyValue, OperationResponse, Outcome } from "../../harness/model/history.ts";
+import type { ObservedKeyValue, OperationOutcome, OperationResponse } from "../../harness/model/history.ts";
 import type {
   DeleteRangeResponse,
   PutResponse,
@@ -57,7 +57,7 @@ export class Answers {
   }
 
   /** What became of an operation, in the history's words; null for one that the history has no word for. */
-  take(question: Question, result: CallResult<ClientResponse>): Outcome {
+  take(question: Question, result: CallResult<ClientResponse>): OperationOutcome {
     const received = answerIn(result);
     if (received.kind !== "ok") return received;
     const { answer } = received;
@@ -168,7 +168,7 @@ export class Answers {
 /** The answer, or that there is none: what that says of the request's effect. */
 export function answerIn<Response extends object>(
   result: CallResult<Response>,
-): { readonly kind: "ok"; readonly answer: Response } | Exclude<Outcome, { readonly kind: "ok" }> {
+): { readonly kind: "ok"; readonly answer: Response } | Exclude<OperationOutcome, { readonly kind: "ok" }> {
   if (result.kind === "refused") return { kind: "failed", reason: "connection refused" };
   if (result.kind === "lost") return { kind: "unknown", reason: "connection lost" };
   const { answer } = result;

@@ -4,10 +4,10 @@ import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { ClientRequests } from "../../etcd/service/mutation-hooks.ts";
 import {
   FINAL_PHASE,
+  type OperationOutcome,
   type OperationRecord,
   type OperationRequest,
   type OperationResponse,
-  type Outcome,
 } from "../../harness/model/history.ts";
 import {
   Compare,
@@ -172,7 +172,7 @@ export class Load {
   #ask(ask: Ask, done: () => void): void {
     const { machine, question } = ask;
     const padding = this.#chance.below(this.#world.scenario.load.valueMaxBytes);
-    this.#asking.ask<ClientResponse, Extract<Outcome, { kind: "ok" }>>({
+    this.#asking.ask<ClientResponse, Extract<OperationOutcome, { kind: "ok" }>>({
       machine,
       text: question.text,
       send: ({ kv }) => send(kv, question, padding),
@@ -185,7 +185,12 @@ export class Load {
     });
   }
 
-  #end(id: number, { client, machine, phase, question, request }: Ask, startUs: number, outcome: Outcome): void {
+  #end(
+    id: number,
+    { client, machine, phase, question, request }: Ask,
+    startUs: number,
+    outcome: OperationOutcome,
+  ): void {
     if (outcome.kind === "ok") this.#learn(client, machine, question, startUs, outcome);
     if (request === null) return;
     const isCasRead = question.kind === "cas" && outcome.kind === "ok" && outcome.response.kind === "get";
@@ -209,7 +214,7 @@ export class Load {
     machine: Machine,
     question: Question,
     startUs: number,
-    { response }: Extract<Outcome, { kind: "ok" }>,
+    { response }: Extract<OperationOutcome, { kind: "ok" }>,
   ): void {
     if (question.kind !== "get" && response.kind !== "get") {
       const before = this.#ackedAskedUs.get(machine.number) ?? -1;

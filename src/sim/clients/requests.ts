@@ -1,15 +1,15 @@
 /** How clients ask: every question has an answer in the end, if only that its time was up; counted, and told in the story. */
 import type { PendingResult } from "../../etcd/service/kv.ts";
-import type { Outcome } from "../../harness/model/history.ts";
+import type { OperationOutcome } from "../../harness/model/history.ts";
 import type { Door } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
 import type { CallResult, Calls } from "./calls.ts";
 
-type NoAnswer = Exclude<Outcome, { readonly kind: "ok" }>;
+type NoAnswer = Exclude<OperationOutcome, { readonly kind: "ok" }>;
 
 /** What came of a question, in the asker's own words when it was answered well. */
-export interface Inquiry<Response, Taken extends { readonly kind: Outcome["kind"] }> {
+export interface Inquiry<Response, Taken extends { readonly kind: OperationOutcome["kind"] }> {
   readonly machine: Machine;
   readonly text: string;
   readonly send: (door: Door) => PendingResult<Response>;
@@ -43,7 +43,7 @@ export class Asking {
     return this.#asked;
   }
 
-  ask<Response, Taken extends { readonly kind: Outcome["kind"] }>(inquiry: Inquiry<Response, Taken>): void {
+  ask<Response, Taken extends { readonly kind: OperationOutcome["kind"] }>(inquiry: Inquiry<Response, Taken>): void {
     const { machine, text, send, take, describe, done } = inquiry;
     const { scheduler, scenario } = this.#world;
     const id = this.#asked++;

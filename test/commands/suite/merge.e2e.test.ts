@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { Night } from "../../../src/harness/model/suite-run.ts";
+import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { type Fate, nights, suiteOf } from "../../harness/series/suite/puppet.ts";
 import { faultline } from "../../support/faultline.ts";
 
@@ -25,7 +25,7 @@ test("the merged night has the pages of every machine, and the worst exit code",
   const [a, b] = [await machine(t, "own", {}), await machine(t, "own", BROKEN, 2)];
   const { code, stdout, stderr } = await faultline("merge", a, b, "--out", out, "--json");
   assert.equal(code, 2, stderr);
-  const { night, runs, headline } = JSON.parse(stdout) as Night;
+  const { night, runs, headline } = JSON.parse(stdout) as SuiteRun;
   assert.equal(headline, "steady on ts: A read was stale (and 1 more); 0 of 2 passed, 1 failed, 1 inconclusive");
   assert.deepEqual(
     runs.map(({ report }) => report),

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { faultlineVersion } from "../../../src/harness/host/package.ts";
-import type { Night } from "../../../src/harness/model/suite-run.ts";
+import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { faultline, Workplace } from "../../support/faultline.ts";
 
 const PLAN = `
@@ -35,7 +35,7 @@ test("a threshold of the command line is missed in every output, and the exit co
   const { code, stdout, stderr } = await faultline("suite", suite, "--out", place.reports, ...outputs);
   assert.equal(code, 1, stderr + stdout);
 
-  const { runs, exitCode, outcome, label } = JSON.parse(stdout) as Night;
+  const { runs, exitCode, outcome, label } = JSON.parse(stdout) as SuiteRun;
   assert.deepEqual([exitCode, outcome?.status, label], [1, "FAIL", "rc1"]);
   assert.equal(runs[0]?.build?.version, faultlineVersion());
   assert.deepEqual(

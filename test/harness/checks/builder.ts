@@ -1,8 +1,8 @@
 import type {
   ObservedKeyValue,
+  OperationOutcome,
   OperationRecord,
   OperationRequest,
-  Outcome,
   WatchEventRecord,
   WatcherRecord,
   WatchSelection,
@@ -91,7 +91,7 @@ export class HistoryBuilder {
     return this;
   }
 
-  #add(request: OperationRequest, where: Where, fate: Fate, ok: (revision: number) => Outcome): this {
+  #add(request: OperationRequest, where: Where, fate: Fate, ok: (revision: number) => OperationOutcome): this {
     const [startMs, endMs] = where.at;
     this.operations.push({
       type: "operation",

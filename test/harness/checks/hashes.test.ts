@@ -4,7 +4,7 @@ import { HASHES } from "../../../src/harness/checks/hashes.ts";
 import type { RunTables } from "../../../src/harness/checks/kind.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import type { SaidHashes } from "../../../src/harness/model/hashes.ts";
+import type { MemberHashes } from "../../../src/harness/model/hashes.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder } from "./builder.ts";
 
@@ -18,7 +18,7 @@ const OPTIONS = {
 };
 
 /** The verdict on what members said when they were asked. */
-async function judged(said: SaidHashes, records = put, earlier: readonly RunEvent[] = []): Promise<string> {
+async function judged(said: MemberHashes, records = put, earlier: readonly RunEvent[] = []): Promise<string> {
   const members = {
     revisions: async () => ({ n1: 9, n2: 8, n3: null }),
     servesStrangers: async () => ({}),
@@ -46,7 +46,7 @@ test("members hold the same data, or it is said who holds what, or nothing is de
 });
 
 test("members that held different data for a while did so, whatever they say in the end", async () => {
-  const reading = (members: SaidHashes): RunEvent => {
+  const reading = (members: MemberHashes): RunEvent => {
     return { atNs: 3, kind: "observed", check: "hashes", members, text: "hashes at revision 5" };
   };
   const alike = { n1: "a, compacted at 3", n2: "a, compacted at 3" };

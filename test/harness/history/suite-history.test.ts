@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { appendNight, NIGHTS_FILE, readNights } from "../../../src/harness/history/suite-history.ts";
-import type { Night } from "../../../src/harness/model/suite-run.ts";
+import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 
-function nightOf(night: string): Night {
+function nightOf(night: string): SuiteRun {
   return {
     format: 1,
     night,

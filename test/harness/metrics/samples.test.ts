@@ -15,8 +15,8 @@ import type { RunEvent } from "../../../src/harness/model/events.ts";
 import {
   DEADLINE_REASON,
   type HistoryRecord,
+  type OperationOutcome,
   type OperationRequest,
-  type Outcome,
 } from "../../../src/harness/model/history.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
@@ -96,7 +96,7 @@ function operation(
   intendedNs: number,
   latencyNs: number,
   request: OperationRequest,
-  outcome: Outcome["kind"] | "timeout" = "ok",
+  outcome: OperationOutcome["kind"] | "timeout" = "ok",
   lagNs = 0,
 ): HistoryRecord {
   const response =
@@ -329,12 +329,12 @@ test("latencies are of successful requests only", () => {
 });
 
 /** Evaluates thresholds on puts with these outcomes, through JSON as `faultline check` does. The i-th takes i+1 ms. */
-function evaluate(counts: Partial<Record<Outcome["kind"] | "timeout", number>>, ...texts: string[]): string[] {
+function evaluate(counts: Partial<Record<OperationOutcome["kind"] | "timeout", number>>, ...texts: string[]): string[] {
   const { thresholds, mistakes } = readThresholds({ phases: [steady], faults: [], thresholds: texts });
   assert.deepEqual(mistakes, []);
   const records = Object.entries(counts).flatMap(([outcome, count]) =>
     Array.from({ length: count }, (_, i) =>
-      operation("steady", 5 * SECOND, (i + 1) * MS, put(`${outcome}${i}`), outcome as Outcome["kind"]),
+      operation("steady", 5 * SECOND, (i + 1) * MS, put(`${outcome}${i}`), outcome as OperationOutcome["kind"]),
     ),
   );
   const samples = samplesOf(input([], { percentiles: percentilesIn(thresholds) }), records);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { knownFigures } from "../../../src/harness/metrics/known.ts";
 import { judgeThresholds, parseThreshold } from "../../../src/harness/metrics/thresholds.ts";
-import type { Figure } from "../../../src/harness/model/metric.ts";
+import type { Metric } from "../../../src/harness/model/metric.ts";
 import type { Phase, PlannedFault } from "../../../src/harness/model/plan.ts";
 import type { Threshold } from "../../../src/harness/model/threshold.ts";
 
@@ -84,7 +84,7 @@ test("a mistake names the nearest figure, or the unit that is missing", () => {
 });
 
 test("a figure that is not there is inconclusive, never met", () => {
-  const figure = (name: string, value: number): Figure => ({ name, value, unit: "ns", samples: 5, better: "lower" });
+  const figure = (name: string, value: number): Metric => ({ name, value, unit: "ns", samples: 5, better: "lower" });
   const texts = ["put.steady.p99 < 50ms", "put.steady.p50 < 5ms", "put.steady.longest < 5ms", "put.steady.p50 > 5ms"];
   const results = judgeThresholds(texts.map(parsed), [
     figure("put.steady.p50", 5e6),

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { NIGHTS_FILE, readNights } from "../../../src/harness/history/suite-history.ts";
-import type { Night } from "../../../src/harness/model/suite-run.ts";
+import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { type Ended, Faultline, faultline } from "../../support/faultline.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));
@@ -42,11 +42,11 @@ function assertEnded({ code, stdout, stderr }: Ended, exitCode: number, firstLin
   assert.equal(code, exitCode, stdout + stderr);
 }
 
-function writeHistory(reports: string, nights: readonly Night[]): void {
+function writeHistory(reports: string, nights: readonly SuiteRun[]): void {
   writeFileSync(join(reports, NIGHTS_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
 }
 
-function daysEarlier(night: Night, days: number): Night {
+function daysEarlier(night: SuiteRun, days: number): SuiteRun {
   const moved = new Date(Date.parse(night.startedAt) - days * DAY_MS).toISOString();
   return { ...night, startedAt: moved, endedAt: moved };
 }
@@ -78,7 +78,7 @@ describe("suite and merge", { concurrency: 3 }, () => {
     assertEnded(await faultline(...suite, "--shard", "2/3"), 0, /^PASS /);
     const merge = ["merge", reports, "--out", `${reports}-merged`];
     assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*No result for shard 1\/3/);
-    const [night] = readNights(reports).nights as [Night];
+    const [night] = readNights(reports).nights as [SuiteRun];
     writeHistory(reports, [{ ...daysEarlier(night, 7), shard: { index: 1, of: 1 } }]);
     assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*shard 1\/1 in .* is stale: it ended at/);
   });
@@ -99,7 +99,7 @@ describe("suite and merge", { concurrency: 3 }, () => {
     const { suite, reports } = place("mutant:slower", `${ONCE}figures: [request.steady.cpu]\nregressions: fail\n`);
     assertEnded(await faultline(...suite, "--label", "slow"), 0, /^PASS /);
     // This run stands for the first two slow ones, after a week in which a request took a fifth of the CPU time.
-    const [measured] = readNights(reports).nights as [Night];
+    const [measured] = readNights(reports).nights as [SuiteRun];
     const slow = { ...measured, machine: { ...measured.machine, probes: [] } };
     const runs = slow.runs.map((run) => ({
       ...run,

@@ -1,4 +1,4 @@
-import { holdDifferentData } from "../../model/hashes.ts";
+import { hashesDiverge } from "../../model/hashes.ts";
 import type { FaultContext } from "../fault.ts";
 
 /** Compares the data of all members at one revision while the load goes on. What differs is kept for the check of hashes, and told. */
@@ -7,7 +7,7 @@ export async function compareHashes({ cluster, recordDivergence: differ }: Fault
   if (revisions.length < 2) return;
   const revision = Math.min(...revisions);
   const members = await cluster.hashes(revision);
-  if (!holdDifferentData(members)) return;
+  if (!hashesDiverge(members)) return;
   const said = Object.entries(members).map(([name, hash]) => `${name} ${hash ?? "does not say"}`);
   differ(members, `hashes at revision ${revision}: ${said.join("; ")}`);
 }

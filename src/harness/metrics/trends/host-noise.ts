@@ -1,4 +1,4 @@
-import type { NightMachine } from "../../model/suite-run.ts";
+import type { SuiteHost } from "../../model/suite-run.ts";
 import { differenceOf } from "../../stats/change-points.ts";
 
 /** What a probe of the machine did where a figure changed. */
@@ -19,8 +19,8 @@ const SIZE_MIN = Math.log(1.03);
  * `slower`: by which factor the figure got worse, below 1 for better.
  */
 export function machineShare(
-  before: readonly NightMachine[],
-  after: readonly NightMachine[],
+  before: readonly SuiteHost[],
+  after: readonly SuiteHost[],
   slower: number,
 ): MachineShare | null {
   const wanted = Math.log(slower);
@@ -39,7 +39,7 @@ export function machineShare(
 }
 
 /** Logarithms, of the mean before and after each night in which it was measured. */
-function timesOf(machines: readonly NightMachine[], name: string): Float64Array {
+function timesOf(machines: readonly SuiteHost[], name: string): Float64Array {
   const times = machines.flatMap(({ probes }) =>
     probes.filter((probe) => probe.name === name).map(({ beforeNs, afterNs }) => (beforeNs + afterNs) / 2),
   );

@@ -1,7 +1,7 @@
 /** Where one metric of a suite run stands against its history: its baseline, and any open regression. */
 
 import { standardName } from "../../model/metric.ts";
-import type { Acceptance, BaselineThreshold, Night, NightFigure, NightRun } from "../../model/suite-run.ts";
+import type { Acceptance, BaselineThreshold, SuiteEntry, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
 import { holds } from "../thresholds.ts";
 import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS } from "./baseline.ts";
@@ -9,7 +9,7 @@ import { type MachineShare, machineShare } from "./host-noise.ts";
 import { FLOORS, machineName } from "./trends.ts";
 
 /** What of a suite run places its values in a series. */
-export type SeriesNight = Pick<Night, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard">;
+export type SeriesNight = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard">;
 
 /** One metric of one plan on one target. */
 export interface Series {
@@ -20,8 +20,8 @@ export interface Series {
 
 export interface SeriesPoint {
   readonly night: SeriesNight;
-  readonly run: NightRun;
-  readonly figure: NightFigure;
+  readonly run: SuiteEntry;
+  readonly figure: SuiteMetric;
 }
 
 export interface Regression {
@@ -49,14 +49,14 @@ const PROBED_RUNS = 10 * CONFIRMING_RUNS;
  * The suite runs that `night` can be compared with, oldest first: earlier ones of the same suite on the same kind of
  * host. A shard counts only once it is merged.
  */
-export function comparableNights(night: SeriesNight, history: readonly Night[]): readonly SeriesNight[] {
+export function comparableNights(night: SeriesNight, history: readonly SuiteRun[]): readonly SeriesNight[] {
   return nightsByHost(night, history).get(machineName(night.machine)) ?? [];
 }
 
 /** For each kind of host, by its `machineName`, the suite runs before `night`, oldest first. */
 export function nightsByHost(
   night: SeriesNight,
-  history: readonly Night[],
+  history: readonly SuiteRun[],
 ): ReadonlyMap<string, readonly SeriesNight[]> {
   const earlier = history
     .filter((one) => one.suite === night.suite && one.startedAt < night.startedAt && (one.shard?.of ?? 1) === 1)
@@ -145,7 +145,7 @@ export interface BaselineResult {
  */
 export function judgeAgainstBaseline(
   { comparison, factor }: BaselineThreshold,
-  figure: NightFigure,
+  figure: SuiteMetric,
   earlier: Standing["baseline"],
 ): BaselineResult | null {
   const met: number[] = [];
@@ -158,7 +158,7 @@ export function judgeAgainstBaseline(
 }
 
 /** The metric in any of its spellings. */
-export function figureNamed(figures: readonly NightFigure[], metric: string): NightFigure | undefined {
+export function figureNamed(figures: readonly SuiteMetric[], metric: string): SuiteMetric | undefined {
   return (
     figures.find(({ name }) => name === metric) ??
     figures.find(({ name }) => standardName(name) === standardName(metric))
@@ -178,6 +178,6 @@ function covers({ plan, target, metric }: Acceptance, series: Series): boolean {
   return isMetric && (plan ?? series.plan) === series.plan && (target ?? series.target) === series.target;
 }
 
-function flooredValue({ value, unit }: NightFigure): number {
+function flooredValue({ value, unit }: SuiteMetric): number {
   return Math.max(value, FLOORS[unit]);
 }

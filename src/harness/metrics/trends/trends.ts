@@ -1,5 +1,11 @@
-import type { FigureUnit } from "../../model/metric.ts";
-import { type Night, type NightFigure, type NightMachine, type NightRun, testedBuild } from "../../model/suite-run.ts";
+import type { MetricUnit } from "../../model/metric.ts";
+import {
+  type SuiteEntry,
+  type SuiteHost,
+  type SuiteMetric,
+  type SuiteRun,
+  testedBuild,
+} from "../../model/suite-run.ts";
 import { type ChangePoint, changePoints } from "../../stats/change-points.ts";
 import { type MachineShare, machineShare } from "./host-noise.ts";
 
@@ -7,7 +13,7 @@ import { type MachineShare, machineShare } from "./host-noise.ts";
 export interface Trend {
   readonly suite: string;
   readonly plan: string;
-  readonly figure: Pick<NightFigure, "name" | "unit" | "better">;
+  readonly figure: Pick<SuiteMetric, "name" | "unit" | "better">;
   readonly lines: readonly TrendLine[];
 }
 
@@ -19,8 +25,8 @@ export interface TrendLine {
 }
 
 export interface TrendPoint {
-  readonly night: Night;
-  readonly run: NightRun;
+  readonly night: SuiteRun;
+  readonly run: SuiteEntry;
   readonly value: number;
 }
 
@@ -39,13 +45,13 @@ export interface VersionChange {
 }
 
 /** Figures at or below these count as this much: nothing has no logarithm, and the double of next to nothing is no news. */
-export const FLOORS: Readonly<Record<FigureUnit, number>> = { ns: 1_000, share: 0.001, "per-second": 0.1, bytes: 1024 };
+export const FLOORS: Readonly<Record<MetricUnit, number>> = { ns: 1_000, share: 0.001, "per-second": 0.1, bytes: 1024 };
 
 /** A change is placed this many nights too early or too late at times. */
 const NEAR_NIGHTS = 3;
 
 /** Every figure of every plan, in the order in which the nights name them. `nights` are oldest first. */
-export function trendsOf(nights: readonly Night[]): readonly Trend[] {
+export function trendsOf(nights: readonly SuiteRun[]): readonly Trend[] {
   const trends = new Map<string, Omit<Trend, "lines"> & { readonly lines: Map<string, TrendPoint[]> }>();
   for (const night of nights)
     for (const run of night.runs)
@@ -84,7 +90,7 @@ function stepsOf(points: readonly TrendPoint[], figure: Trend["figure"]): readon
  * The kind of host; where it changes, a series breaks. Only Node's major version counts: CI runners pick up its other
  * updates every few weeks, and each would discard the baseline.
  */
-export function machineName({ cpu, cores, node, filesystem }: NightMachine): string {
+export function machineName({ cpu, cores, node, filesystem }: SuiteHost): string {
   return `${cpu}, ${cores} cores, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 
@@ -93,7 +99,7 @@ function stepsOnMachine(points: readonly TrendPoint[], { unit, better }: Trend["
   return found.map(({ index, before, after, chance }, i) => {
     const from = found[i - 1]?.index ?? 0;
     const to = found[i + 1]?.index ?? points.length;
-    const machinesOf = (some: readonly TrendPoint[]): NightMachine[] => some.map(({ night }) => night.machine);
+    const machinesOf = (some: readonly TrendPoint[]): SuiteHost[] => some.map(({ night }) => night.machine);
     const slower = better === "lower" ? after / before : before / after;
     return {
       last: points[index - 1] as TrendPoint,

@@ -1,4 +1,4 @@
-import { type Night, type NightFigure, type NightRun, testedBuild } from "../../model/suite-run.ts";
+import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import type { PageLinks } from "./links.ts";
 import type { RunRow, SuiteTable } from "./table.ts";
 import { momentOf } from "./text.ts";
@@ -20,7 +20,7 @@ interface RowData {
   readonly commands: readonly (string | null)[];
   /** Of pages that are still there. */
   readonly reports: readonly (string | null)[];
-  readonly figures: readonly (Omit<NightFigure, "value"> & { readonly values: readonly (number | null)[] })[];
+  readonly figures: readonly (Omit<SuiteMetric, "value"> & { readonly values: readonly (number | null)[] })[];
 }
 
 export function indexData(folder: string, tables: readonly SuiteTable[], links: PageLinks): IndexData {
@@ -33,10 +33,10 @@ export function indexData(folder: string, tables: readonly SuiteTable[], links: 
   };
 }
 
-function rowData({ label, runs }: RunRow, nights: readonly Night[], links: PageLinks): RowData {
-  const all = <Value>(of: (run: NightRun, night: Night) => Value): (Value | null)[] =>
-    runs.map((run, column) => (run === null ? null : of(run, nights[column] as Night)));
-  const figures = new Map<string, { readonly figure: NightFigure; readonly values: (number | null)[] }>();
+function rowData({ label, runs }: RunRow, nights: readonly SuiteRun[], links: PageLinks): RowData {
+  const all = <Value>(of: (run: SuiteEntry, night: SuiteRun) => Value): (Value | null)[] =>
+    runs.map((run, column) => (run === null ? null : of(run, nights[column] as SuiteRun)));
+  const figures = new Map<string, { readonly figure: SuiteMetric; readonly values: (number | null)[] }>();
   runs.forEach((run, column) => {
     for (const figure of run?.figures ?? []) {
       const known = figures.get(figure.name) ?? { figure, values: new Array<number | null>(runs.length).fill(null) };

@@ -1,10 +1,10 @@
-import type { Night, NightRun } from "../../model/suite-run.ts";
+import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html, raw } from "../html.ts";
 import type { SuiteTable } from "./table.ts";
 import { MONTHS, machineTrouble } from "./text.ts";
 
 /** A cell's class and sign. Thousands of them stand in the page: both are short, and no end tag is written where HTML needs none. */
-const CELLS: Readonly<Record<NightRun["outcome"], string>> = {
+const CELLS: Readonly<Record<SuiteEntry["outcome"], string>> = {
   passed: "<td class=p>✓",
   failed: "<td class=f>✗",
   known: "<td class=k>k",
@@ -27,7 +27,7 @@ ${rows.map(
 }
 
 /** One heading over all neighbouring nights of a month. */
-function months(nights: readonly Night[]): readonly Html[] {
+function months(nights: readonly SuiteRun[]): readonly Html[] {
   const spans: { month: string; nights: number }[] = [];
   for (const { startedAt } of nights) {
     const month = startedAt.slice(0, 7);
@@ -41,7 +41,7 @@ function months(nights: readonly Night[]): readonly Html[] {
   });
 }
 
-function dayHeading(night: Night): Html {
+function dayHeading(night: SuiteRun): Html {
   const day = Number(night.startedAt.slice(8, 10));
   const trouble = machineTrouble(night);
   return trouble === ""

@@ -1,5 +1,5 @@
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
-import { type Night, type NightRun, runSubject, testedBuild } from "../../model/suite-run.ts";
+import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { type Html, html } from "../html.ts";
 import { type PageLinks, pageLink } from "./links.ts";
 import { type RunRow, type SuiteTable, streakOf } from "./table.ts";
@@ -9,7 +9,7 @@ import { countsOf, dayOf, lengthOf, machineTrouble, momentOf, nightBadge } from 
 export function newestNight({ suite, nights, rows }: SuiteTable, links: PageLinks): Html {
   const [night] = nights;
   const trouble = machineTrouble(night);
-  const rowsWith = (outcome: NightRun["outcome"]): readonly RunRow[] =>
+  const rowsWith = (outcome: SuiteEntry["outcome"]): readonly RunRow[] =>
     rows.filter(({ runs }) => runs[0]?.outcome === outcome);
   const known = rowsWith("known");
   return html`<header>
@@ -28,7 +28,7 @@ ${
 }
 
 /** What no run's card shows: regressions, thresholds on the baseline, missing shards, and warnings. */
-function findingsOf({ outcome, runs }: Night): readonly Evidence[] {
+function findingsOf({ outcome, runs }: SuiteRun): readonly Evidence[] {
   const subjects = new Set(runs.filter((run) => run.outcome !== "skipped").map(runSubject));
   return (outcome === undefined ? [] : evidenceOf(outcome)).filter(
     ({ kind, subject }) => kind === "warning" || (statusOf(kind) !== "PASS" && !subjects.has(subject)),
@@ -42,25 +42,25 @@ function findingCard({ subject, kind, summary, details = [] }: Evidence): Html {
 `;
 }
 
-function runCard(row: RunRow, nights: readonly Night[], links: PageLinks): Html {
-  const run = row.runs[0] as NightRun;
+function runCard(row: RunRow, nights: readonly SuiteRun[], links: PageLinks): Html {
+  const run = row.runs[0] as SuiteEntry;
   return html`<article class="run ${run.outcome}"><h2>${row.label}</h2>
 <p>${run.headline} ${pageLink(run, links)}</p>
 ${since(row, nights)}<pre>${run.command}</pre></article>
 `;
 }
 
-function since(row: RunRow, nights: readonly Night[]): Html | null {
+function since(row: RunRow, nights: readonly SuiteRun[]): Html | null {
   const streak = streakOf(row);
   if (streak === null) return null;
   const { failures, firstFailed, lastPassed } = streak;
   const versionIn = (column: number): string =>
-    testedBuild(row.runs[column] as NightRun, nights[column] as Night) ?? "an unknown build";
-  const first = dayOf(nights[firstFailed] as Night);
+    testedBuild(row.runs[column] as SuiteEntry, nights[column] as SuiteRun) ?? "an unknown build";
+  const first = dayOf(nights[firstFailed] as SuiteRun);
   const howLong = failures === 1 ? "New" : `Failed in ${failures} nights, since ${first}`;
   if (lastPassed === null) return html`<p class="soft">${howLong}; it never passed before.</p>`;
   const [before, after] = [versionIn(lastPassed), versionIn(firstFailed)];
   const builds = before === after ? `the same build, ${after}` : `then ${before}, now ${after}`;
-  return html`<p class="soft">${howLong}; last passed ${dayOf(nights[lastPassed] as Night)}: ${builds}.</p>
+  return html`<p class="soft">${howLong}; last passed ${dayOf(nights[lastPassed] as SuiteRun)}: ${builds}.</p>
 `;
 }

@@ -1,4 +1,4 @@
-import { type Night, type NightRun, runSubject } from "../../model/suite-run.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../html.ts";
 import { type PageLinks, pageLink } from "./links.ts";
 import { countsOf, lengthOf, machineTrouble, momentOf, nightBadge } from "./text.ts";
@@ -10,7 +10,7 @@ const FAILED_OF_NIGHT = 5;
 const FAILED_OF_ALL = 600;
 
 /** Every night, newest first, and of the red ones what failed with the command that repeats it. `nights` are newest first. */
-export function nightsList(nights: readonly Night[], links: PageLinks): Html {
+export function nightsList(nights: readonly SuiteRun[], links: PageLinks): Html {
   let left = FAILED_OF_ALL;
   const items = nights.map((night) => {
     const failed = night.runs.filter(({ outcome }) => outcome === "failed");
@@ -23,7 +23,7 @@ export function nightsList(nights: readonly Night[], links: PageLinks): Html {
 ${older.length === 0 ? null : html`<details><summary>${older.length} earlier nights</summary><ol class="nights">${older}</ol></details>`}`;
 }
 
-function nightItem(night: Night, failed: readonly NightRun[], hidden: number, links: PageLinks): Html {
+function nightItem(night: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: PageLinks): Html {
   const trouble = machineTrouble(night);
   return html`<li>${nightBadge(night)} <b>${momentOf(night)}</b> <span class="soft">${night.suite}, ${lengthOf(night)}: ${countsOf(night)}${trouble === "" ? "" : `; machine: ${trouble}`}</span>
 ${night.exitCode === 0 ? null : html`<p>${night.headline}</p>`}${failed.map(

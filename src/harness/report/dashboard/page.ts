@@ -1,5 +1,5 @@
 import { trendsOf } from "../../metrics/trends/trends.ts";
-import type { Night } from "../../model/suite-run.ts";
+import type { SuiteRun } from "../../model/suite-run.ts";
 import { wholePage } from "../document.ts";
 import { embeddedJson, type Html, html, raw } from "../html.ts";
 import { packed, policyFor } from "../scripts.ts";
@@ -18,7 +18,7 @@ export interface IndexedNights {
   /** Where the folders of their runs lie, for commands. */
   readonly folder: string;
   /** Oldest first. */
-  readonly nights: readonly Night[];
+  readonly nights: readonly SuiteRun[];
   /** What of the history is not on the page, a sentence each. */
   readonly missing: readonly string[];
 }

@@ -1,9 +1,9 @@
-import { type Night, type NightRun, runSubject } from "../../model/suite-run.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 
 /** A suite's nights, newest first, with a row for each plan on each target. */
 export interface SuiteTable {
   readonly suite: string;
-  readonly nights: readonly [Night, ...Night[]];
+  readonly nights: readonly [SuiteRun, ...SuiteRun[]];
   readonly rows: readonly RunRow[];
 }
 
@@ -11,7 +11,7 @@ export interface RunRow {
   /** "steady on etcd@3.7.3" */
   readonly label: string;
   /** One for each night; null where there was no such run. */
-  readonly runs: readonly (NightRun | null)[];
+  readonly runs: readonly (SuiteEntry | null)[];
 }
 
 /** Since when a run fails, in nights counted back from the newest. */
@@ -24,8 +24,8 @@ export interface Streak {
 }
 
 /** Rows in the order of the newest night, then those that are not run any more. `nights` are oldest first. */
-export function suiteTables(nights: readonly Night[]): readonly SuiteTable[] {
-  const suites = new Map<string, [Night, ...Night[]]>();
+export function suiteTables(nights: readonly SuiteRun[]): readonly SuiteTable[] {
+  const suites = new Map<string, [SuiteRun, ...SuiteRun[]]>();
   for (const night of [...nights].reverse()) {
     const same = suites.get(night.suite);
     if (same === undefined) suites.set(night.suite, [night]);
@@ -34,14 +34,14 @@ export function suiteTables(nights: readonly Night[]): readonly SuiteTable[] {
   return [...suites].map(([suite, same]) => ({ suite, nights: same, rows: rowsOf(same) }));
 }
 
-function rowsOf(nights: readonly Night[]): readonly RunRow[] {
-  const rows = new Map<string, (NightRun | null)[]>();
+function rowsOf(nights: readonly SuiteRun[]): readonly RunRow[] {
+  const rows = new Map<string, (SuiteEntry | null)[]>();
   nights.forEach((night, column) => {
     for (const run of night.runs) {
       // A plan that ran twice has two rows.
       let label = runSubject(run);
       for (let i = 2; rows.get(label)?.[column] != null; i++) label = `${runSubject(run)} (${i})`;
-      const runs = rows.get(label) ?? new Array<NightRun | null>(nights.length).fill(null);
+      const runs = rows.get(label) ?? new Array<SuiteEntry | null>(nights.length).fill(null);
       rows.set(label, runs);
       runs[column] = run;
     }

@@ -2,7 +2,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { NIGHTS_FILE, readNights } from "../../history/suite-history.ts";
 import { standardName } from "../../model/metric.ts";
-import type { Night } from "../../model/suite-run.ts";
+import type { SuiteRun } from "../../model/suite-run.ts";
 import { indexPage } from "./page.ts";
 
 export const INDEX_FILE = "index.html";
@@ -29,7 +29,7 @@ export function writeIndex(reportsDir: string): string {
 }
 
 /** The history has each metric as its suite spelt it, so one that was renamed from an alias would get two charts. */
-function withStandardNames(night: Night): Night {
+function withStandardNames(night: SuiteRun): SuiteRun {
   const runs = night.runs.map((run) => {
     const figures = run.figures.map((figure) => ({ ...figure, name: standardName(figure.name) }));
     return { ...run, figures: [...new Map(figures.map((figure) => [figure.name, figure])).values()] };

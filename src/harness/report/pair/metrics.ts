@@ -1,5 +1,5 @@
 import { figuresOf } from "../../metrics/metrics.ts";
-import { type Figure, type MetricName, splitMetricName } from "../../model/metric.ts";
+import { type Metric, type MetricName, splitMetricName } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { changeKind, formatChange, formatFigure, WITHHELD } from "../format.ts";
 import { type Html, html } from "../html.ts";
@@ -23,7 +23,7 @@ const MEASURES: Readonly<Record<string, string>> = {
 interface Row {
   readonly what: string;
   readonly where: string;
-  readonly cells: Map<string, [Figure | null, Figure | null]>;
+  readonly cells: Map<string, [Metric | null, Metric | null]>;
 }
 
 /** Every figure that either run has: a row for each kind of request in each stretch of time, A, B and by how much they differ. */
@@ -66,7 +66,7 @@ function labelOf(what: string): string {
   return what in OPERATIONS ? OPERATIONS[what as keyof typeof OPERATIONS].label : what;
 }
 
-function cell(both: readonly [Figure | null, Figure | null] | undefined): Html {
+function cell(both: readonly [Metric | null, Metric | null] | undefined): Html {
   if (both === undefined) return html`<td></td>`;
   const [a, b] = both;
   const values = valuesText(both.map((figure) => (figure === null ? WITHHELD : formatFigure(figure))));

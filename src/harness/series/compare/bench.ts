@@ -11,7 +11,7 @@ import { measuredStretches } from "../../metrics/intervals.ts";
 import { figuresOf } from "../../metrics/metrics.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { RunEvent } from "../../model/events.ts";
-import type { Figure } from "../../model/metric.ts";
+import type { Metric } from "../../model/metric.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -27,7 +27,7 @@ import type { Runtime } from "../../run/runtime.ts";
 import { headerOf } from "../../run/write.ts";
 
 /** Every figure of a run that nothing was checked in. */
-export function measuredIn(samples: Samples): readonly Figure[] {
+export function measuredIn(samples: Samples): readonly Metric[] {
   return figuresOf(samples, { staleness: [] });
 }
 

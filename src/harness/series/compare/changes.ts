@@ -1,6 +1,6 @@
 /** The statistics of a comparison: how a metric changed over the pairs, and whether that exceeds its limit. */
 
-import type { FigureUnit } from "../../model/metric.ts";
+import type { MetricUnit } from "../../model/metric.ts";
 import { median } from "../../stats/median.ts";
 import { estimateMiddle } from "../../stats/signed-rank.ts";
 import type { Change, Decision, JudgedChange, Limit, Pair } from "./comparison.ts";
@@ -24,7 +24,7 @@ export interface Tails {
 export function judgeLimits(
   pairs: readonly Pair[],
   limits: readonly Limit[],
-  units: ReadonlyMap<string, FigureUnit>,
+  units: ReadonlyMap<string, MetricUnit>,
   looks: number,
 ): readonly JudgedChange[] {
   return limits.map((limit) => {
@@ -55,7 +55,7 @@ export function isLarge(pairs: readonly Pair[], { figure, share }: Limit): boole
 }
 
 /** What the pairs say of a figure. Ratios are compared, so all is done on their logarithms. */
-export function changeOf(pairs: readonly Pair[], figure: string, unit: FigureUnit, tails: Tails): Change {
+export function changeOf(pairs: readonly Pair[], figure: string, unit: MetricUnit, tails: Tails): Change {
   const both = pairs.flatMap(({ a, b }) => {
     const [before, after] = [a[figure] ?? 0, b[figure] ?? 0];
     return before > 0 && after > 0 ? [{ before, after, log: Math.log(after / before) }] : [];

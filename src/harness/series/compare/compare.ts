@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import { judgeRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
-import type { FigureUnit } from "../../model/metric.ts";
+import type { MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -53,7 +53,7 @@ class Comparing {
   #pairsMs = 0;
   #discarded = 0;
   /** Of all figures that any run had. */
-  readonly #units = new Map<string, FigureUnit>();
+  readonly #units = new Map<string, MetricUnit>();
   #run = "";
   #benches: readonly { kill(): void }[] = [];
 

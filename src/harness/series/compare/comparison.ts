@@ -1,5 +1,5 @@
 import type { BuildIdentity } from "../../model/build.ts";
-import type { Figure } from "../../model/metric.ts";
+import type { Metric } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 
@@ -37,7 +37,7 @@ export type Decision = "pass" | "fail" | "inconclusive";
 /** What the pairs say of one figure. All but counts as shares of A: 0.1 is a tenth more. */
 export interface Change {
   readonly figure: string;
-  readonly unit: Figure["unit"];
+  readonly unit: Metric["unit"];
   /** Medians of the runs. */
   readonly a: number;
   readonly b: number;

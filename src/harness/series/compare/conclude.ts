@@ -1,7 +1,7 @@
 /** Turns what a comparison has found into evidence, and that into its outcome. Pure. */
 
 import { judgeThresholds } from "../../metrics/thresholds.ts";
-import { type FigureUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
+import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { thresholdSubject } from "../../model/verdict.ts";
@@ -28,7 +28,7 @@ export interface Findings {
   /** The thresholds' results in each of B's runs. */
   readonly thresholdRuns: readonly (readonly ThresholdResult[])[];
   /** Of every metric that any run had. */
-  readonly units: ReadonlyMap<string, FigureUnit>;
+  readonly units: ReadonlyMap<string, MetricUnit>;
   /** How long the pairs took. */
   readonly pairsMs: number;
 }

@@ -1,7 +1,7 @@
 /** How much worse B may be than A: the default limits, and those of `--limit`. */
 import { nearest } from "../../../base/nearest.ts";
 import { knownFigures, unitOf } from "../../metrics/known.ts";
-import { type FigureUnit, standardName } from "../../model/metric.ts";
+import { type MetricUnit, standardName } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";
@@ -28,7 +28,7 @@ export function comparedMetrics(
   plan: Plan,
   phase: Phase,
   metricsOf: typeof knownFigures,
-): ReadonlyMap<string, FigureUnit> {
+): ReadonlyMap<string, MetricUnit> {
   return new Map(metricsOf(steadyPlan(plan, phase, 1, phase.durationMs))).set(capacityMetric(phase), "per-second");
 }
 
@@ -82,7 +82,7 @@ export function readLimits(
  * Parses "put.steady.p99 +10%" or "request.steady.capacity -10%"; a string result says what is wrong with it. `known`:
  * the metrics of a pair's runs, with their units.
  */
-function parseLimit(text: string, known: ReadonlyMap<string, FigureUnit>): Limit | string {
+function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit | string {
   const match = FORM.exec(text);
   if (match === null) return `"${text}" is not a limit; write, for example, 'put.steady.p99 +10%'`;
   const [, name, sign, percent] = match as unknown as readonly [string, string, string, string];
@@ -107,6 +107,6 @@ function parseLimit(text: string, known: ReadonlyMap<string, FigureUnit>): Limit
 }
 
 /** Ratios need a metric that is above zero in every run and is not set by the fixed request rate. */
-function isComparable(name: string, unit: FigureUnit): boolean {
+function isComparable(name: string, unit: MetricUnit): boolean {
   return unit === "bytes" || (unit === "ns" && !name.endsWith(".staleness")) || name.endsWith(".capacity");
 }

@@ -1,4 +1,4 @@
-import type { ClassSummary, Samples, StretchSummary } from "../../model/samples.ts";
+import type { ClassSummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { type Place, placesOf, READ_MODES, type ReadMode, type Setting } from "./options.ts";
 import { cutName, DEADLINE_MS, phaseName } from "./plan.ts";
@@ -26,7 +26,7 @@ export function figuresOfRun(setting: Setting, samples: Samples, verdict: Verdic
   const { stretches = [], environment } = samples;
   return placesOf(setting).flatMap((place) => {
     const steadyPhase = phaseName(place, null);
-    const isCut = ({ faults }: StretchSummary): boolean => faults.includes(cutName(place));
+    const isCut = ({ faults }: NamedIntervalSummary): boolean => faults.includes(cutName(place));
     const steady = stretches.find((one) => one.phase === steadyPhase && isCut(one) === place.cut);
     return READ_MODES.map((mode) => {
       const phase = phaseName(place, mode);
@@ -47,7 +47,7 @@ export function figuresOfRun(setting: Setting, samples: Samples, verdict: Verdic
   });
 }
 
-function classOf(stretch: StretchSummary | undefined, mode: ReadMode): ClassSummary | undefined {
+function classOf(stretch: NamedIntervalSummary | undefined, mode: ReadMode): ClassSummary | undefined {
   return stretch?.classes.find((one) => one.class === `get-${mode}`);
 }
 
@@ -57,7 +57,7 @@ function classOf(stretch: StretchSummary | undefined, mode: ReadMode): ClassSumm
  */
 function answeredIn(
   { series, bucketNs }: Samples,
-  { startNs, durationNs }: StretchSummary,
+  { startNs, durationNs }: NamedIntervalSummary,
   mode: ReadMode,
 ): number | null {
   const lastNs = startNs + durationNs - DEADLINE_MS * 1e6 - bucketNs;

@@ -1,6 +1,6 @@
 /** Ways to make a plan smaller. Whether what comes out still fails is for runs to say, and whether it is a plan for its reader. */
 import { isDeepStrictEqual } from "node:util";
-import { KEYS_BY_DEFAULT, type Phase, type Plan, type PlannedFault } from "../../model/plan.ts";
+import { DEFAULT_KEYS, type Phase, type Plan, type PlannedFault } from "../../model/plan.ts";
 
 /** One number of a plan. */
 export interface Amount {
@@ -50,8 +50,8 @@ function everySimplification(plan: Plan, loads: readonly string[]): readonly Sim
     (from) => ({ ...from, logLevel: "info" }),
     (from) => ({ ...from, proxy: "auto" }),
     (from) => ({ ...from, resources: { cpus: null, memoryMegabytes: null, dataMegabytes: null } }),
-    (from) => ({ ...from, keys: { ...from.keys, prefix: KEYS_BY_DEFAULT.prefix } }),
-    (from) => ({ ...from, keys: { ...from.keys, distribution: KEYS_BY_DEFAULT.distribution } }),
+    (from) => ({ ...from, keys: { ...from.keys, prefix: DEFAULT_KEYS.prefix } }),
+    (from) => ({ ...from, keys: { ...from.keys, distribution: DEFAULT_KEYS.distribution } }),
     ...loads.map(
       (name): Simplify =>
         (from) => ({ ...from, [name]: null }),
@@ -135,13 +135,13 @@ export function amountsOf(plan: Plan, loads: readonly string[]): readonly Amount
     ofClients("watchers", "watchersPerMember", 1),
     {
       name: "keys",
-      least: KEYS_BY_DEFAULT.count,
+      least: DEFAULT_KEYS.count,
       read: ({ keys }) => keys.count,
       write: (from, count) => ({ ...from, keys: { ...from.keys, count } }),
     },
     {
       name: "bytes of a value",
-      least: KEYS_BY_DEFAULT.valueBytes,
+      least: DEFAULT_KEYS.valueBytes,
       read: ({ keys: { valueBytes } }) =>
         typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number)),
       write: (from, valueBytes) => ({ ...from, keys: { ...from.keys, valueBytes } }),

@@ -18,16 +18,20 @@ import type { Evidence } from "../../model/outcome.ts";
 import {
   type BaselineThreshold,
   type HistoryGate,
-  type Night,
-  type NightRun,
   runSubject,
+  type SuiteEntry,
+  type SuiteRun,
   testedBuild,
 } from "../../model/suite-run.ts";
 import { formatChange, formatFigure } from "../../report/format.ts";
 import type { Attempt } from "./attempt.ts";
 
 /** Judges the measured plans of `night` against `history`, which is every suite run of the folder. */
-export function historyEvidence(night: SeriesNight, gate: HistoryGate, history: readonly Night[]): readonly Evidence[] {
+export function historyEvidence(
+  night: SeriesNight,
+  gate: HistoryGate,
+  history: readonly SuiteRun[],
+): readonly Evidence[] {
   const [earlier, hosts] = [comparableNights(night, history), nightsByHost(night, history)];
   const tracked = night.runs
     // Each run of a search has other faults, so its metrics are no series.
@@ -69,7 +73,7 @@ export function missedAgainstBaseline(
   { plan, target, figures }: Attempt,
   night: SeriesNight,
   gate: HistoryGate,
-  history: readonly Night[],
+  history: readonly SuiteRun[],
 ): readonly string[] {
   return gate.thresholds.flatMap((threshold) => {
     const figure = threshold.plan === plan ? figureNamed(figures, threshold.metric) : undefined;
@@ -85,7 +89,7 @@ function sizeOf({ before, after }: Regression): number {
 }
 
 function regressionEvidence(
-  run: NightRun,
+  run: SuiteEntry,
   series: Series,
   regression: Regression,
   night: SeriesNight,
@@ -133,7 +137,7 @@ function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesN
 
 function thresholdEvidence(
   threshold: BaselineThreshold,
-  run: NightRun,
+  run: SuiteEntry,
   night: SeriesNight,
   earlier: Standing["baseline"],
 ): Evidence {

@@ -1,7 +1,7 @@
 /** One run of a suite as it ended. Everything that is said of a suite run is derived from these records. */
 import type { BuildIdentity } from "../../model/build.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import type { NightFigure } from "../../model/suite-run.ts";
+import type { SuiteMetric } from "../../model/suite-run.ts";
 import { thresholdSubject } from "../../model/verdict.ts";
 import type { Part } from "./suite.ts";
 
@@ -33,7 +33,7 @@ export interface Attempt {
   readonly crashes: readonly (string | null)[];
   /** Missed thresholds, as they were written. */
   readonly missed: readonly string[];
-  readonly figures: readonly NightFigure[];
+  readonly figures: readonly SuiteMetric[];
 }
 
 /** The evidence that no further run can take back: all but missed thresholds, which are measured again. */

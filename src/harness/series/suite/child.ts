@@ -3,7 +3,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { StopSignal } from "../../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
-import type { Figure } from "../../model/metric.ts";
+import type { Metric } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -14,7 +14,7 @@ import type { Comparison } from "../compare/comparison.ts";
 export interface RunReport {
   readonly samples: Samples;
   readonly verdict: Verdict;
-  readonly figures: readonly Figure[];
+  readonly figures: readonly Metric[];
 }
 
 /** What any command prints with `--json` when it ends without a result. */

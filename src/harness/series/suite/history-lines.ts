@@ -2,7 +2,7 @@
 import { buildText, isSameBuild } from "../../model/build.ts";
 import { EXIT } from "../../model/exit.ts";
 import { type Evidence, headlineOf } from "../../model/outcome.ts";
-import type { NightRun, Shard } from "../../model/suite-run.ts";
+import type { Shard, SuiteEntry } from "../../model/suite-run.ts";
 import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../model/verdict.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
@@ -26,11 +26,11 @@ export interface NightFacts {
 }
 
 /** The dashboard follows the first line of a plan and target from run to run, so that is the worst. */
-const WORST_OUTCOMES: readonly NightRun["outcome"][] = ["failed", "known", "inconclusive", "passed"];
+const WORST_OUTCOMES: readonly SuiteEntry["outcome"][] = ["failed", "known", "inconclusive", "passed"];
 const MAJORITY = Math.ceil(MEASURED_AGAIN / 2);
 
 /** A line for each measured plan on each target, and one for each way in which a search's runs ended. */
-export function runsOfNight(facts: NightFacts): readonly NightRun[] {
+export function runsOfNight(facts: NightFacts): readonly SuiteEntry[] {
   return pairsOf(facts.suite, facts.attempts).flatMap((pair) => {
     // These measure the host, not a target.
     if (pair.part === "before" || pair.part === "after") return [];
@@ -43,8 +43,8 @@ export function runsOfNight(facts: NightFacts): readonly NightRun[] {
 }
 
 /** One line for all that ended alike. Lines with different kinds of evidence stay apart, so that none is lost. */
-export function joinAlike(lines: readonly NightRun[]): readonly NightRun[] {
-  const alike = new Map<string, [NightRun, ...NightRun[]]>();
+export function joinAlike(lines: readonly SuiteEntry[]): readonly SuiteEntry[] {
+  const alike = new Map<string, [SuiteEntry, ...SuiteEntry[]]>();
   for (const line of lines) {
     const { plan, target, outcome, exitCode, broken, isTolerable, evidence = [] } = line;
     // The summary of a crash is its signature; other summaries differ in their numbers alone.
@@ -57,14 +57,14 @@ export function joinAlike(lines: readonly NightRun[]): readonly NightRun[] {
   return [...alike.values()].map((same) => {
     const shown = same.find(({ report }) => report !== null) ?? same[0];
     if (same.length === 1 || shown.outcome === "skipped") return shown;
-    const sum = (of: (line: NightRun) => number): number => same.reduce((total, line) => total + of(line), 0);
+    const sum = (of: (line: SuiteEntry) => number): number => same.reduce((total, line) => total + of(line), 0);
     const [times, tookMs] = [sum(({ times = 1 }) => times), sum(({ tookMs = 0 }) => tookMs)];
     return { ...shown, figures: middleFigures(same), times, tookMs };
   });
 }
 
 /** `ended`: one run, and those that measured its missed thresholds again. */
-function measured(pair: Pair, ended: readonly Attempt[], facts: NightFacts): NightRun {
+function measured(pair: Pair, ended: readonly Attempt[], facts: NightFacts): SuiteEntry {
   const lasting = ended.flatMap((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
   const isNew = (one: Evidence, i: number): boolean =>
     lasting.findIndex(({ subject, kind }) => subject === one.subject && kind === one.kind) === i;
@@ -117,7 +117,7 @@ function lineOf(
   ended: readonly Attempt[],
   evidence: readonly Evidence[],
   { reportOf }: NightFacts,
-): NightRun {
+): SuiteEntry {
   const { plan, target, version, build, seed, command, broken } = shown;
   const outcome = outcomeOfLine(evidence);
   const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
@@ -145,7 +145,7 @@ function lineOf(
   };
 }
 
-function skipped(pair: Pair, { suite, seed: nightSeed, shard, program, isInterrupted }: NightFacts): NightRun {
+function skipped(pair: Pair, { suite, seed: nightSeed, shard, program, isInterrupted }: NightFacts): SuiteEntry {
   const seed = seedOf(nightSeed, pair, shard);
   return {
     plan: pair.entry.name,
@@ -164,7 +164,7 @@ function skipped(pair: Pair, { suite, seed: nightSeed, shard, program, isInterru
 }
 
 /** A deliberately broken server passes when a run finds its violation. */
-function mustFailed(pair: Pair, facts: NightFacts): NightRun {
+function mustFailed(pair: Pair, facts: NightFacts): SuiteEntry {
   const { ended } = pair;
   const found = ended.find(isFound);
   const summary = `Broken on purpose, and not found in ${ended.length} runs: the suite proves nothing`;
@@ -174,7 +174,7 @@ function mustFailed(pair: Pair, facts: NightFacts): NightRun {
 }
 
 /** Says which known failure did not occur: if that goes on, its entry in the suite is out of date. */
-function withAbsentKnown(line: NightRun, { known }: Suite): NightRun {
+function withAbsentKnown(line: SuiteEntry, { known }: Suite): SuiteEntry {
   const absent = line.outcome === "passed" ? knownOf(known, line) : [];
   if (absent.length === 0) return line;
   return { ...line, headline: `${line.headline} (known failure not seen: ${absent.map(knownText).join("; ")})` };

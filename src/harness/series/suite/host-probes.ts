@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { measureSyncs } from "../../host/environment.ts";
 import { machineName } from "../../metrics/trends/trends.ts";
-import type { MachineProbe, Night, NightMachine } from "../../model/suite-run.ts";
+import type { MachineProbe, SuiteHost, SuiteRun } from "../../model/suite-run.ts";
 import { machineTrouble } from "../../report/dashboard/text.ts";
 import { formatChange, isLarge } from "../../report/format.ts";
 
@@ -45,8 +45,8 @@ function work(): number {
 export function probesOf(
   before: ProbeTimes,
   after: ProbeTimes,
-  machine: Omit<NightMachine, "probes">,
-  nights: readonly Night[],
+  machine: Omit<SuiteHost, "probes">,
+  nights: readonly SuiteRun[],
 ): readonly MachineProbe[] {
   const name = machineName({ ...machine, probes: [] });
   const earlier = nights.filter((night) => machineName(night.machine) === name).slice(-NIGHTS_MAX);
@@ -66,7 +66,7 @@ function middle(values: readonly number[]): number {
 }
 
 /** Why a night's figures are doubtful: the machine was not what it is on other nights, or changed on the way. Empty: it was itself. */
-export function machineText(night: Night): string {
+export function machineText(night: SuiteRun): string {
   const trouble = machineTrouble(night);
   const changed = night.machine.probes.flatMap(({ name, beforeNs, afterNs }) => {
     const ratio = afterNs / beforeNs;

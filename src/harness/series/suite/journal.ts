@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { isRunning, type ProcessIdentity, processStart } from "../../host/pid.ts";
-import type { NightMachine } from "../../model/suite-run.ts";
+import type { SuiteHost } from "../../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 
@@ -17,7 +17,7 @@ export interface NightHeader {
   /** What is run and by which faultline, as one text: another suite does not go on with this night. */
   readonly asks: string;
   readonly faultlineVersion: string;
-  readonly machine: Omit<NightMachine, "probes">;
+  readonly machine: Omit<SuiteHost, "probes">;
 }
 
 type Line =

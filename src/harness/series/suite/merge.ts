@@ -1,7 +1,7 @@
 /** Combines the shards of a suite run, and checks that they are all of them and belong together. */
 import { type BuildIdentity, buildText, isSameBuild } from "../../model/build.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { type Night, type NightRun, runSubject } from "../../model/suite-run.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { historyEvidence } from "./against-history.ts";
 import { joinAlike } from "./history-lines.ts";
 import { type DecidedNight, decideNight } from "./outcome.ts";
@@ -10,7 +10,7 @@ import { type DecidedNight, decideNight } from "./outcome.ts";
 export interface ShardResult {
   /** As the user named it. */
   readonly folder: string;
-  readonly night: Night;
+  readonly night: SuiteRun;
   /** A later suite run in that folder that never ended; null where there is none. */
   readonly unfinished: string | null;
 }
@@ -22,7 +22,7 @@ export interface MergeContext {
   /** How long ago a shard may have ended. */
   readonly maxAgeMs: number;
   /** What the merged run's metrics are compared with. */
-  readonly history: readonly Night[];
+  readonly history: readonly SuiteRun[];
 }
 
 const HOUR_MS = 3_600_000;
@@ -34,7 +34,7 @@ const HOUR_MS = 3_600_000;
 export function mergeNights(results: readonly ShardResult[], context: MergeContext): DecidedNight {
   const shards = results.toSorted((a, b) => (a.night.shard?.index ?? 1) - (b.night.shard?.index ?? 1));
   const nights = shards.map(({ night }) => night);
-  const { shard, outcome, exitCode, headline, ...first } = nights[0] as Night;
+  const { shard, outcome, exitCode, headline, ...first } = nights[0] as SuiteRun;
   const evidence = shards.flatMap((one) => shardEvidence(one, shards, context));
   const isSound = evidence.every(({ kind }) => kind === "pass");
   const runs = joinAlike(withoutCovered(nights.flatMap((one) => one.runs)));
@@ -53,7 +53,7 @@ export function mergeNights(results: readonly ShardResult[], context: MergeConte
 }
 
 /** A search that one shard had no time for is covered where another ran it. Every shard must pass its own self-check. */
-function withoutCovered(runs: readonly NightRun[]): readonly NightRun[] {
+function withoutCovered(runs: readonly SuiteEntry[]): readonly SuiteEntry[] {
   const ran = new Set(runs.filter(({ outcome }) => outcome !== "skipped").map(runSubject));
   return runs.filter((run) => run.outcome !== "skipped" || run.part === "mustFail" || !ran.has(runSubject(run)));
 }
@@ -87,7 +87,7 @@ function problemsOf(one: ShardResult, before: readonly ShardResult[], context: M
 }
 
 /** Why two shards are not of one suite run; null where nothing says so. */
-function differenceOf(night: Night, { folder, night: other }: ShardResult): string | null {
+function differenceOf(night: SuiteRun, { folder, night: other }: ShardResult): string | null {
   if (other.shard === undefined) return null;
   if (night.shard?.of !== other.shard.of) return `does not fit ${folder}, which is one of ${other.shard.of} shards`;
   if (night.digest !== other.digest) return `ran another suite file, or other plans or targets, than ${folder}`;
@@ -102,6 +102,6 @@ function differenceOf(night: Night, { folder, night: other }: ShardResult): stri
   return null;
 }
 
-function buildsOf({ runs }: Night): ReadonlyMap<string, BuildIdentity> {
+function buildsOf({ runs }: SuiteRun): ReadonlyMap<string, BuildIdentity> {
   return new Map(runs.flatMap(({ target, build }) => (build === undefined ? [] : [[target, build]])));
 }

@@ -1,6 +1,6 @@
 import { knownFigures } from "../../metrics/known.ts";
 import { valueWithTimeouts } from "../../metrics/thresholds.ts";
-import type { NightFigure } from "../../model/suite-run.ts";
+import type { SuiteMetric } from "../../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { RunReport } from "./child.ts";
 import type { SuitePlan } from "./suite.ts";
@@ -19,7 +19,7 @@ export function withFigures(entry: SuitePlan, ofSuite: readonly string[]): Suite
 export function trackedFigures(
   entry: SuitePlan,
   { figures, samples }: Pick<RunReport, "figures" | "samples">,
-): readonly NightFigure[] {
+): readonly SuiteMetric[] {
   const [names, deadlineNs] = [trackedMetrics(entry), entry.plan.clients.deadlineMs * 1e6];
   return figures.flatMap(({ name, value, unit, better }) =>
     names.includes(name)
@@ -29,12 +29,12 @@ export function trackedFigures(
 }
 
 /** Of several runs of one plan: the median of each figure, of an even number the better one of the two in the middle. */
-export function middleFigures(ended: readonly Pick<Attempt, "figures">[]): readonly NightFigure[] {
-  const byName = new Map<string, NightFigure[]>();
+export function middleFigures(ended: readonly Pick<Attempt, "figures">[]): readonly SuiteMetric[] {
+  const byName = new Map<string, SuiteMetric[]>();
   for (const figure of ended.flatMap(({ figures }) => figures))
     byName.set(figure.name, [...(byName.get(figure.name) ?? []), figure]);
   return [...byName.values()].map((same) => {
     const sorted = same.sort((a, b) => (a.better === "lower" ? a.value - b.value : b.value - a.value));
-    return sorted[Math.floor((sorted.length - 1) / 2)] as NightFigure;
+    return sorted[Math.floor((sorted.length - 1) / 2)] as SuiteMetric;
   });
 }

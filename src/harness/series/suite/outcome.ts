@@ -8,12 +8,12 @@ import {
   kindOfExitCode,
   type Outcome,
 } from "../../model/outcome.ts";
-import { type Night, type NightRun, runSubject } from "../../model/suite-run.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { RUN_SUBJECT } from "../../model/verdict.ts";
 
 /** A suite run before it has an outcome. */
-export type UndecidedNight = Omit<Night, "outcome" | "exitCode" | "headline">;
-export type DecidedNight = Night & { readonly outcome: Outcome };
+export type UndecidedNight = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
+export type DecidedNight = SuiteRun & { readonly outcome: Outcome };
 
 /** Random seeds now and then give a run that proves nothing. A search needs this many conclusive runs for each. */
 const CONCLUSIVE_PER_TOLERATED = 2;
@@ -37,7 +37,7 @@ export function outcomeOfLine(evidence: readonly Evidence[]): Outcome {
   return decideOutcome([RUN_SUBJECT], [{ subject: RUN_SUBJECT, kind: "pass", summary: "" }, ...evidence]);
 }
 
-function evidenceOfLine(run: NightRun, runs: readonly NightRun[]): readonly Evidence[] {
+function evidenceOfLine(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {
   const { headline, command, times, tookMs } = run;
   const part = {
     subject: runSubject(run),
@@ -54,13 +54,13 @@ function evidenceOfLine(run: NightRun, runs: readonly NightRun[]): readonly Evid
 }
 
 /** Of a skipped line, or one of an earlier release. */
-function bareEvidence({ outcome, exitCode, headline }: NightRun): readonly Evidence[] {
+function bareEvidence({ outcome, exitCode, headline }: SuiteEntry): readonly Evidence[] {
   if (outcome === "passed") return [];
   return [{ subject: RUN_SUBJECT, kind: outcome === "known" ? "known" : kindOfExitCode(exitCode), summary: headline }];
 }
 
-function toleratedEvidence(run: NightRun, runs: readonly NightRun[]): Evidence {
-  const count = (isCounted: (line: NightRun) => boolean): number =>
+function toleratedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): Evidence {
+  const count = (isCounted: (line: SuiteEntry) => boolean): number =>
     runs
       .filter((line) => runSubject(line) === runSubject(run) && isCounted(line))
       .reduce((sum, { times = 1 }) => sum + times, 0);
@@ -74,8 +74,8 @@ function toleratedEvidence(run: NightRun, runs: readonly NightRun[]): Evidence {
 }
 
 /** "19 of 21 passed, 2 known, 1 warning" */
-function countsText(runs: readonly NightRun[], { notes }: Outcome): string {
-  const count = (outcome: NightRun["outcome"]): number => runs.filter((one) => one.outcome === outcome).length;
+function countsText(runs: readonly SuiteEntry[], { notes }: Outcome): string {
+  const count = (outcome: SuiteEntry["outcome"]): number => runs.filter((one) => one.outcome === outcome).length;
   const others = (["failed", "inconclusive", "skipped", "known"] as const).filter((outcome) => count(outcome) > 0);
   const warnings = notes.filter(({ kind }) => kind === "warning").length;
   return [

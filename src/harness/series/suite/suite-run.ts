@@ -5,7 +5,7 @@ import { RUN_FILES } from "../../history/run-files.ts";
 import { appendNight, readNights } from "../../history/suite-history.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { interruptEvidence, statusOf } from "../../model/outcome.ts";
-import type { HistoryGate, Night } from "../../model/suite-run.ts";
+import type { HistoryGate, SuiteRun } from "../../model/suite-run.ts";
 import { writeIndex } from "../../report/dashboard/write.ts";
 import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
@@ -56,7 +56,7 @@ class Lead {
   /** What this shard runs. */
   readonly #share: Suite;
   readonly #gate: HistoryGate;
-  readonly #history: readonly Night[];
+  readonly #history: readonly SuiteRun[];
   readonly #opened: OpenNight;
   readonly #attempts: Attempt[];
   readonly #probes: ProbeTimes[];

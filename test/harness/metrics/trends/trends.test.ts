@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Step, trendsOf } from "../../../../src/harness/metrics/trends/trends.ts";
-import type { MachineProbe, Night, NightFigure, NightMachine } from "../../../../src/harness/model/suite-run.ts";
+import type { MachineProbe, SuiteHost, SuiteMetric, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { series } from "./noise.ts";
 
-const MACHINE: NightMachine = { cpu: "a CPU", cores: 2, node: "v20.19.0", filesystem: "ext4", probes: [] };
+const MACHINE: SuiteHost = { cpu: "a CPU", cores: 2, node: "v20.19.0", filesystem: "ext4", probes: [] };
 
 function nightOf(
   i: number,
-  figure: Partial<NightFigure>,
+  figure: Partial<SuiteMetric>,
   version = "etcd-ts 1",
-  machine: Partial<NightMachine> = {},
-): Night {
+  machine: Partial<SuiteHost> = {},
+): SuiteRun {
   return {
     format: 1,
     night: `night-${i}`,
@@ -40,7 +40,7 @@ function nightOf(
   };
 }
 
-function stepsOf(nights: readonly Night[]): readonly Step[] {
+function stepsOf(nights: readonly SuiteRun[]): readonly Step[] {
   const [trend] = trendsOf(nights);
   return trend?.lines[0]?.steps ?? [];
 }
@@ -81,7 +81,7 @@ test("a step is the machine's when its own probes got slower by half as much at 
 
 test("another machine breaks a series, and one that comes back goes on where it was", () => {
   const level = (machine: string): number => (machine === "fast" ? 5e6 : 9e6);
-  const values = (machines: readonly string[]): readonly Night[] =>
+  const values = (machines: readonly string[]): readonly SuiteRun[] =>
     machines.map((cpu, i) => nightOf(i, { value: level(cpu) * (1 + (i % 3) / 100) }, "etcd-ts 1", { cpu }));
   const turns = Array.from({ length: 40 }, (_, i) => (i % 2 === 0 ? "fast" : "slow"));
   assert.deepEqual(stepsOf(values([...turns].sort())), []);

@@ -1,5 +1,5 @@
 import { Prng } from "../../../../src/base/prng.ts";
-import type { Night, NightFigure, NightRun } from "../../../../src/harness/model/suite-run.ts";
+import type { SuiteEntry, SuiteMetric, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { normal } from "../../metrics/trends/noise.ts";
 
 const PLANS = [
@@ -30,16 +30,16 @@ export interface Shape {
  * A made-up history with all that happens to one: `ts` gets a release every week and puts a fifth slower 12 nights before the end, the
  * machine a tenth slower for a while, another machine in the middle, a bug known in one target, and a plan that fails since 3 nights.
  */
-export function generatedNights({ nights, plans, figures, seed, failures }: Shape): readonly Night[] {
+export function generatedNights({ nights, plans, figures, seed, failures }: Shape): readonly SuiteRun[] {
   const chance = new Prng(seed);
   const first = Date.UTC(2026, 11, 18, 2) - (nights - 1) * DAY_MS;
-  return Array.from({ length: nights }, (_, i): Night => {
+  return Array.from({ length: nights }, (_, i): SuiteRun => {
     const ago = nights - 1 - i;
     const startedAt = new Date(first + i * DAY_MS).toISOString();
     const night = `${startedAt.slice(0, 10).replaceAll("-", "")}-020000-nightly`;
     const slowMachine = ago >= 30 && ago < 45 ? 1.12 : 1;
     const runs = PLANS.slice(0, plans).flatMap((plan) =>
-      TARGETS.map((target): NightRun => {
+      TARGETS.map((target): SuiteEntry => {
         const isKnown = plan === "bugs/etcd-15247" && target === "etcd@3.7.3";
         const isNew = plan === "writes" && target === "ts" && ago < 3;
         const failed = isNew || (!isKnown && chance.float() < failures);
@@ -63,7 +63,7 @@ export function generatedNights({ nights, plans, figures, seed, failures }: Shap
           command: `faultline run ${plan} --target ${target} --seed ${runSeed}`,
           report: `${night}/${night.slice(0, 8)}-${clock}-${name}-${runSeed}/report.html`,
           broken: isKnown ? ["lease"] : failed ? ["acknowledged"] : [],
-          figures: FIGURES.slice(0, figures).map((one, k): NightFigure => {
+          figures: FIGURES.slice(0, figures).map((one, k): SuiteMetric => {
             const slower = one.name.startsWith("put") && target === "ts" && ago < 12 ? 1.2 : 1;
             const level = one.value * (1 + TARGETS.indexOf(target) * 0.7) * (k % 2 === 0 ? slower * slowMachine : 1);
             return { ...one, value: level * Math.exp(0.03 * normal(chance)) };
@@ -100,14 +100,14 @@ export function generatedNights({ nights, plans, figures, seed, failures }: Shap
 const MEASURES = ["p50", "p99", "longest", "outage", "unanswered", "rate"] as const;
 
 /** 30 figures of every unit. */
-const FIGURES: readonly NightFigure[] = [
+const FIGURES: readonly SuiteMetric[] = [
   "put.steady",
   "get-linearizable.steady",
   "get-serializable.steady",
   "put.partition-leader",
   "get-linearizable.partition-leader",
 ].flatMap((where, i) =>
-  MEASURES.map((measure, k): NightFigure => {
+  MEASURES.map((measure, k): SuiteMetric => {
     const name = `${where}.${measure}`;
     if (measure === "unanswered") return { name, value: 0.02 * (i + 1), unit: "share", better: "lower" };
     if (measure === "rate") return { name, value: 400 * (i + 1), unit: "per-second", better: "higher" };

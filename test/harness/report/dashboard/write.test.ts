@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { appendNight, NIGHTS_FILE } from "../../../../src/harness/history/suite-history.ts";
-import type { Night } from "../../../../src/harness/model/suite-run.ts";
+import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
 import { HOSTILE } from "../example.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
@@ -16,14 +16,14 @@ after(() => {
   for (const folder of folders) rmSync(folder, { recursive: true, force: true });
 });
 
-function reportsWith(nights: readonly Night[]): string {
+function reportsWith(nights: readonly SuiteRun[]): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-nights-"));
   folders.push(folder);
   writeFileSync(join(folder, NIGHTS_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
   return folder;
 }
 
-function indexOf(nights: readonly Night[]): string {
+function indexOf(nights: readonly SuiteRun[]): string {
   return readFileSync(writeIndex(reportsWith(nights)), "utf8");
 }
 
@@ -39,7 +39,7 @@ test("after a year of 30 runs a night, with 30 figures each, the page has every 
   onlyOwnScripts(page);
 });
 
-function failedRuns(nights: readonly Night[]): Night["runs"] {
+function failedRuns(nights: readonly SuiteRun[]): SuiteRun["runs"] {
   return nights.flatMap(({ runs }) => runs.filter(({ outcome }) => outcome === "failed"));
 }
 
@@ -89,7 +89,7 @@ test("a night whose machine was 10 % off is marked, slower or faster", () => {
 
 test("pages of runs are linked while they are there", () => {
   const folder = reportsWith(MONTH);
-  const [kept, gone] = failedRuns(MONTH).slice(-2) as [Night["runs"][0], Night["runs"][0]];
+  const [kept, gone] = failedRuns(MONTH).slice(-2) as [SuiteRun["runs"][0], SuiteRun["runs"][0]];
   const path = join(folder, kept.report as string);
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, "");
@@ -116,7 +116,7 @@ test("no history, a torn line and a single night make a page, too", () => {
   const folder = reportsWith([]);
   assert.match(readFileSync(writeIndex(folder), "utf8"), /No night yet/);
   appendFileSync(join(folder, NIGHTS_FILE), '{"format":1,"nig');
-  appendNight(folder, MONTH[0] as Night);
+  appendNight(folder, MONTH[0] as SuiteRun);
   const page = readFileSync(writeIndex(folder), "utf8");
   assert.match(page, /Lines of history.jsonl that are no night, or of a newer faultline: 1\./);
   assert.equal(page.split("<li>").length - 1, 1);

@@ -1,6 +1,6 @@
 /** Simulated pairs of runs of the shipped plan `steady`, for tests of a comparison's decisions. */
 import type { Prng } from "../../../../src/base/prng.ts";
-import type { FigureUnit } from "../../../../src/harness/model/metric.ts";
+import type { MetricUnit } from "../../../../src/harness/model/metric.ts";
 import type { Phase, Plan } from "../../../../src/harness/model/plan.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import type { Pair } from "../../../../src/harness/series/compare/comparison.ts";
@@ -22,7 +22,7 @@ export const MEMORY = "member.steady.memory";
 /** A number for each metric. */
 export type ByMetric = Readonly<Record<string, number>>;
 
-const UNITS = new Map<string, FigureUnit>([
+const UNITS = new Map<string, MetricUnit>([
   ...[CPU, P50, PUT_P50, P99].map((name) => [name, "ns"] as const),
   [CAPACITY, "per-second"],
   [MEMORY, "bytes"],

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { EXIT } from "../../../../src/harness/model/exit.ts";
 import { decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
-import type { ClassSummary, Samples, StretchSummary } from "../../../../src/harness/model/samples.ts";
+import type { ClassSummary, NamedIntervalSummary, Samples } from "../../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -48,7 +48,7 @@ const BUCKET_NS = 500e6;
 /** A run of the plan in which everything is answered but linearizable reads of who is cut off, and those only until it is healed. */
 function runOf(words: PlanWords, exitCode: number): RunResult {
   const plan = parsePlan(JSON.stringify(words), "p", () => 1, BUILT_IN);
-  const stretches: StretchSummary[] = [];
+  const stretches: NamedIntervalSummary[] = [];
   const series: Samples["series"][number][] = [];
   const stretchStaleness: NonNullable<Verdict["stretchStaleness"]>[number][] = [];
   let startNs = 0;

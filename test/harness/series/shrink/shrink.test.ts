@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import { shrunkText } from "../../../../src/commands/shrink.ts";
-import { KEYS_BY_DEFAULT, type Plan } from "../../../../src/harness/model/plan.ts";
+import { DEFAULT_KEYS, type Plan } from "../../../../src/harness/model/plan.ts";
 import { checksByDefault } from "../../../../src/harness/plan/checks.ts";
 import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -63,7 +63,7 @@ test("what a failure needs is left, and nothing else", async () => {
   const small = shrunk.plan;
   assert.deepEqual([pauses(small), small.faults.length, small.phases.length, small.members], [1, 1, 1, 3]);
   assert.ok((small.faults[0]?.durationMs ?? 0) < 5000);
-  assert.deepEqual(small.keys, KEYS_BY_DEFAULT);
+  assert.deepEqual(small.keys, DEFAULT_KEYS);
   assert.equal(shrunk.without.length, 1);
   assert.deepEqual(shrunk.without[0]?.rate, { failed: 0, runs: 3 });
   assert.ok(shrunk.runs <= 200, `${shrunk.runs} runs`);

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { nightResult } from "../../../../src/commands/suite/text.ts";
 import { NIGHTS_FILE, readNights } from "../../../../src/harness/history/suite-history.ts";
 import { parseThreshold } from "../../../../src/harness/metrics/thresholds.ts";
-import type { NightMachine } from "../../../../src/harness/model/suite-run.ts";
+import type { SuiteHost } from "../../../../src/harness/model/suite-run.ts";
 import { annotationsOf } from "../../../../src/harness/report/github.ts";
 import type { DecidedNight } from "../../../../src/harness/series/suite/outcome.ts";
 import { nights, type PuppetNights, suiteOf } from "./puppet.ts";
@@ -75,7 +75,7 @@ test("a regression that coincides with a slower host is inconclusive, and says s
 /** Rewrites the history as if the suite runs at `places` had been on another host. */
 function moveHost(
   { reports }: PuppetNights,
-  host: Partial<NightMachine>,
+  host: Partial<SuiteHost>,
   places: (i: number) => boolean = () => true,
 ): void {
   const moved = readNights(reports).nights.map((one, i) =>

@@ -1,7 +1,7 @@
 /** A merge passes only on every shard of one suite run. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Night } from "../../../../src/harness/model/suite-run.ts";
+import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import type { Attempt } from "../../../../src/harness/series/suite/attempt.ts";
 import { mergeNights } from "../../../../src/harness/series/suite/merge.ts";
 import { seedOf } from "../../../../src/harness/series/suite/run-arguments.ts";
@@ -21,7 +21,7 @@ interface Asked {
 }
 
 /** Three runs on build aaaaaaa, each with a p99 of 5 ms. */
-async function shard(t: TestContext, index: number, asked: Asked = {}): Promise<Night> {
+async function shard(t: TestContext, index: number, asked: Asked = {}): Promise<SuiteRun> {
   const { of = 3, suite = SUITE, label = null, startMs = TODAY_MS, fate } = asked;
   const place = nights(t);
   place.startMs = startMs;
@@ -42,7 +42,7 @@ function withP99(value: number): Fate {
   return { figures: [{ name: "put.steady.p99", value, unit: "ns", better: "lower" }] };
 }
 
-function merge(shards: readonly Night[], history: readonly Night[] = [], nowMs: number = TODAY_MS): Night {
+function merge(shards: readonly SuiteRun[], history: readonly SuiteRun[] = [], nowMs: number = TODAY_MS): SuiteRun {
   const results = shards.map((night, i) => ({ folder: `dir${i + 1}`, night, unfinished: null }));
   return mergeNights(results, { name: "merged", now: new Date(nowMs), maxAgeMs: DAY_MS / 2, history });
 }
@@ -65,7 +65,7 @@ test("all shards, in any order, pass; one that had no time for the search is cov
 test("a shard that is missing or does not belong makes the merge inconclusive, and is named", async (t) => {
   const [one, two, three] = [await shard(t, 1), await shard(t, 2), await shard(t, 3)];
   const { shard: _, ...released } = three;
-  const cases: readonly (readonly [readonly Night[], RegExp])[] = [
+  const cases: readonly (readonly [readonly SuiteRun[], RegExp])[] = [
     [[two], /^No result for shard 1\/3 \(and 1 more\)/],
     [[one, two], /^No result for shard 3\/3;/],
     [[one, two, two], /^shard 2\/3 in dir3 is a duplicate of the one in dir2/],
@@ -99,7 +99,7 @@ test("a violation on one shard counts even where another is missing", async (t) 
 
 test("the merge judges the shards against its own history, in which a repeated merge counts once", async (t) => {
   const suite = `${SUITE}figures: [put.steady.p99]\nregressions: fail\n`;
-  const history: Night[] = [];
+  const history: SuiteRun[] = [];
   for (const [day, p99] of [5e6, 5e6, 5e6, 5e6, 25e6, 25e6, 25e6].entries()) {
     const asked = { of: 2, suite, startMs: TODAY_MS + day * DAY_MS, fate: withP99(p99) };
     const shards = [await shard(t, 1, asked), await shard(t, 2, asked)];

@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { readNights } from "../../../../src/harness/history/suite-history.ts";
-import type { Night } from "../../../../src/harness/model/suite-run.ts";
+import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
 import { historyEvidence } from "../../../../src/harness/series/suite/against-history.ts";
 import { mergeNights } from "../../../../src/harness/series/suite/merge.ts";
 import { nights } from "./puppet.ts";
 
 const FOLDER = "test/harness/series/suite/released";
-const [old, newer] = readNights(FOLDER).nights as [Night, Night];
+const [old, newer] = readNights(FOLDER).nights as [SuiteRun, SuiteRun];
 
 test("the dashboard shows every line", (t) => {
   const { reports } = nights(t);
@@ -25,7 +25,7 @@ test("old values are a baseline, also under a metric's older name", () => {
 });
 
 test("a line without a shard record can be merged, but not to a pass; its failures count", () => {
-  const exitCodeOf = (night: Night): number =>
+  const exitCodeOf = (night: SuiteRun): number =>
     mergeNights([{ folder: "dir", night, unfinished: null }], {
       name: "merged",
       now: new Date(night.startedAt),

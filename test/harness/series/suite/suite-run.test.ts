@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { readNights } from "../../../../src/harness/history/suite-history.ts";
-import type { Night } from "../../../../src/harness/model/suite-run.ts";
+import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import fc from "../../../support/fast-check.ts";
 import { type Fate, type FateOf, nights, suiteOf } from "./puppet.ts";
 
 const TWO_BY_TWO = "name: two\nbudget: 10m\nmustFail: null\ntargets: [ts, etcd]\nplans: [steady, short]\n";
 const BROKEN: Fate = { exitCode: 2, headline: "A read was stale", broken: ["linearizable"] };
 
-function outcomes({ runs }: Night): readonly string[] {
+function outcomes({ runs }: SuiteRun): readonly string[] {
   return runs.map(({ plan, target, outcome }) => `${plan} on ${target}: ${outcome}`);
 }
 
@@ -118,7 +118,7 @@ test("a known failure is shown apart and makes no night red; any other one besid
   const suite = await suiteOf(
     `${TWO_BY_TWO}known: [{ target: etcd, plan: short, check: linearizable, issue: 15247 }]\n`,
   );
-  const nightWith = (fate: Fate, where: string): Promise<Night> =>
+  const nightWith = (fate: Fate, where: string): Promise<SuiteRun> =>
     nights(t).night(suite, (run) => (run === where ? fate : {}));
   const known = await nightWith(BROKEN, "short on etcd");
   assert.deepEqual([known.exitCode, known.runs[3]?.outcome], [0, "known"]);
