@@ -1,35 +1,36 @@
+/** Access control for the client HTTP endpoints: CORS (--cors) and the Host check (--host-whitelist). */
 import type { Http1Handler, Http1Request, Http1Response } from "../../grpc/http1.ts";
 import { textPage } from "./pages.ts";
 
-/** Who may ask over HTTP. Null: everybody. */
+/** Allow-lists for HTTP requests. A null list allows everything. */
 export interface HttpAccess {
-  /** Whose scripts a browser may hand the answers to (CORS). */
+  /** Origins whose scripts may read responses (CORS). */
   readonly origins: ReadonlySet<string> | null;
   /**
-   * Under which names: a page must not reach this server by a name that it had pointed here (DNS rebinding, CVE-2018-5702). Over TLS the
-   * certificate sees to that.
+   * Accepted Host header values, as a defence against DNS rebinding (CVE-2018-5702). Not checked over TLS, where the
+   * certificate already binds the name.
    */
   readonly hosts: ReadonlySet<string> | null;
 }
 
-/** A handler that answers as etcd does before and around each page. */
+/** Wraps `handler` with etcd's Host check, CORS headers and preflight handling. */
 export function guarded(handler: Http1Handler, access: HttpAccess): Http1Handler {
   return (request) => {
     const host = hostOf(request);
     if (!request.client.isSecure && access.hosts !== null && !access.hosts.has(host))
       return textPage(421, `"${host}" is not in --host-whitelist\n`);
     const headers = corsHeaders(request, access);
-    const shared = (response: Http1Response): Http1Response => ({
+    const withCors = (response: Http1Response): Http1Response => ({
       ...response,
       headers: { ...headers, ...response.headers },
     });
-    if (request.method === "OPTIONS") return shared({ status: 200, body: "" });
+    if (request.method === "OPTIONS") return withCors({ status: 200, body: "" });
     const response = handler(request);
-    return response instanceof Promise ? response.then(shared) : shared(response);
+    return response instanceof Promise ? response.then(withCors) : withCors(response);
   };
 }
 
-/** Without the port. */
+/** Returns the Host header without its port and IPv6 brackets. */
 function hostOf({ headers }: Http1Request): string {
   return (headers.get("host") ?? "").replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1");
 }

@@ -1,3 +1,4 @@
+/** Formats alarms as etcd does in status and health responses. */
 import { type AlarmMember, AlarmType } from "../../proto/gen/etcdserverpb.ts";
 import { nameOfValue } from "../../proto/wire.ts";
 
@@ -5,7 +6,7 @@ export function alarmName(alarm: AlarmType): string {
   return nameOfValue(AlarmType, alarm) ?? String(alarm);
 }
 
-/** As Go prints the message. */
+/** Formats an alarm like Go's protobuf text output, including the trailing space. */
 export function alarmText({ memberId, alarm }: AlarmMember): string {
   return `memberID:${memberId} alarm:${alarmName(alarm)} `;
 }

@@ -1,3 +1,4 @@
+/** The etcdserverpb.Auth gRPC service: users, roles and permissions. */
 import type { GrpcServer, ServerCall } from "../../grpc/server.ts";
 import type {
   AuthenticateRequest,
@@ -17,21 +18,21 @@ import type { EtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
 import { type ServedCallers, unwrap } from "./backend-interfaces.ts";
 
-type Answer<Response> = Promise<Response | EtcdError>;
+type Result<Response> = Promise<Response | EtcdError>;
 
 export interface ServedAuth {
-  authenticate(request: AuthenticateRequest, call: ServerCall): Answer<AuthenticateResponse>;
-  status(): Answer<AuthStatusResponse>;
-  addUser(request: AuthUserAddRequest, caller: Caller, call: ServerCall): Answer<AuthUserAddResponse>;
-  changePassword(request: AuthUserChangePasswordRequest, caller: Caller, call: ServerCall): Answer<AuthUserAddResponse>;
-  change(change: Partial<InternalRaftRequest>, caller: Caller, call: ServerCall): Answer<AuthUserAddResponse>;
-  user(name: string, caller: Caller): Answer<AuthUserGetResponse>;
-  users(caller: Caller): Answer<AuthUserListResponse>;
-  role(name: string, caller: Caller): Answer<AuthRoleGetResponse>;
-  roles(caller: Caller): Answer<AuthRoleListResponse>;
+  authenticate(request: AuthenticateRequest, call: ServerCall): Result<AuthenticateResponse>;
+  status(): Result<AuthStatusResponse>;
+  addUser(request: AuthUserAddRequest, caller: Caller, call: ServerCall): Result<AuthUserAddResponse>;
+  changePassword(request: AuthUserChangePasswordRequest, caller: Caller, call: ServerCall): Result<AuthUserAddResponse>;
+  change(change: Partial<InternalRaftRequest>, caller: Caller, call: ServerCall): Result<AuthUserAddResponse>;
+  user(name: string, caller: Caller): Result<AuthUserGetResponse>;
+  users(caller: Caller): Result<AuthUserListResponse>;
+  role(name: string, caller: Caller): Result<AuthRoleGetResponse>;
+  roles(caller: Caller): Result<AuthRoleListResponse>;
 }
 
-/** etcdserverpb.Auth: users, roles and what they may. All changes have the same answer. */
+/** Registers the Auth methods. All mutations share one response type, which holds only a header. */
 export function serveAuth(server: GrpcServer, auth: ServedAuth, callers: ServedCallers): void {
   const change = async (call: ServerCall, command: Partial<InternalRaftRequest>): Promise<AuthUserAddResponse> =>
     unwrap(await auth.change(command, callers.of(call), call));

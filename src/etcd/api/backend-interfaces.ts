@@ -1,4 +1,7 @@
-/** What the services need of the member behind them. It is handed in: nothing here knows how a request is carried out. */
+/**
+ * The interfaces through which the gRPC services reach the member, and helpers that convert their results for gRPC
+ * handlers. The implementations are injected, so this folder does not know how requests are executed.
+ */
 import type { Pieces } from "../../base/codec.ts";
 import type { MemberId, Revision } from "../../base/ids.ts";
 import type { ServerCall } from "../../grpc/server.ts";
@@ -26,26 +29,30 @@ import type {
 import { type EtcdError, isEtcdError } from "../errors.ts";
 import type { Caller, ClusterMember, MemberStatus } from "../model.ts";
 
-type Answer<Response> = Response | EtcdError;
-/** A response or why there is none, there already or to be waited for; a later one may be a function that makes it. */
-export type Soon<Response> = Answer<Response> | Promise<Answer<Response> | (() => Answer<Response>)>;
+type Result<Response> = Response | EtcdError;
+/**
+ * A response or an etcd error, returned directly or as a promise. The promise may resolve to a function that builds the
+ * result once the connection can send it.
+ */
+export type Soon<Response> = Result<Response> | Promise<Result<Response> | (() => Result<Response>)>;
 
 type Call = Pick<ServerCall, "metadata" | "commonName">;
 
-/** Who calls. */
+/** Identifies and authorizes the caller of an RPC. */
 export interface ServedCallers {
-  /** Nobody in particular where that is not known, or not asked. */
+  /** Returns the caller's identity, which is anonymous if auth is disabled or the credentials are not recognized. */
   of(call: Call): Caller;
   /**
-   * Why a call is refused, whatever it asks for; null: it is not. `rank`: it is for those who have logged in, or who have the role `root`;
-   * null: the keys that it touches tell. `isLinearizable`: against the cluster's newest users, which takes a quorum.
+   * Returns the error that rejects the call, or null to allow it.
+   * `role` is "user" to require any authenticated user, "root" to require the root role, or null if permission is
+   * checked later, per key. With `isLinearizable` the check uses the cluster's latest auth state, which needs a quorum.
    */
   authorize(
     call: Call,
-    rank: "user" | "root" | null,
+    role: "user" | "root" | null,
     isLinearizable?: boolean,
   ): EtcdError | null | Promise<EtcdError | null>;
-  /** Why a watch is not granted; null: it is. */
+  /** Returns the error that rejects the watch, or null to allow it. */
   authorizeWatch(call: Call, request: WatchCreateRequest): EtcdError | null;
 }
 
@@ -54,39 +61,42 @@ export interface ServedRequests {
   put(request: PutRequest, caller: Caller): Soon<PutResponse>;
   deleteRange(request: DeleteRangeRequest, caller: Caller): Soon<DeleteRangeResponse>;
   txn(request: TxnRequest, caller: Caller): Soon<TxnResponse>;
-  rangeStream(request: RangeRequest, caller: Caller): Promise<Answer<ServedChunks>>;
-  compact(request: CompactionRequest): Promise<Answer<CompactionResponse>>;
-  alarm(request: AlarmRequest): Promise<Answer<AlarmResponse>>;
-  hashKv(request: HashKVRequest): Promise<Answer<HashKVResponse>>;
-  hash(): Promise<Answer<HashResponse>>;
-  defragment(): Promise<Answer<DefragmentResponse>>;
-  /** The store as a file that etcd's tools restore. Rejects when it cannot be had, and soon when it is no longer wanted. */
-  snapshot(isWanted: () => boolean): Promise<Answer<ServedFile>>;
+  rangeStream(request: RangeRequest, caller: Caller): Promise<Result<ServedChunks>>;
+  compact(request: CompactionRequest): Promise<Result<CompactionResponse>>;
+  alarm(request: AlarmRequest): Promise<Result<AlarmResponse>>;
+  hashKv(request: HashKVRequest): Promise<Result<HashKVResponse>>;
+  hash(): Promise<Result<HashResponse>>;
+  defragment(): Promise<Result<DefragmentResponse>>;
+  /**
+   * Returns the store as a snapshot file that etcd's tools can restore. Rejects if that fails, or soon after `isWanted`
+   * turns false.
+   */
+  snapshot(isWanted: () => boolean): Promise<Result<ServedFile>>;
   setDowngrade(target: string | null): Promise<EtcdError | null>;
-  members(options: { readonly linearizable: boolean }): Promise<Answer<readonly ClusterMember[]>>;
+  members(options: { readonly linearizable: boolean }): Promise<Result<readonly ClusterMember[]>>;
 }
 
-/** Made while it is read; to be closed by who asked for it. */
+/** A snapshot file that is generated while it is read. The caller must close it. */
 export interface ServedFile {
   readonly bytes: number;
-  /** The first of etcd's releases that starts from it. */
+  /** The oldest etcd version that can start from this snapshot. */
   readonly version: string;
-  /** All of it, once, in pieces of any size. */
+  /** Yields the whole file in pieces of any size. May be called only once. */
   read(): AsyncIterable<Uint8Array>;
   close(): void;
 }
 
-/** A response in parts, each made when it is asked for, and asked for when the one before is there. */
+/** A streamed range response whose chunks are built on demand, one at a time. */
 export interface ServedChunks {
-  /** Lets others go first. */
+  /** Yields to other work before the next chunk. */
   turn(): Promise<void>;
-  /** Null: not ready, ask again after a turn. */
-  next(): Answer<ServedChunk> | null;
+  /** Returns the next chunk, or null if it is not ready: call again after `turn`. */
+  next(): Result<ServedChunk> | null;
   close(): void;
 }
 
 export interface ServedChunk {
-  /** Encoded already. */
+  /** An encoded RangeResponse. */
   readonly response: Pieces;
   readonly isLast: boolean;
 }
@@ -104,7 +114,10 @@ export interface ServedMember {
 export interface ServedWatches {
   readonly streamCount: number;
   readonly watcherCount: number;
-  /** Responses come encoded: what is the watch's own, and what many streams are sent alike. */
+  /**
+   * Opens a watch stream. Each response arrives encoded in two parts: `own` is specific to the watcher, `shared` is the
+   * same for many streams.
+   */
   openStream(sink: {
     send(response: { readonly own: Uint8Array; readonly shared: Uint8Array }): boolean;
   }): ServedWatchStream;
@@ -112,7 +125,7 @@ export interface ServedWatches {
 
 export interface ServedWatchStream {
   readonly blocked: boolean;
-  /** Answers a request to watch that is not granted. */
+  /** Responds to a create request with a cancellation that carries `reason`. */
   refuse(reason: string): void;
   create(request: WatchCreateRequest): void;
   cancel(id: bigint): void;
@@ -123,7 +136,10 @@ export interface ServedWatchStream {
 
 const statuses = new Map<EtcdError, GrpcError>();
 
-/** One error object for each entry of the catalogue: their stacks would say nothing, and cost. */
+/**
+ * Converts an etcd error to a gRPC status. Cached per error, because capturing a stack trace is costly and useless
+ * here.
+ */
 export function grpcErrorOf(error: EtcdError): GrpcError {
   let status = statuses.get(error);
   if (status === undefined) {
@@ -133,22 +149,22 @@ export function grpcErrorOf(error: EtcdError): GrpcError {
   return status;
 }
 
-/** For a unary handler: the response, or the error thrown; at once when it is there. */
+/** Converts a result for a unary handler: returns the response or throws `GrpcError`, synchronously where possible. */
 export function settle<Response extends object>(
-  answer: Soon<Response>,
+  result: Soon<Response>,
 ): Response | Promise<Response | (() => Response)> {
-  return answer instanceof Promise ? answer.then(unwrapLater) : unwrap(answer);
+  return result instanceof Promise ? result.then(unwrapLater) : unwrap(result);
 }
 
-/** Like `unwrap`, also for an answer that is still to be made. */
+/** Like `unwrap`, but also accepts a function that builds the result later. */
 export function unwrapLater<Response extends object>(
-  answer: Answer<Response> | (() => Answer<Response>),
+  result: Result<Response> | (() => Result<Response>),
 ): Response | (() => Response) {
-  return typeof answer === "function" ? () => unwrap((answer as () => Answer<Response>)()) : unwrap(answer);
+  return typeof result === "function" ? () => unwrap((result as () => Result<Response>)()) : unwrap(result);
 }
 
-/** The response, or the error thrown. */
-export function unwrap<Response extends object>(answer: Answer<Response>): Response {
-  if (isEtcdError(answer)) throw grpcErrorOf(answer);
-  return answer;
+/** Returns the response, or throws the etcd error as a `GrpcError`. */
+export function unwrap<Response extends object>(result: Result<Response>): Response {
+  if (isEtcdError(result)) throw grpcErrorOf(result);
+  return result;
 }

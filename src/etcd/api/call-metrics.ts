@@ -1,4 +1,7 @@
-/** The series of go-grpc-prometheus, which etcd's dashboard and alerts read: there for every method from the start, with 0. */
+/**
+ * Exports the go-grpc-prometheus metrics that etcd's dashboards and alerts use. Every method's series exist from
+ * startup, with value 0.
+ */
 import { Counter, type Registry } from "prom-client";
 import type { Method } from "../../base/codec.ts";
 
@@ -9,19 +12,19 @@ export interface ServedCalls {
   readonly receivedBytes: number;
   readonly sentMessages: number;
   readonly sentBytes: number;
-  /** By status code. */
+  /** Number of finished calls, indexed by status code. */
   readonly ended: readonly number[];
 }
 
 type Count = Exclude<keyof ServedCalls, "method" | "ended">;
 
-/** As Go's gRPC names them, by number. */
+/** grpc-go's names for the status codes, indexed by code. */
 const CODES = [
   ...["OK", "Canceled", "Unknown", "InvalidArgument", "DeadlineExceeded", "NotFound", "AlreadyExists"],
   ...["PermissionDenied", "ResourceExhausted", "FailedPrecondition", "Aborted", "OutOfRange", "Unimplemented"],
   ...["Internal", "Unavailable", "DataLoss", "Unauthenticated"],
 ];
-/** In order of their names, as Go prints them: scripts look for whole lines. */
+/** Sorted by name, as Go prints them, because scripts match whole lines. */
 const LABELS = ["grpc_method", "grpc_service", "grpc_type"] as const;
 
 type CallLabels = Readonly<Record<(typeof LABELS)[number], string>>;
@@ -33,7 +36,7 @@ export function labelsOf({ path, requestStream, responseStream }: Method<unknown
   return { grpc_method: method, grpc_service: service, grpc_type: type };
 }
 
-/** `read` is asked when the page is. */
+/** Registers the gRPC call counters. `read` is called on each scrape. */
 export function registerCalls(registry: Registry, read: () => readonly ServedCalls[]): void {
   const counted: readonly (readonly [Count, string, string])[] = [
     ["started", "grpc_server_started_total", "Total number of RPCs started on the server."],
@@ -73,7 +76,9 @@ type Add = (labels: Readonly<Record<string, string>>, count: number) => void;
 
 function counter(registry: Registry, name: string, help: string, labelNames: string[], fill: (add: Add) => void): void {
   new Counter({
-    ...{ name, help, labelNames },
+    name,
+help,
+labelNames,
     registers: [registry],
     collect() {
       this.reset();

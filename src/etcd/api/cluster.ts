@@ -1,3 +1,4 @@
+/** The etcdserverpb.Cluster gRPC service: listing and changing members. */
 import type { MemberId, Revision } from "../../base/ids.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
 import {
@@ -16,7 +17,7 @@ import { type ServedMember, type ServedRequests, unwrap } from "./backend-interf
 /** Headers of the cluster service carry no revision. */
 const NO_REVISION = 0 as Revision;
 
-/** Changes of the membership; each comes to all members after it. */
+/** Membership changes. Each resolves to the member list after the change. */
 export interface ServedMembership {
   add(
     peerUrls: readonly string[],
@@ -27,32 +28,31 @@ export interface ServedMembership {
   promote(id: MemberId): Promise<EtcdError | readonly ClusterMember[]>;
 }
 
-/** etcdserverpb.Cluster: who the members are. */
 export function serveCluster(
   server: GrpcServer,
   member: ServedMember,
   requests: ServedRequests,
   membership: ServedMembership,
 ): void {
-  const answer = (members: readonly ClusterMember[]): Pick<MemberListResponse, "header" | "members"> => ({
+  const membersResponse = (members: readonly ClusterMember[]): Pick<MemberListResponse, "header" | "members"> => ({
     header: member.makeHeader(NO_REVISION),
     members: members.map(toMember),
   });
   server.unary(Cluster.MemberList, async ({ linearizable }) =>
-    MemberListResponse.create(answer(unwrap(await requests.members({ linearizable })))),
+    MemberListResponse.create(membersResponse(unwrap(await requests.members({ linearizable })))),
   );
   server.unary(Cluster.MemberAdd, async ({ peerUrls, isLearner }) => {
     const added = unwrap(await membership.add(peerUrls, isLearner));
-    return MemberAddResponse.create({ ...answer(added.members), member: toMember(added.member) });
+    return MemberAddResponse.create({ ...membersResponse(added.members), member: toMember(added.member) });
   });
   server.unary(Cluster.MemberRemove, async ({ id }) =>
-    MemberRemoveResponse.create(answer(unwrap(await membership.remove(id as MemberId)))),
+    MemberRemoveResponse.create(membersResponse(unwrap(await membership.remove(id as MemberId)))),
   );
   server.unary(Cluster.MemberUpdate, async ({ id, peerUrls }) =>
-    MemberUpdateResponse.create(answer(unwrap(await membership.update(id as MemberId, peerUrls)))),
+    MemberUpdateResponse.create(membersResponse(unwrap(await membership.update(id as MemberId, peerUrls)))),
   );
   server.unary(Cluster.MemberPromote, async ({ id }) =>
-    MemberPromoteResponse.create(answer(unwrap(await membership.promote(id as MemberId)))),
+    MemberPromoteResponse.create(membersResponse(unwrap(await membership.promote(id as MemberId)))),
   );
 }
 

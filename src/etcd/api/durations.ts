@@ -1,21 +1,24 @@
+/** The latency histograms of `/metrics`, under etcd's names. */
 import { Histogram } from "prom-client";
 import type { Method } from "../../base/codec.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
 import { labelsOf } from "./call-metrics.ts";
 
-/** etcd's own bounds, in seconds. */
-const DISK_BUCKETS = doubling(0.001, 14);
-const NETWORK_BUCKETS = doubling(0.0001, 16);
+/** etcd's bucket boundaries, in seconds. */
+const DISK_BUCKETS = exponentialBuckets(0.001, 14);
+const NETWORK_BUCKETS = exponentialBuckets(0.0001, 16);
 const CALL_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-/** How long things took, in seconds. It is there before the rest of what `/metrics` tells, because a member's start takes time, too. */
+/**
+ * Records latencies in seconds. Created before `Metrics`, because the WAL and the backend already sync during startup.
+ */
 export class Durations {
   readonly #walSyncs: Histogram;
   readonly #commits: Histogram;
   readonly #roundTrips: Histogram;
   readonly #calls: Histogram | null;
 
-  /** `isExtensive`: calls are timed, as under etcd's --metrics=extensive. */
+  /** With `isExtensive`, gRPC calls are timed too, as with etcd's --metrics=extensive. */
   constructor(isExtensive: boolean) {
     this.#walSyncs = histogram(
       "etcd_disk_wal_fsync_duration_seconds",
@@ -59,13 +62,13 @@ export class Durations {
     this.#roundTrips.observe({ To: hex(peer) }, seconds);
   }
 
-  /** For a server's `callEnded`; undefined: calls are not timed. */
+  /** The callback for `GrpcServerOptions.callEnded`, or undefined if calls are not timed. */
   get callEnded(): ((method: Method<unknown, unknown>, seconds: number) => void) | undefined {
     const calls = this.#calls;
     return calls === null ? undefined : (method, seconds) => calls.observe(labelsOf(method), seconds);
   }
 
-  /** What is never called is told all the same. */
+  /** Creates empty series for these methods, so that they are exported before their first call. */
   served(methods: readonly Method<unknown, unknown>[]): void {
     for (const method of methods) this.#calls?.zero(labelsOf(method));
   }
@@ -75,6 +78,6 @@ function histogram(name: string, help: string, buckets: number[], labelNames: st
   return new Histogram({ name, help, buckets, labelNames, registers: [] });
 }
 
-function doubling(first: number, count: number): number[] {
+function exponentialBuckets(first: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => first * 2 ** i);
 }

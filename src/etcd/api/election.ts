@@ -1,3 +1,4 @@
+/** The v3electionpb.Election gRPC service: leader election for applications, built on leases. */
 import type { GrpcServer, ServerCall } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { PutRequest } from "../../proto/gen/etcdserverpb.ts";
@@ -10,16 +11,16 @@ const NO_LEADER_GIVEN = new GrpcError(StatusCode.UNKNOWN, '"leader" field must b
 const NO_LEADER = new GrpcError(StatusCode.UNKNOWN, "election: no leader");
 const NOT_LEADER = new GrpcError(StatusCode.UNKNOWN, "election: not leader");
 
-/** v3electionpb.Election: who stands first in line leads, and what he has put there is known to whoever observes. */
+/** Registers the Election methods. The oldest key in the wait queue is the leader, and observers see its value. */
 export function serveElection(server: GrpcServer, options: LineOptions): void {
   server.unary(Election.Campaign, async ({ name, lease, value }, call) => {
-    const line = new Line(options, name, call);
-    const place = await line.take(lease, value);
-    if ((await line.turn(place)) === null) throw NOT_LEADER;
-    return { header: place.header, leader: { name, key: place.key, rev: place.revision, lease: place.lease } };
+    const queue = new Line(options, name, call);
+    const entry = await queue.take(lease, value);
+    if ((await queue.turn(entry)) === null) throw NOT_LEADER;
+    return { header: entry.header, leader: { name, key: entry.key, rev: entry.revision, lease: entry.lease } };
   });
   server.unary(Election.Proclaim, async ({ leader, value }, call) => {
-    const { name, key, rev, lease } = given(leader);
+    const { name, key, rev, lease } = requireLeaderKey(leader);
     const { header, succeeded } = await new Line(options, name, call).txn({
       compare: [madeAt(key, rev)],
       success: [operation("requestPut", PutRequest.create({ key, value, lease }))],
@@ -37,62 +38,64 @@ export function serveElection(server: GrpcServer, options: LineOptions): void {
     };
   });
   server.unary(Election.Resign, async ({ leader }, call) => {
-    const { name, key, rev } = given(leader);
+    const { name, key, rev } = requireLeaderKey(leader);
     return { header: await new Line(options, name, call).leave({ key, revision: rev }) };
   });
   server.streaming(Election.Observe, (stream) => {
-    let goOn = (): void => {};
-    const tell: Tell = (make) =>
+    let resume = (): void => {};
+    const send: Send = (build) =>
       new Promise((resolve) => {
         if (stream.cancelled) return resolve();
-        goOn = resolve;
+        resume = resolve;
         stream.whenWritable(() => {
-          const response = make();
+          const response = build();
           if (response === null || stream.send(response)) resolve();
         });
       });
     stream.receive({
-      message: ({ name }) => stream.guard(observe(new Line(options, name, stream), stream, tell)),
+      message: ({ name }) => stream.guard(observe(new Line(options, name, stream), stream, send)),
       ended() {},
-      cancelled: () => goOn(),
-      drained: () => goOn(),
+      cancelled: () => resume(),
+      drained: () => resume(),
     });
   });
 }
 
 /**
- * Sends what `make` returns, if anything, once the connection has room. Resolves when the stream takes more, or is
- * cancelled.
+ * Sends what `build` returns, unless it is null, once the connection has capacity. Resolves when the stream can accept
+ * more or is cancelled.
  */
-type Tell = (make: () => LeaderResponse | null) => Promise<void>;
+type Send = (build: () => LeaderResponse | null) => Promise<void>;
 
-function given(leader: LeaderKey | null): LeaderKey {
+function requireLeaderKey(leader: LeaderKey | null): LeaderKey {
   if (leader === null) throw NO_LEADER_GIVEN;
   return leader;
 }
 
-/** Who leads, each value that he puts, and then the next. */
-async function observe(line: Line, call: ServerCall, tell: Tell): Promise<void> {
+/** Streams the current leader and each value it proclaims, then does the same for its successor. */
+async function observe(queue: Line, call: ServerCall, send: Send): Promise<void> {
   while (!call.cancelled) {
-    const { key, startRevision } = await tellLeader(line, tell);
+    const { key, startRevision } = await sendLeader(queue, send);
     if (key === null) {
-      for await (const { events } of line.changes({ ...line.keys, startRevision })) if (events.length > 0) break;
+      for await (const { events } of queue.changes({ ...queue.keys, startRevision })) if (events.length > 0) break;
       continue;
     }
-    follow: for await (const response of line.changes({ key, startRevision }))
+    follow: for await (const response of queue.changes({ key, startRevision }))
       for (const event of response.events) {
         if (event.type === EventType.DELETE) break follow;
-        await tell(() => ({ header: response.header, kv: event.kv }));
+        await send(() => ({ header: response.header, kv: event.kv }));
       }
   }
 }
 
-/** Sends the present leader, if there is one. Resolves with its key and the next revision, and does not keep its value. */
-async function tellLeader(line: Line, tell: Tell): Promise<{ key: Uint8Array | null; startRevision: number }> {
-  const read = await line.first();
+/**
+ * Sends the current leader, if any. Resolves to its key and the revision to watch from, without retaining its value.
+ */
+async function sendLeader(queue: Line, send: Send): Promise<{ key: Uint8Array | null; startRevision: number }> {
+  const read = await queue.first();
   let key: Uint8Array | null = null;
   let startRevision = 0;
-  await tell(() => {
+  await send(() => {
     const { header, kvs } = read();
     const [kv] = kvs;
     startRevision = (header?.revision ?? 0) + 1;

@@ -1,6 +1,6 @@
 /**
- * One call through the JSON gateway, with the responses of etcd's (grpc-gateway v2). Requests are parsed and responses
- * are converted in short steps, and only as fast as the handler and the client take them.
+ * One call through the JSON gateway, with the same responses as etcd's grpc-gateway v2. Requests are parsed and
+ * responses converted in short steps, with backpressure from both the handler and the client.
  */
 import type { Method } from "../../base/codec.ts";
 import type { BodySink, Http1Response } from "../../grpc/http1.ts";
@@ -12,7 +12,7 @@ import { JsonError } from "./json-scanner.ts";
 
 export interface JsonCall extends Omit<LocalCallOptions, "step"> {
   readonly method: Method<unknown, unknown>;
-  /** Throws `JsonError`. */
+  /** The request messages, parsed lazily. Iterating throws `JsonError`. */
   readonly requests: Iterator<unknown>;
   whenCancelled(action: () => void): void;
 }
@@ -20,7 +20,7 @@ export interface JsonCall extends Omit<LocalCallOptions, "step"> {
 const REQUESTS_PER_STEP = 64;
 const JSON_TYPE = { "content-type": "application/json" };
 const HEADERS = { ...JSON_TYPE, "grpc-metadata-content-type": "application/grpc" };
-/** By gRPC's code; what is not here is 500 (grpc-gateway's runtime/errors.go). */
+/** HTTP status for each gRPC code. Unlisted codes map to 500 (grpc-gateway's runtime/errors.go). */
 const HTTP_STATUS: Readonly<Record<number, number>> = {
   [StatusCode.CANCELLED]: 499,
   [StatusCode.INVALID_ARGUMENT]: 400,
@@ -37,11 +37,14 @@ const HTTP_STATUS: Readonly<Record<number, number>> = {
   [StatusCode.UNAVAILABLE]: 503,
 };
 
-/** Resolves when the HTTP status is known, and never if the client leaves before. Rejects only for a bug. */
+/**
+ * Runs a gateway call. Resolves once the HTTP status is known, or never if the client disconnects first. Rejects only
+ * on an internal error.
+ */
 export function callInJson(connection: LocalConnection, call: JsonCall): Promise<Http1Response> {
   return new Promise((resolve, reject) => {
     try {
-      // Parsed before the call starts, so that a malformed body of ordinary length has no effect at all.
+      // Parse the first batch before starting the call, so that a short malformed body has no side effects.
       const first = nextRequests(call);
       new GatewayCall(connection, call, resolve, reject).start(first);
     } catch (error) {
@@ -55,7 +58,10 @@ export function errorResponse(error: GrpcError): Http1Response {
   return { status: HTTP_STATUS[error.code] ?? 500, headers: JSON_TYPE, body: statusText(error) };
 }
 
-/** Encoded; fewer than `REQUESTS_PER_STEP` are the last. Throws INVALID_ARGUMENT. */
+/**
+ * Parses and encodes the next batch of requests. A batch shorter than `REQUESTS_PER_STEP` is the last. Throws
+ * INVALID_ARGUMENT for malformed JSON.
+ */
 function nextRequests({ method, requests }: JsonCall): Uint8Array[] {
   const batch: Uint8Array[] = [];
   try {
@@ -78,9 +84,9 @@ class GatewayCall {
   readonly #reject: (error: unknown) => void;
   #hasStatus = false;
   #sink: BodySink | null = null;
-  /** The client has not taken what was written. */
+  /** True while the client has not yet read what was written. */
   #isFull = false;
-  /** The rest of the response that is being written. */
+  /** The remaining JSON parts of the response being written. */
   #parts: Iterator<string> | null = null;
 
   constructor(
@@ -98,7 +104,8 @@ class GatewayCall {
   }
 
   start(first: readonly Uint8Array[]): void {
-    // A call may wait long, as for a lock: a client that has left must not keep its place in the queue.
+    // A call may block for long, for example on a lock. A client that disconnected must not keep its place in the wait
+    // queue.
     this.#json.whenCancelled(() => this.#call.close());
     this.#send(first);
     this.#call.wake();
@@ -133,7 +140,7 @@ class GatewayCall {
     }
   }
 
-  /** Settles the HTTP status: by the first response, or by the call's end if it has none. */
+  /** Decides the HTTP status from the first response, or from the call's status if it ends without one. */
   #respond(): void {
     const { response, finished, error } = this.#call;
     if (response === undefined && !finished) return;
@@ -159,7 +166,7 @@ class GatewayCall {
     };
   }
 
-  /** Writes one part of the body, or ends it. False: there is nothing to do until something changes. */
+  /** Writes one part of the body, or ends the body. Returns false if there is nothing to do until the next event. */
   #write(sink: BodySink): boolean {
     const call = this.#call;
     if (call.response !== undefined) {
@@ -173,7 +180,7 @@ class GatewayCall {
     return false;
   }
 
-  /** About `SLICE_BYTES` of JSON, or all there is. A response of at most that size is never split. */
+  /** Returns about `SLICE_BYTES` of JSON, or all that is available. A response of at most that size is never split. */
   #nextText(): string {
     let text = "";
     for (let response = this.#call.response; response !== undefined; response = this.#call.response) {
@@ -195,7 +202,7 @@ class GatewayCall {
   }
 }
 
-/** How a stream fails, before its first response too. */
+/** Formats a stream's error as a JSON line. Used even if the stream fails before its first response. */
 function errorLine(error: GrpcError): string {
   return `{"error":${statusText(error)}}\n`;
 }

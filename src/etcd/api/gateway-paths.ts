@@ -1,10 +1,13 @@
+/** Maps the JSON gateway's URL paths to gRPC methods. */
 import type { Method } from "../../base/codec.ts";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../proto/gen/rpc.ts";
 
-// biome-ignore lint/suspicious/noExplicitAny: each method has messages of its own.
+// biome-ignore lint/suspicious/noExplicitAny: each method has different message types.
 type AnyMethod = Method<any, any>;
 
-/** Behind `/v3/`, as in the options of etcd's api/etcdserverpb/rpc.proto, v3lock.proto and v3election.proto. */
+/**
+ * Paths below `/v3/`, from the HTTP options in etcd's api/etcdserverpb/rpc.proto, v3lock.proto and v3election.proto.
+ */
 const PATHS: Readonly<Record<string, AnyMethod>> = {
   "kv/range": KV.Range,
   "kv/put": KV.Put,
@@ -59,7 +62,7 @@ const PATHS: Readonly<Record<string, AnyMethod>> = {
   "election/resign": Election.Resign,
 };
 
-/** `/v3beta/` is what clients of etcd 3.3 say. Null: nothing is served there. */
+/** Returns the method served at `path`, or null. `/v3beta/` is the prefix that etcd 3.3 clients use. */
 export function methodAt(path: string): AnyMethod | null {
   const name = /^\/v3(?:beta)?\/(.*)$/.exec(path)?.[1] ?? "";
   return Object.hasOwn(PATHS, name) ? (PATHS[name] as AnyMethod) : null;

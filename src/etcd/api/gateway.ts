@@ -1,6 +1,6 @@
 /**
- * The JSON gateway: a POST to `/v3/...` is a call of the method there, and comes back as JSON. Each client connection
- * has a local gRPC connection of its own, so that the rules and limits for a gRPC client hold for it, and for it alone.
+ * The JSON gateway, which maps a POST to `/v3/...` to a gRPC call and returns the response as JSON. Each client
+ * connection gets a separate in-process gRPC connection, so the per-connection limits apply to each client separately.
  */
 import type { StreamPeer } from "../../env/streams.ts";
 import type { Http1Handler, Http1Request } from "../../grpc/http1.ts";
@@ -17,30 +17,30 @@ import { textPage } from "./pages.ts";
 type AnyMethod = NonNullable<ReturnType<typeof methodAt>>;
 
 const METADATA_PREFIX = "grpc-metadata-";
-/** Base64 takes 4/3 of a value's bytes, and twice that where an encoder escapes each "/". */
+/** Worst-case JSON bytes per payload byte, rounded up: 4/3 for base64, doubled if the encoder escapes every "/". */
 const JSON_BYTES_PER_BYTE = 3;
-/** A body is parsed as one string, and V8's longest has just under 512 MiB. */
+/** A body is parsed as a single string, and V8's maximum string length is just under 512 MiB. */
 const BODY_MAX_BYTES = 500 * 1024 * 1024;
-const NAME_IGNORED =
+const COMMON_NAME_IGNORED =
   "CommonName of client sending a request against gateway will be ignored and not used as expected\n";
 
 /**
- * Serves the gateway's paths, and leaves all others to `others`. `namesCount`: whether clients that speak gRPC are the users whom their
- * certificates name. Here nobody is, and who may think so is told.
+ * Serves the gateway's paths and passes all others to `fallback`. `usesCertAuth` returns whether gRPC clients are
+ * authenticated by their certificate's common name. The gateway never is, so such requests get a 400, as in etcd.
  */
 export function withGateway(
   server: Pick<GrpcServer, "connectLocally">,
-  others: Http1Handler,
-  namesCount: () => boolean,
+  fallback: Http1Handler,
+  usesCertAuth: () => boolean,
 ): Http1Handler {
   const connections = new WeakMap<StreamPeer, LocalConnection>();
   return (request) => {
     const method = methodAt(request.path);
-    if (method === null) return others(request);
-    if (request.client.commonName && namesCount()) return textPage(400, NAME_IGNORED);
+    if (method === null) return fallback(request);
+    if (request.client.commonName && usesCertAuth()) return textPage(400, COMMON_NAME_IGNORED);
     if (request.method !== "POST") {
-      const refusal = errorResponse(new GrpcError(StatusCode.UNIMPLEMENTED, "Method Not Allowed"));
-      return { ...refusal, status: 405, headers: { ...refusal.headers, allow: "POST" } };
+      const response = errorResponse(new GrpcError(StatusCode.UNIMPLEMENTED, "Method Not Allowed"));
+      return { ...response, status: 405, headers: { ...response.headers, allow: "POST" } };
     }
     const timeout = request.headers.get("grpc-timeout") ?? "";
     const timeoutMs = parseTimeout(timeout);
@@ -52,19 +52,19 @@ export function withGateway(
       method,
       requests: requestsOf(method, request),
       metadata: metadataOf(request),
-      // To grpc-gateway, a timeout of 0 means none.
+      // grpc-gateway treats a timeout of 0 as no timeout.
       timeoutMs: timeoutMs || null,
       whenCancelled: request.whenCancelled,
     });
   };
 }
 
-/** The largest body to accept, in bytes, so that a request of `maxRequestBytes` on the wire can be sent as JSON. */
+/** Returns the body size limit in bytes that lets a protobuf request of `maxRequestBytes` be sent as JSON. */
 export function gatewayBodyMaxBytes(maxRequestBytes: number): number {
   return Math.min(JSON_BYTES_PER_BYTE * maxRequestBytes, BODY_MAX_BYTES);
 }
 
-/** `Authorization`, and each `Grpc-Metadata-NAME` as NAME. */
+/** Builds gRPC metadata from `Authorization` and from each `Grpc-Metadata-NAME` header. */
 function metadataOf({ headers }: Http1Request): ReadonlyMap<string, string> {
   const metadata = new Map<string, string>();
   for (const [name, value] of headers)
@@ -74,7 +74,10 @@ function metadataOf({ headers }: Http1Request): ReadonlyMap<string, string> {
   return metadata;
 }
 
-/** One message, which an empty body stands for too, or those of a stream of requests. Iterating throws `JsonError`. */
+/**
+ * Yields the body's request messages: exactly one (an empty body means defaults) unless the method is client-streaming.
+ * Iterating throws `JsonError`.
+ */
 function* requestsOf({ request, requestStream }: AnyMethod, { body }: Http1Request): Generator<unknown, void> {
   const codec = request as MessageCodec<unknown>;
   const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString();

@@ -1,10 +1,10 @@
-/** Whether this server is well, as grpc.health.v1 asks. */
+/** The standard gRPC health service (grpc.health.v1). */
 import type { GrpcServer } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { HealthCheckResponse, ServingStatus } from "../../proto/gen/healthpb.ts";
 import { Health } from "../../proto/gen/rpc.ts";
 
-/** The server as a whole has the name "". */
+/** Registers the health methods. Only the empty service name, which means the whole server, is known. */
 export function serveHealth(server: GrpcServer): void {
   server.unary(Health.Check, ({ service }) => {
     if (service !== "") throw new GrpcError(StatusCode.NOT_FOUND, "unknown service");

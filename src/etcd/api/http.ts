@@ -1,29 +1,30 @@
+/** The plain HTTP endpoints of a member (metrics, probes, version, debug variables) and their router. */
 import { hex } from "../../base/ids.ts";
 import type { Http1Handler } from "../../grpc/http1.ts";
 import type { ServedMember, ServedRequests } from "./backend-interfaces.ts";
 import type { Metrics, ServedProcess } from "./metrics.ts";
-import { type Page, textPage } from "./pages.ts";
+import { type Page, textPage } from "./endpoints.ts";
 import { probePages } from "./probes.ts";
 import { CLUSTER_VERSION, SERVER_VERSION, STORAGE_VERSION } from "./version.ts";
 
-type Pages = ReadonlyMap<string, Page>;
+type Endpoints = ReadonlyMap<string, Page>;
 
-/** For whoever watches over this member. */
-export function monitoringPages(member: ServedMember, requests: ServedRequests, metrics: Metrics): Pages {
-  const page: Page = async () => ({
+/** The endpoints for monitoring: `/metrics` and the health probes. */
+export function monitoringPages(member: ServedMember, requests: ServedRequests, metrics: Metrics): Endpoints {
+  const endpoint: Page = async () => ({
     status: 200,
     headers: { "content-type": metrics.contentType },
     body: await metrics.text(),
   });
-  return new Map([...probePages(member, requests, (isWell) => metrics.probed(isWell)), ["/metrics", page]]);
+  return new Map([...probePages(member, requests, (isHealthy) => metrics.probed(isHealthy)), ["/metrics", endpoint]]);
 }
 
-/** For its clients. */
-export function clientPages(monitoring: Pages, member: ServedMember, process: ServedProcess): Pages {
+/** The endpoints on the client port: those for monitoring, plus `/version` and `/debug/vars`. */
+export function clientPages(monitoring: Endpoints, member: ServedMember, process: ServedProcess): Endpoints {
   return new Map([
     ...monitoring,
-    ["/version", () => jsonPage(versions(member))],
-    ["/debug/vars", () => jsonPage(variables(member, process))],
+    ["/version", () => jsonResponse(versions(member))],
+    ["/debug/vars", () => jsonResponse(variables(member, process))],
   ]);
 }
 
@@ -35,7 +36,7 @@ function versions({ status: { downgradeTarget } }: ServedMember): object {
   };
 }
 
-/** As Go's expvar shows them, with its names for what both kinds of processes have. */
+/** Builds `/debug/vars` in the format of Go's expvar, with the fields that have a Node.js equivalent. */
 function variables({ status }: ServedMember, { commandLine, filesMax }: ServedProcess): object {
   const { rss, heapTotal, heapUsed } = process.memoryUsage();
   return {
@@ -53,16 +54,16 @@ function variables({ status }: ServedMember, { commandLine, filesMax }: ServedPr
   };
 }
 
-function jsonPage(value: object): ReturnType<Page> {
+function jsonResponse(value: object): ReturnType<Page> {
   return { status: 200, headers: { "content-type": "application/json" }, body: JSON.stringify(value) };
 }
 
-export function servePages(pages: Pages): Http1Handler {
+export function servePages(endpoints: Endpoints): Http1Handler {
   return (request) => {
-    const page = pages.get(request.path);
-    if (page === undefined) return textPage(404, "404 page not found\n");
-    if (request.method === "GET" || request.method === "HEAD") return page(request);
-    const refusal = textPage(405, "Method Not Allowed\n");
-    return { ...refusal, headers: { ...refusal.headers, allow: "GET" } };
+    const endpoint = endpoints.get(request.path);
+    if (endpoint === undefined) return textPage(404, "404 page not found\n");
+    if (request.method === "GET" || request.method === "HEAD") return endpoint(request);
+    const response = textPage(405, "Method Not Allowed\n");
+    return { ...response, headers: { ...response.headers, allow: "GET" } };
   };
 }

@@ -1,20 +1,20 @@
 /**
- * Turns an encoded protobuf message of any size into JSON a part at a time. Neither the decoded message nor its JSON
- * ever exists whole, and the message's memory is given back as it is read.
+ * Converts an encoded protobuf message of any size to JSON incrementally. Neither the decoded message nor its JSON is
+ * ever held in full, and input buffers are released as they are read.
  */
 import { assert } from "../../base/assert.ts";
 import type { Pieces } from "../../base/codec.ts";
 import { type FieldInfo, type MessageCodec, valueIn } from "../../proto/wire.ts";
 import { base64Of, isOmitted, toJson, valueText } from "./json.ts";
 
-/** So many encoded bytes are converted at once. A multiple of 3, so that the base64 of consecutive slices joins up. */
+/** Encoded bytes converted per step. A multiple of 3, so that the base64 of consecutive slices can be concatenated. */
 export const SLICE_BYTES: number = 48 * 1024;
 const WIRE_VARINT = 0;
 const WIRE_LENGTH = 2;
 
 /**
- * Joined, the parts equal `toJson` of the decoded message, with fields in the order they were encoded. The message
- * must be this server's own: each field once, and the items of a repeated one in a row.
+ * Yields parts that concatenate to `toJson` of the decoded message, with fields in encoded order. The message must come
+ * from this server's encoder: each field at most once, and the items of a repeated field adjacent.
  */
 export function* jsonParts(codec: MessageCodec<unknown>, message: Pieces): Generator<string, void> {
   const converter = new Converter(message);
@@ -56,7 +56,7 @@ class Converter {
         else yield* this.message(field.message as MessageCodec<unknown>, size);
         previous = field;
       } else {
-        // A message of this one field, so that the generated code reads the value.
+        // Decode a message that holds only this field, so that the generated code parses the value.
         const value = valueIn(field, codec.decode(Buffer.concat([Uint8Array.from(head), input.take(size)])));
         if (isOmitted(field, value)) continue;
         for (const item of field.repeated ? (value as readonly unknown[]) : [value]) {
@@ -71,7 +71,7 @@ class Converter {
 
   /** Returns the last part. */
   finish(): string {
-    this.#input.passReadPieces();
+    this.#input.releaseConsumed();
     return this.#takeText();
   }
 
@@ -91,14 +91,14 @@ class Converter {
   }
 }
 
-/** What stands between a value of `previous` (null: the opening brace) and one of `field`. */
+/** Returns the JSON between a value of `previous` (or the opening brace, if null) and a value of `field`. */
 function separator(previous: FieldInfo | null, field: FieldInfo): string {
   if (previous === field) return ",";
   const close = previous === null ? "" : previous.repeated ? "]," : ",";
   return `${close}"${field.name}":${field.repeated ? "[" : ""}`;
 }
 
-/** Reads across the pieces of a message, and reports each as done once it has been passed. */
+/** Reads across a message's buffers, and calls `done` for each one once it has been consumed. */
 class PieceReader {
   readonly #message: Pieces;
   #index = 0;
@@ -110,7 +110,7 @@ class PieceReader {
     this.#message = message;
   }
 
-  /** Exact up to 2^53. Its bytes are appended to `raw`. */
+  /** Reads a varint, exact up to 2^53, and appends its encoded bytes to `raw`. */
   varint(raw: number[]): number {
     let value = 0;
     for (let scale = 1; ; scale *= 0x80) {
@@ -122,7 +122,7 @@ class PieceReader {
     }
   }
 
-  /** Valid until the next read. */
+  /** Reads `length` bytes. The result is valid only until the next read. */
   take(length: number): Uint8Array {
     if (length === 0) return new Uint8Array(0);
     const first = this.#takeOfPiece(length);
@@ -137,7 +137,7 @@ class PieceReader {
     return joined;
   }
 
-  passReadPieces(): void {
+  releaseConsumed(): void {
     const { pieces, done } = this.#message;
     for (let piece = pieces[this.#index]; piece?.length === this.#offset; piece = pieces[this.#index]) {
       this.#index++;
@@ -154,11 +154,11 @@ class PieceReader {
     return part;
   }
 
-  /** The piece that holds the next byte. */
+  /** Returns the buffer that holds the next byte. */
   #piece(): Uint8Array {
-    this.passReadPieces();
+    this.releaseConsumed();
     const piece = this.#message.pieces[this.#index];
-    assert(piece !== undefined, "a response is as long as its fields say");
+    assert(piece !== undefined, "a response is not truncated");
     return piece;
   }
 }

@@ -1,14 +1,14 @@
 /**
- * The tokens of JSON text (RFC 8259), in one pass. `JSON.parse` would round 64-bit integers, hide duplicate fields,
- * refuse several values in a row, and build unknown fields only to have them dropped.
+ * A single-pass tokenizer for JSON (RFC 8259). `JSON.parse` is unsuitable: it rounds 64-bit integers, hides duplicate
+ * fields, rejects concatenated values, and allocates unknown fields that are then dropped.
  */
 
-/** The text is not JSON, or not that of the message. */
+/** The text is not valid JSON, or does not match the message's schema. */
 export class JsonError extends Error {
   override readonly name = "JsonError";
 }
 
-/** Arrays and objects inside each other in a value that is skipped. */
+/** Maximum nesting of arrays and objects in a skipped value. */
 const SKIPPED_DEPTH_MAX = 1_000;
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const QUOTE = 0x22;
@@ -37,21 +37,21 @@ export class JsonScanner {
     return true;
   }
 
-  /** After an item of an array or object: true past a comma, false past `closer`. */
+  /** Call after an array or object item. Consumes a comma and returns true, or consumes `closer` and returns false. */
   continues(closer: "]" | "}"): boolean {
     if (this.take(",")) return true;
     if (this.take(closer)) return false;
     throw this.unexpected();
   }
 
-  /** A field's name and its colon. */
+  /** Reads a field name and the colon after it. */
   key(): string {
     const name = this.string();
     if (name === null || !this.take(":")) throw this.unexpected();
     return name;
   }
 
-  /** Null: no string comes next. */
+  /** Reads a string, or returns null if the next token is not one. */
   string(): string | null {
     if (!this.take('"')) return null;
     const text = this.#text;
@@ -74,7 +74,7 @@ export class JsonScanner {
     }
   }
 
-  /** As it is written. Null: no number comes next. */
+  /** Reads a number as its literal text, or returns null if the next token is not one. */
   number(): string | null {
     this.#skipSpace();
     const start = this.#at;
@@ -84,7 +84,7 @@ export class JsonScanner {
     return this.#text.slice(start, this.#at);
   }
 
-  /** Checks the next value and drops it. */
+  /** Validates and discards the next value. */
   skipValue(depth = 0): void {
     const closer = this.take("{") ? "}" : this.take("[") ? "]" : null;
     if (closer === null) {
@@ -100,7 +100,7 @@ export class JsonScanner {
     } while (this.continues(closer));
   }
 
-  /** The error for whatever comes next. */
+  /** Returns a syntax error for the current position. */
   unexpected(): JsonError {
     if (this.isAtEnd()) return new JsonError("unexpected end of JSON");
     return new JsonError(`unexpected ${JSON.stringify(this.#text[this.#at])} in JSON at position ${this.#at}`);

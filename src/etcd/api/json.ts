@@ -1,11 +1,14 @@
-/** Messages as JSON, by protobuf's own mapping with the names of the .proto (protobuf.dev, "ProtoJSON Format"), as etcd's gateway has them. */
+/**
+ * Converts messages to and from JSON as etcd's gateway does: protobuf's standard mapping (protobuf.dev, "ProtoJSON
+ * Format") with the field names of the .proto.
+ */
 import { NESTING_MAX } from "../../proto/reader.ts";
 import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../../proto/wire.ts";
 import { JsonError, JsonScanner } from "./json-scanner.ts";
 
 interface Schema {
   readonly fields: readonly FieldInfo[];
-  /** By the name in the .proto, and by the same in camelCase. */
+  /** Fields by their .proto name and by its camelCase form. */
   readonly byName: ReadonlyMap<string, FieldInfo>;
 }
 
@@ -22,9 +25,9 @@ function schemaOf(codec: MessageCodec<unknown>): Schema {
   return schema;
 }
 
-// ------------------------------------------------------------------------------------------------------------- to JSON
+// ---- To JSON ----
 
-/** What is zero, empty or absent is left out. */
+/** Serializes a message, omitting fields that are zero, empty or absent. */
 export function toJson<Message>(codec: MessageCodec<Message>, message: Message): string {
   const parts: string[] = [];
   for (const field of schemaOf(codec).fields) {
@@ -45,7 +48,7 @@ export function isOmitted(field: FieldInfo, value: unknown): boolean {
   return value === null || value === 0 || value === 0n || value === false;
 }
 
-/** One value of the field: of a repeated field, one item. */
+/** Serializes one value of a field, or one item of a repeated field. */
 export function valueText(field: FieldInfo, value: unknown): string {
   switch (field.type) {
     case "message":
@@ -68,11 +71,11 @@ export function base64Of(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }
 
-// ----------------------------------------------------------------------------------------------------------- from JSON
+// ---- From JSON ----
 
 /**
- * Names are taken as the .proto has them and in camelCase, numbers also as strings; unknown fields are ignored.
- * Throws `JsonError`.
+ * Parses one message. Accepts .proto and camelCase field names and quoted numbers, and ignores unknown fields. Throws
+ * `JsonError`.
  */
 export function fromJson<Message>(codec: MessageCodec<Message>, text: string): Message {
   const json = new JsonScanner(text);
@@ -81,7 +84,7 @@ export function fromJson<Message>(codec: MessageCodec<Message>, text: string): M
   return message;
 }
 
-/** The same for one or more messages in a row, each parsed when it is asked for. */
+/** Like `fromJson`, for one or more concatenated messages, each parsed on demand. */
 export function* eachFromJson<Message>(codec: MessageCodec<Message>, text: string): Generator<Message, void> {
   const json = new JsonScanner(text);
   do yield readMessage(codec, json, 0) as Message;
@@ -89,8 +92,8 @@ export function* eachFromJson<Message>(codec: MessageCodec<Message>, text: strin
 }
 
 function readMessage(codec: MessageCodec<unknown>, json: JsonScanner, depth: number): unknown {
-  if (!json.take("{")) throw json.isAtEnd() ? json.unexpected() : new JsonError("an object is wanted");
-  // The wire format's own limit, so that JSON takes exactly what gRPC takes.
+  if (!json.take("{")) throw json.isAtEnd() ? json.unexpected() : new JsonError("expected an object");
+  // Use the wire format's limit, so that JSON accepts exactly the messages that gRPC accepts.
   if (depth > NESTING_MAX) throw new JsonError("messages are nested too deeply");
   if (json.take("}")) return codec.create();
   const { byName } = schemaOf(codec);
@@ -115,7 +118,7 @@ function readMessage(codec: MessageCodec<unknown>, json: JsonScanner, depth: num
 }
 
 function readList(field: FieldInfo, json: JsonScanner, depth: number): unknown[] {
-  if (!json.take("[")) throw wanted(field, "a list");
+  if (!json.take("[")) throw expected(field, "a list");
   const items: unknown[] = [];
   if (json.take("]")) return items;
   do items.push(readValue(field, json, depth));
@@ -129,38 +132,41 @@ function readValue(field: FieldInfo, json: JsonScanner, depth: number): unknown 
       return readMessage(field.message as MessageCodec<unknown>, json, depth + 1);
     case "bool":
       if (json.take("true")) return true;
-      return json.take("false") ? false : fail(wanted(field, "true or false"));
+      return json.take("false") ? false : fail(expected(field, "true or false"));
     case "string":
-      return json.string() ?? fail(wanted(field, "a string"));
+      return json.string() ?? fail(expected(field, "a string"));
     case "bytes": {
       const text = json.string();
-      if (text === null || !isBase64(text)) throw wanted(field, "base64");
+      if (text === null || !isBase64(text)) throw expected(field, "base64");
       const bytes = Buffer.from(text, "base64");
       return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
     }
     case "enum": {
       const name = json.string();
       const number = name === null ? Number(json.number() ?? Number.NaN) : field.values?.[name];
-      // A number without a name is passed on, as far as the wire can hold it.
+      // An unnamed enum number is accepted if it fits in 32 bits.
       if (typeof number !== "number" || (number | 0) !== number)
-        throw wanted(field, `one of ${Object.keys(field.values ?? {}).join(", ")}`);
+        throw expected(field, `one of ${Object.keys(field.values ?? {}).join(", ")}`);
       return number;
     }
     default:
-      return readInteger(field, json) ?? fail(wanted(field, "a whole number"));
+      return readInteger(field, json) ?? fail(expected(field, "an integer"));
   }
 }
 
-function wanted({ name }: FieldInfo, what: string): JsonError {
-  return new JsonError(`"${name}": ${what} is wanted`);
+function expected({ name }: FieldInfo, what: string): JsonError {
+  return new JsonError(`"${name}": expected ${what}`);
 }
 
-/** In either alphabet, with all of its padding or none. */
+/** Accepts the standard and the URL-safe alphabet, with complete padding or none. */
 function isBase64(text: string): boolean {
   return /^[\w+/-]*={0,2}$/.test(text) && text.length % 4 !== 1 && (text.length % 4 === 0 || !text.endsWith("="));
 }
 
-/** Revisions, limits and other ordinals saturate at the safe integers, as they do when read from the wire. */
+/**
+ * Reads an integer, or returns null if it is invalid. Values other than ids saturate at the safe integer range, as in
+ * the wire decoder.
+ */
 function readInteger({ type, big }: FieldInfo, json: JsonScanner): number | bigint | null {
   const text = json.string() ?? plainDigits(json.number());
   if (text === null || !/^-?\d{1,20}$/.test(text)) return null;
@@ -170,7 +176,7 @@ function readInteger({ type, big }: FieldInfo, json: JsonScanner): number | bigi
   return big ? number : Math.min(Number.MAX_SAFE_INTEGER, Math.max(Number.MIN_SAFE_INTEGER, Number(number)));
 }
 
-/** Writes 1e3 and 1000.0 as 1000. Null where a double cannot tell which integer is meant. */
+/** Normalizes 1e3 and 1000.0 to "1000". Returns null unless such a literal is a safe integer. */
 function plainDigits(literal: string | null): string | null {
   if (literal === null || !/[.eE]/.test(literal)) return literal;
   return Number.isSafeInteger(Number(literal)) ? String(Number(literal)) : null;

@@ -1,3 +1,4 @@
+/** The etcdserverpb.KV gRPC service. */
 import type { Method, Pieces } from "../../base/codec.ts";
 import type { GrpcServer, ServerStream } from "../../grpc/server.ts";
 import type { RangeRequest, RangeResponse, RangeStreamResponse } from "../../proto/gen/etcdserverpb.ts";
@@ -15,7 +16,10 @@ import {
 } from "./backend-interfaces.ts";
 import { bytesOfDeleteRange, bytesOfPut, bytesOfTxn, WriteResponses } from "./write-responses.ts";
 
-/** Ranges come encoded as a rule: walking them here, or putting them together, would hold up everybody. */
+/**
+ * KV.Range with support for pre-encoded responses. Encoding or concatenating a large range here would block the event
+ * loop.
+ */
 const RANGE: Method<RangeRequest, RangeResponse> = {
   ...KV.Range,
   response: {
@@ -24,16 +28,16 @@ const RANGE: Method<RangeRequest, RangeResponse> = {
   },
 };
 
-/** The one field of a RangeStreamResponse. */
+/** Tag of the only field of a RangeStreamResponse. */
 const RANGE_RESPONSE_TAG = 0x0a;
 
-/** etcdserverpb.KV. A serializable read is answered in the handler itself. */
+/** Registers the KV methods. Serializable reads respond synchronously. */
 export function serveKv(server: GrpcServer, requests: ServedRequests, callers: ServedCallers): void {
   server.unary(RANGE, (request, call) => settle(requests.range(request, callers.of(call))));
   const writes = new WriteResponses();
   server.unary(KV.Put, (request, call) => {
-    const answer = requests.put(request, callers.of(call));
-    return request.prevKv ? writes.settle(answer, call, bytesOfPut) : settle(answer);
+    const result = requests.put(request, callers.of(call));
+    return request.prevKv ? writes.settle(result, call, bytesOfPut) : settle(result);
   });
   server.unary(KV.DeleteRange, (request, call) =>
     writes.settle(requests.deleteRange(request, callers.of(call)), call, bytesOfDeleteRange),
@@ -43,7 +47,7 @@ export function serveKv(server: GrpcServer, requests: ServedRequests, callers: S
   server.streaming(KV.RangeStream, (stream) => streamRange(stream, requests, callers));
 }
 
-/** The client's one request, and chunk after chunk as long as it takes them. */
+/** Serves RangeStream: reads one request, then sends chunks as fast as the client accepts them. */
 function streamRange(
   stream: ServerStream<RangeRequest, RangeStreamResponse>,
   requests: ServedRequests,
@@ -54,7 +58,7 @@ function streamRange(
     chunks?.close();
     chunks = null;
   };
-  /** True: the stream takes more. */
+  /** Sends a chunk or an error. Returns true if the next chunk can follow immediately. */
   const send = (chunk: ServedChunk | EtcdError): boolean => {
     if (isEtcdError(chunk)) {
       close();
@@ -63,8 +67,8 @@ function streamRange(
     }
     const { pieces, length, done } = chunk.response;
     const prefix = fieldPrefix(RANGE_RESPONSE_TAG, length);
-    const hasRoom = stream.sendEncoded({ pieces: [prefix, ...pieces], length: prefix.length + length, done });
-    if (!chunk.isLast) return hasRoom;
+    const isWritable = stream.sendEncoded({ pieces: [prefix, ...pieces], length: prefix.length + length, done });
+    if (!chunk.isLast) return isWritable;
     close();
     stream.end();
     return false;
@@ -73,7 +77,7 @@ function streamRange(
     const chunk = chunks?.next();
     if (chunk !== undefined && (chunk === null || send(chunk))) sendMore();
   };
-  // The stream's own queue limit is not enough: a connection may have thousands of streams.
+  // Also wait for the connection's queue: the per-stream limit is not enough when there are thousands of streams.
   const sendMore = (): void => {
     if (chunks !== null) stream.guard(chunks.turn().then(() => stream.whenWritable(sendNext)));
   };

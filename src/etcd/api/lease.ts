@@ -1,3 +1,4 @@
+/** The etcdserverpb.Lease gRPC service. */
 import type { GrpcServer, ServerStream } from "../../grpc/server.ts";
 import type {
   LeaseGrantRequest,
@@ -15,34 +16,34 @@ import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
 import { grpcErrorOf, type ServedCallers, type Soon, settle } from "./backend-interfaces.ts";
 
-/** Since the process began. */
+/** Lease counters since the process started. */
 export interface LeaseCounts {
   readonly granted: number;
   readonly revoked: number;
-  /** By this member as leader, as the next. */
+  /** Counted only while this member is the leader, as is `expired`. */
   readonly renewed: number;
   readonly expired: number;
 }
 
-type Answer<Response> = Promise<Response | EtcdError>;
+type Result<Response> = Promise<Response | EtcdError>;
 
 export interface ServedLeases {
   readonly counts: LeaseCounts;
-  grant(request: LeaseGrantRequest): Answer<LeaseGrantResponse>;
-  revoke(request: LeaseRevokeRequest, caller: Caller): Answer<LeaseRevokeResponse>;
-  keepAlive(request: LeaseKeepAliveRequest, caller: Caller): Answer<LeaseKeepAliveResponse>;
-  timeToLive(request: LeaseTimeToLiveRequest, caller: Caller): Answer<LeaseTimeToLiveResponse>;
+  grant(request: LeaseGrantRequest): Result<LeaseGrantResponse>;
+  revoke(request: LeaseRevokeRequest, caller: Caller): Result<LeaseRevokeResponse>;
+  keepAlive(request: LeaseKeepAliveRequest, caller: Caller): Result<LeaseKeepAliveResponse>;
+  timeToLive(request: LeaseTimeToLiveRequest, caller: Caller): Result<LeaseTimeToLiveResponse>;
   list(caller: Caller): Soon<LeaseLeasesResponse>;
 }
 
 type Stream = ServerStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
-/** A stream with so many unanswered keepalives is not read on. */
-const UNANSWERED_MAX = 1_000;
+/** Number of pending keepalives at which a stream is paused. */
+const PENDING_MAX = 1_000;
 
 /**
- * etcdserverpb.Lease. Keepalives of one stream are carried out together and answered as their answers come: clients tell them apart by
- * the lease, and one that waits for a revocation holds up no other.
+ * Serves the Lease methods. A stream's keepalives run concurrently and may complete out of order, so one that waits for
+ * a revocation does not delay the rest. Clients match responses by lease id.
  */
 export class LeaseService {
   readonly #leases: ServedLeases;
@@ -59,7 +60,7 @@ export class LeaseService {
     server.streaming(Lease.LeaseKeepAlive, (stream) => this.#accept(stream));
   }
 
-  /** Ends every stream: clients look for another member. */
+  /** Ends every keepalive stream with "server stopped", so that clients fail over to another member. */
   close(): void {
     for (const stream of this.#open) stream.end(grpcErrorOf(ETCD_ERRORS.stopped));
     this.#open.clear();
@@ -67,7 +68,7 @@ export class LeaseService {
 
   #accept(stream: Stream): void {
     this.#open.add(stream);
-    let unanswered = 0;
+    let pending = 0;
     let isDrained = true;
     let hasEnded = false;
     let isPaused = false;
@@ -76,36 +77,36 @@ export class LeaseService {
       if (error === null) stream.end();
       else stream.end(grpcErrorOf(error));
     };
-    const goOn = (): void => {
-      const isBusy = !isDrained || unanswered >= UNANSWERED_MAX;
+    const updateBackpressure = (): void => {
+      const isBusy = !isDrained || pending >= PENDING_MAX;
       if (isBusy === isPaused) return;
       isPaused = isBusy;
       if (isBusy) stream.pause();
       else stream.resume();
     };
     const renew = async (request: LeaseKeepAliveRequest): Promise<void> => {
-      const refusal = this.#callers.authorize(stream, "user");
-      const answer = (refusal && (await refusal)) ?? (await this.#leases.keepAlive(request, this.#callers.of(stream)));
-      unanswered--;
+      const denied = this.#callers.authorize(stream, "user");
+      const result = (denied && (await denied)) ?? (await this.#leases.keepAlive(request, this.#callers.of(stream)));
+      pending--;
       if (!this.#open.has(stream)) return;
-      if (isEtcdError(answer)) return end(answer);
-      isDrained = stream.send(answer);
-      if (hasEnded && unanswered === 0) end(null);
-      else goOn();
+      if (isEtcdError(result)) return end(result);
+      isDrained = stream.send(result);
+      if (hasEnded && pending === 0) end(null);
+      else updateBackpressure();
     };
     stream.receive({
       message: (request) => {
-        unanswered++;
+        pending++;
         stream.guard(renew(request));
-        goOn();
+        updateBackpressure();
       },
       drained: () => {
         isDrained = true;
-        goOn();
+        updateBackpressure();
       },
       ended: () => {
         hasEnded = true;
-        if (unanswered === 0) end(null);
+        if (pending === 0) end(null);
       },
       cancelled: () => this.#open.delete(stream),
     });

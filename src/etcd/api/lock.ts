@@ -1,3 +1,4 @@
+/** The v3lockpb.Lock gRPC service: distributed locks, built on leases. */
 import type { GrpcServer } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { DeleteRangeRequest } from "../../proto/gen/etcdserverpb.ts";
@@ -5,21 +6,24 @@ import { Lock } from "../../proto/gen/rpc.ts";
 import { settle } from "./backend-interfaces.ts";
 import { Line, type LineOptions } from "./wait-queue.ts";
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_VALUE = new Uint8Array(0);
 const EXPIRED = new GrpcError(StatusCode.UNKNOWN, "mutex: session is expired");
 
-/** v3lockpb.Lock: the answer comes when the lock is the caller's. It holds until the key is deleted, by Unlock or with its lease. */
+/**
+ * Registers the Lock methods. Lock responds once the lock is acquired. It is held until its key is deleted, by Unlock
+ * or by lease expiry.
+ */
 export function serveLock(server: GrpcServer, options: LineOptions): void {
   server.unary(Lock.Lock, async ({ name, lease }, call) => {
-    const line = new Line(options, name, call);
-    const place = await line.take(lease, NOTHING);
-    const header = await line.turn(place);
+    const queue = new Line(options, name, call);
+    const entry = await queue.take(lease, EMPTY_VALUE);
+    const header = await queue.turn(entry);
     if (header === null) throw EXPIRED;
-    return { header, key: place.key };
+    return { header, key: entry.key };
   });
   server.unary(Lock.Unlock, async ({ key }, call) => {
     const { requests, callers } = options;
-    const answer = await settle(requests.deleteRange(DeleteRangeRequest.create({ key }), callers.of(call)));
-    return { header: (typeof answer === "function" ? answer() : answer).header };
+    const result = await settle(requests.deleteRange(DeleteRangeRequest.create({ key }), callers.of(call)));
+    return { header: (typeof result === "function" ? result() : result).header };
   });
 }

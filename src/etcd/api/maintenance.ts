@@ -1,3 +1,4 @@
+/** The etcdserverpb.Maintenance gRPC service. */
 import { AssertionError } from "../../base/assert.ts";
 import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { Clock } from "../../env/clock.ts";
@@ -19,12 +20,12 @@ import { SnapshotStreams } from "./snapshot.ts";
 import { SERVER_VERSION, STORAGE_VERSION } from "./version.ts";
 
 export interface MaintenanceOptions {
-  /** Null: none. */
+  /** The backend quota, or null if unlimited. */
   readonly quotaBytes: number | null;
   readonly clock: Clock;
 }
 
-/** etcdserverpb.Maintenance: what this member says of itself, without asking anybody, and leadership handed over. */
+/** Registers the Maintenance methods. Status reports this member's local view, without contacting its peers. */
 export function serveMaintenance(
   server: GrpcServer,
   member: ServedMember,
@@ -40,19 +41,22 @@ export function serveMaintenance(
   server.unary(Maintenance.HashKV, async (request) => unwrap(await requests.hashKv(request)));
   serveDowngrade(server, member, requests);
   server.unary(Maintenance.Status, async () => {
-    const refusal = await member.whenServing();
-    if (refusal !== null) throw grpcErrorOf(refusal);
+    const error = await member.whenServing();
+    if (error !== null) throw grpcErrorOf(error);
     return statusOf(member, quotaBytes);
   });
   server.unary(Maintenance.MoveLeader, async ({ targetId }) => {
-    const refusal = await member.moveLeader(targetId as MemberId);
-    if (refusal !== null) throw grpcErrorOf(refusal);
-    // Without a header, as in etcd.
+    const error = await member.moveLeader(targetId as MemberId);
+    if (error !== null) throw grpcErrorOf(error);
+    // etcd sends this response without a header.
     return MoveLeaderResponse.create();
   });
 }
 
-/** The disk's, in its own words, as by etcd: the store has stayed as it was. A broken invariant is no reason to go on. */
+/**
+ * Reports a disk error to the client with its own message, as etcd does. The store is unchanged. Failed assertions are
+ * rethrown.
+ */
 function throwReason(error: unknown): never {
   if (error instanceof AssertionError) throw error;
   throw new GrpcError(StatusCode.UNKNOWN, error instanceof Error ? error.message : String(error));

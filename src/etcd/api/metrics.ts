@@ -1,3 +1,4 @@
+/** The Prometheus metrics of a member, with etcd's names and help texts. */
 import { Counter, Gauge, Registry } from "prom-client";
 import { hex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { ServedMember } from "./backend-interfaces.ts";
@@ -8,18 +9,18 @@ import { CLUSTER_VERSION, minorOf, SERVER_VERSION } from "./version.ts";
 
 export interface MetricsOptions {
   readonly member: ServedMember;
-  /** Null: none. */
+  /** The backend quota, or null if unlimited. */
   readonly quotaBytes: number | null;
   readonly durations: Durations;
   readonly process: ServedProcess;
 }
 
-/** Asked when the page is. */
+/** Process statistics, read on each scrape. */
 export interface ServedProcess {
-  /** Since 1970. */
+  /** Start time in seconds since the Unix epoch. */
   readonly startedSeconds: number;
   readonly commandLine: readonly string[];
-  /** File descriptors that are open, and how many may be; null where the system does not say. */
+  /** Number of open file descriptors, or null if the OS does not report it. `filesMax` is their limit. */
   readonly openFiles: number | null;
   readonly filesMax: number | null;
 }
@@ -30,7 +31,7 @@ export interface ServedKeys {
   readonly deletes: number;
 }
 
-/** What passes between this member and one other. */
+/** Traffic counters between this member and one peer. */
 export interface ServedPeer {
   readonly sentBytes: number;
   readonly receivedBytes: number;
@@ -63,7 +64,7 @@ const PEER_SERIES: readonly (readonly [keyof ServedPeer, "To" | "From", string, 
   ],
 ];
 
-/** The Prometheus page under etcd's names. Values are read when the page is asked for. */
+/** The registry behind `/metrics`. Values are read at scrape time. */
 export class Metrics {
   readonly #registry = new Registry();
   #healthy = 0;
@@ -84,18 +85,18 @@ export class Metrics {
     return this.#registry.metrics();
   }
 
-  /** `/health` was asked. */
-  probed(isWell: boolean): void {
-    if (isWell) this.#healthy++;
+  /** Counts one `/health` request by its result. */
+  probed(isHealthy: boolean): void {
+    if (isHealthy) this.#healthy++;
     else this.#unhealthy++;
   }
 
-  /** Adds those of what clients call. */
+  /** Registers the gRPC call metrics. */
   calls(read: () => readonly ServedCalls[]): void {
     registerCalls(this.#registry, read);
   }
 
-  /** Adds those of leases. */
+  /** Registers the lease metrics. */
   leases(leases: Pick<ServedLeases, "counts">): void {
     const counted: readonly (readonly [keyof LeaseCounts, string, string])[] = [
       ["granted", "etcd_debugging_lease_granted_total", "The total number of granted leases."],
@@ -106,19 +107,19 @@ export class Metrics {
     for (const [key, name, help] of counted) this.#counter(name, help, () => leases.counts[key]);
   }
 
-  /** Adds those of keys. */
+  /** Registers the key count and the put and delete counters. */
   keys(read: () => ServedKeys): void {
     this.#gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", () => read().keys);
     this.#counter("etcd_mvcc_put_total", "Total number of puts seen by this member.", () => read().puts);
     this.#counter("etcd_mvcc_delete_total", "Total number of deletes seen by this member.", () => read().deletes);
   }
 
-  /** Adds the revision of users and roles. */
+  /** Registers the auth store's revision. */
   users(read: () => { readonly revision: number }): void {
     this.#gauge("etcd_debugging_auth_revision", "The current revision of auth store.", () => read().revision);
   }
 
-  /** Adds those of the peers there are when the page is asked for. */
+  /** Registers per-peer network metrics, for the peers that exist at scrape time. */
   peers(read: () => ReadonlyMap<MemberId, ServedPeer>): void {
     for (const [key, label, name, help] of PEER_SERIES)
       new Gauge({

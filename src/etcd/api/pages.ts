@@ -1,9 +1,10 @@
+/** The type of a plain HTTP endpoint, and a helper for text responses. */
 import type { Http1Request, Http1Response } from "../../grpc/http1.ts";
 
-/** What is served at one path. */
+/** The handler for one URL path. */
 export type Page = (request: Http1Request) => Http1Response | Promise<Http1Response>;
 
-/** A body that browsers take for text, whatever is in it. */
+/** Returns a plain-text response. `nosniff` keeps browsers from interpreting the body as HTML. */
 export function textPage(status: number, body: string): Http1Response {
   const headers = { "content-type": "text/plain; charset=utf-8", "x-content-type-options": "nosniff" };
   return { status, headers, body };

@@ -1,6 +1,6 @@
 /**
- * What load balancers and Kubernetes ask over HTTP whether this member is well: `/health` in one word, `/livez` and `/readyz` with a
- * check for each thing that can be wrong, which `?verbose` lists, `?exclude=NAME` leaves out, and `/readyz/NAME` asks for alone.
+ * HTTP health probes for load balancers and Kubernetes. `/health` gives a single result. `/livez` and `/readyz` run
+ * named checks: `?verbose` lists them, `?exclude=NAME` skips one, and `/readyz/NAME` runs only that one.
  */
 import { NO_MEMBER } from "../../base/ids.ts";
 import type { Http1Request, Http1Response } from "../../grpc/http1.ts";
@@ -11,21 +11,21 @@ import { alarmName } from "./alarm-text.ts";
 import type { ServedMember, ServedRequests } from "./backend-interfaces.ts";
 import { type Page, textPage } from "./pages.ts";
 
-/** Comes to what is wrong; null: nothing. */
+/** Resolves to the reason for a failure, or null if the check passes. */
 type Check = () => Promise<string | null>;
 type Checks = ReadonlyMap<string, Check>;
 
-/** `probed`: told what each `/health` came to. */
+/** Returns the probe endpoints by path. `onHealthCheck` receives the result of each `/health` request. */
 export function probePages(
   member: ServedMember,
   requests: ServedRequests,
-  probed: (isWell: boolean) => void,
+  onHealthCheck: (isHealthy: boolean) => void,
 ): ReadonlyMap<string, Page> {
   const read =
     (serializable: boolean): Check =>
     () =>
       readFailure(member, requests, serializable);
-  // A member that waits for others is not helped by a new start: it lives.
+  // A member that is still waiting for its peers counts as live, because a restart would not help it.
   const live: Check = async () => (member.isServing ? read(true)() : null);
   const livez: Checks = new Map([["serializable_read", live]]);
   const readyz: Checks = new Map([
@@ -38,20 +38,23 @@ export function probePages(
     [
       "/health",
       async (request) => {
-        const answer = await answerHealth(request, member, requests);
-        probed(answer.status === 200);
-        return answer;
+        const response = await serveHealthProbe(request, member, requests);
+        onHealthCheck(response.status === 200);
+        return response;
       },
     ],
-    ...checkPages("/livez", livez),
-    ...checkPages("/readyz", readyz),
+    ...checkEndpoints("/livez", livez),
+    ...checkEndpoints("/readyz", readyz),
   ]);
 }
 
-// -------------------------------------------------------------------------------------------------------------- /health
+// ---- /health ----
 
-/** `?exclude=NOSPACE` overlooks an alarm; `?serializable=true` asks about this member alone. */
-async function answerHealth(
+/**
+ * Serves `/health`. `?exclude=NOSPACE` ignores that alarm, and `?serializable=true` checks only this member, without a
+ * quorum.
+ */
+async function serveHealthProbe(
   { query }: Http1Request,
   member: ServedMember,
   requests: ServedRequests,
@@ -66,49 +69,52 @@ async function answerHealth(
 }
 
 function health(reason: string): Http1Response {
-  const isWell = reason === "";
-  const body = JSON.stringify({ health: String(isWell), reason });
-  return isWell ? textPage(200, body) : textPage(503, `${body}\n`);
+  const isHealthy = reason === "";
+  const body = JSON.stringify({ health: String(isHealthy), reason });
+  return isHealthy ? textPage(200, body) : textPage(503, `${body}\n`);
 }
 
-// --------------------------------------------------------------------------------------------------- /livez and /readyz
+// ---- /livez and /readyz ----
 
-function checkPages(path: string, checks: Checks): readonly (readonly [string, Page])[] {
+function checkEndpoints(path: string, checks: Checks): readonly (readonly [string, Page])[] {
   const root: Page = ({ query }) => {
     const excluded = query.getAll("exclude");
-    return answerChecks(new Map([...checks].filter(([name]) => !excluded.includes(name))), query.has("verbose"));
+    return runChecks(new Map([...checks].filter(([name]) => !excluded.includes(name))), query.has("verbose"));
   };
   const single = [...checks].map(([name, check]): [string, Page] => [
     `${path}/${name}`,
-    ({ query }) => answerChecks(new Map([[name, check]]), query.has("verbose")),
+    ({ query }) => runChecks(new Map([[name, check]]), query.has("verbose")),
   ]);
   return [[path, root], ...single];
 }
 
-async function answerChecks(checks: Checks, verbose: boolean): Promise<Http1Response> {
+async function runChecks(checks: Checks, verbose: boolean): Promise<Http1Response> {
   let list = "";
-  let isWell = true;
+  let isHealthy = true;
   for (const [name, check] of checks) {
     const failure = await check();
-    if (failure !== null) isWell = false;
+    if (failure !== null) isHealthy = false;
     list += failure === null ? `[+]${name} ok\n` : `[-]${name} failed: ${failure}\n`;
   }
-  return isWell ? textPage(200, verbose ? `${list}ok\n` : "ok\n") : textPage(503, `${list}\n`);
+  return isHealthy ? textPage(200, verbose ? `${list}ok\n` : "ok\n") : textPage(503, `${list}\n`);
 }
 
 function corruption({ status }: ServedMember): string | null {
   return status.alarms.some(({ alarm }) => alarm === AlarmType.CORRUPT) ? "alarm activated: CORRUPT" : null;
 }
 
-/** A key that need not be there is read. A member that does not serve yet says so at once: who probes would not wait for it. */
+/**
+ * Reads a key, which need not exist, and returns the error message or null. Fails immediately if the member is not
+ * serving yet, because a probe would time out waiting.
+ */
 async function readFailure(
   member: ServedMember,
   requests: ServedRequests,
   serializable: boolean,
 ): Promise<string | null> {
-  if (!member.isServing) return "this member does not serve yet";
+  if (!member.isServing) return "member is not serving yet";
   const request = RangeRequest.create({ key: new Uint8Array(1), limit: 1, keysOnly: true, serializable });
   const read = await requests.range(request, SERVER_CALLER);
-  const answer = typeof read === "function" ? read() : read;
-  return isEtcdError(answer) ? answer.message : null;
+  const response = typeof read === "function" ? read() : read;
+  return isEtcdError(response) ? response.message : null;
 }

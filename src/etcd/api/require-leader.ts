@@ -1,70 +1,77 @@
+/**
+ * Implements etcd's require-leader metadata, with which a client asks to fail rather than wait on a member without a
+ * leader.
+ */
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ServerCall, ServerStream } from "../../grpc/server.ts";
 import { ETCD_ERRORS } from "../errors.ts";
 import { grpcErrorOf } from "./backend-interfaces.ts";
 
-/** After so many looks in a row without a leader streams are ended, as in etcd. */
-const LOOKS_MAX = 3;
+/** Number of consecutive checks without a leader after which streams are ended, as in etcd. */
+const LEADERLESS_CHECKS_MAX = 3;
 
-/** By its metadata a client asks not to be left with a member that has no leader. Of several values the first counts. */
+/** Whether the call has the metadata `hasleader: true`. If the key is repeated, the first value applies. */
 export function wantsLeader({ metadata }: Pick<ServerCall, "metadata">): boolean {
-  const wanted = metadata.get("hasleader");
-  return wanted !== undefined && /^true(?:,|$)/.test(wanted);
+  const value = metadata.get("hasleader");
+  return value !== undefined && /^true(?:,|$)/.test(value);
 }
 
-type LedStream = Pick<ServerStream<never, never>, "metadata" | "finished" | "abort">;
+type TrackedStream = Pick<ServerStream<never, never>, "metadata" | "finished" | "abort">;
 
 export interface LedStreamsOptions {
   readonly clock: Clock;
-  /** Between two looks. */
+  /** Interval between leader checks. */
   readonly electionMs: number;
   readonly hasLeader: () => boolean;
 }
 
-/** The open streams whose clients want a leader behind them: ended with "no leader" when there is none. Owns a timer while it has any. */
+/**
+ * Tracks the open streams that require a leader, and ends them with "no leader" when it is lost. Runs a timer only
+ * while there are such streams.
+ */
 export class LedStreams {
   readonly #options: LedStreamsOptions;
-  /** Those that are over stay until the next look. */
-  readonly #streams = new Set<LedStream>();
+  /** Finished streams stay in this set until the next check. */
+  readonly #streams = new Set<TrackedStream>();
   #timer: Timer | null = null;
-  #looks = 0;
+  #leaderlessChecks = 0;
 
   constructor(options: LedStreamsOptions) {
     this.#options = options;
   }
 
-  /** False: there is no leader now, and the stream has been ended. */
-  admit(stream: LedStream): boolean {
+  /** Starts tracking a stream that requires a leader. If there is none now, ends the stream and returns false. */
+  admit(stream: TrackedStream): boolean {
     if (!wantsLeader(stream)) return true;
     if (!this.#options.hasLeader()) {
       stream.abort(grpcErrorOf(ETCD_ERRORS.noLeader));
       return false;
     }
     this.#streams.add(stream);
-    if (this.#timer === null) this.#wait();
+    if (this.#timer === null) this.#scheduleCheck();
     return true;
   }
 
-  /** Forgets all streams. */
+  /** Stops the timer and stops tracking all streams, without ending them. */
   close(): void {
     this.#timer?.cancel();
     this.#timer = null;
     this.#streams.clear();
   }
 
-  #wait(): void {
-    this.#timer = this.#options.clock.after(this.#options.electionMs, () => this.#look());
+  #scheduleCheck(): void {
+    this.#timer = this.#options.clock.after(this.#options.electionMs, () => this.#check());
   }
 
-  #look(): void {
+  #check(): void {
     this.#timer = null;
-    this.#looks = this.#options.hasLeader() ? 0 : this.#looks + 1;
-    const isOver = this.#looks >= LOOKS_MAX;
+    this.#leaderlessChecks = this.#options.hasLeader() ? 0 : this.#leaderlessChecks + 1;
+    const isLeaderLost = this.#leaderlessChecks >= LEADERLESS_CHECKS_MAX;
     for (const stream of this.#streams) {
-      if (isOver && !stream.finished) stream.abort(grpcErrorOf(ETCD_ERRORS.noLeader));
+      if (isLeaderLost && !stream.finished) stream.abort(grpcErrorOf(ETCD_ERRORS.noLeader));
       if (stream.finished) this.#streams.delete(stream);
     }
-    if (this.#streams.size > 0) this.#wait();
-    else this.#looks = 0;
+    if (this.#streams.size > 0) this.#scheduleCheck();
+    else this.#leaderlessChecks = 0;
   }
 }

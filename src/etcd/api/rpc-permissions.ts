@@ -1,35 +1,41 @@
-/** Whom etcd lets call what, before it looks at keys: who has logged in, or who has the role `root` (its server/etcdserver/api/v3rpc). */
+/**
+ * The role that each RPC requires before any per-key permission check: an authenticated user, or root. Mirrors etcd's
+ * server/etcdserver/api/v3rpc.
+ */
 import { AlarmAction, type AlarmRequest, type MemberListRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance } from "../../proto/gen/rpc.ts";
 import type { ServedCallers } from "./backend-interfaces.ts";
 
-type Rank = Parameters<ServedCallers["authorize"]>[1];
+type RequiredRole = Parameters<ServedCallers["authorize"]>[1];
 
 const OPEN: ReadonlySet<string> = pathsOf(Health.Check, Health.Watch, Auth.Authenticate);
 const USER: ReadonlySet<string> = pathsOf(
   ...[Cluster.MemberList, Maintenance.Status],
-  // Who brings no lease is granted one.
+  // These grant a lease if the request has none, so they need the same role as LeaseGrant.
   ...[Lock.Lock, Election.Campaign],
   ...[Lease.LeaseGrant, Lease.LeaseRevoke, Lease.LeaseTimeToLive, Lease.LeaseLeases],
 );
-/** Who changes users and roles needs that role, too, but is asked where the change is applied. */
+/** Methods that require root. Changes to users and roles do too, but are checked when they are applied. */
 const ROOT: ReadonlySet<string> = pathsOf(
   ...[Cluster.MemberAdd, Cluster.MemberRemove, Cluster.MemberUpdate, Cluster.MemberPromote],
   ...[Maintenance.Defragment, Maintenance.Hash, Maintenance.HashKV, Maintenance.MoveLeader, Maintenance.Downgrade],
   KV.Compact,
 );
 
-/** Looked up once, not for each call. Undefined: callers of the method are never asked who they are. */
-export function ranksOf(path: string): (request: unknown) => Rank | undefined {
+/**
+ * Returns a function that gives the role a request requires: undefined if the method is never authenticated, null if
+ * only per-key permissions apply. Call it once per method, not per request.
+ */
+export function ranksOf(path: string): (request: unknown) => RequiredRole | undefined {
   if (path === Maintenance.Alarm.path)
     return (request) => ((request as AlarmRequest).action === AlarmAction.GET ? "user" : "root");
-  const rank = USER.has(path) ? "user" : ROOT.has(path) ? "root" : OPEN.has(path) ? undefined : null;
-  return () => rank;
+  const role = USER.has(path) ? "user" : ROOT.has(path) ? "root" : OPEN.has(path) ? undefined : null;
+  return () => role;
 }
 
 /**
- * These act on the caller's name or rank alone, so a lagging member would accept a token that has ended. They need a quorum
- * anyway. Snapshot and Defragment are not among them, because they must work without one.
+ * Methods authorized by the caller's identity alone, for which a lagging member would accept a revoked token. They need
+ * a quorum anyway. Snapshot and Defragment are excluded, because they must work without one.
  */
 const LINEARIZABLE: ReadonlySet<string> = pathsOf(
   ...[Cluster.MemberAdd, Cluster.MemberRemove, Cluster.MemberUpdate, Cluster.MemberPromote],
@@ -39,7 +45,10 @@ const LINEARIZABLE: ReadonlySet<string> = pathsOf(
   ...[Auth.RoleAdd, Auth.RoleDelete, Auth.RoleGrantPermission, Auth.RoleRevokePermission],
 );
 
-/** Whether the caller of a request is checked after a read barrier. Looked up once, not for each call. */
+/**
+ * Returns a function that tells whether a request is authorized after a read barrier. Call it once per method, not per
+ * request.
+ */
 export function checkedAfterBarrier(path: string): (request: unknown) => boolean {
   if (path === Cluster.MemberList.path) return (request) => (request as MemberListRequest).linearizable;
   const isLinearizable = LINEARIZABLE.has(path);

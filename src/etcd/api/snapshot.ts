@@ -1,3 +1,4 @@
+/** Maintenance.Snapshot: streams a backup of the store to a client. */
 import { createHash } from "node:crypto";
 import { AssertionError } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
@@ -9,24 +10,27 @@ import { grpcErrorOf, type ServedCallers, type ServedFile, type ServedRequests }
 
 type Stream = ServerStream<SnapshotRequest, SnapshotResponse>;
 
-/** Of a message. A store without keys goes in one, as etcd's does. */
+/** Payload size of one response. An empty store fits in one, as in etcd. */
 const CHUNK_BYTES = 64 * 1024;
-/** Each reads the whole store, and keeps the disk from what it gives free meanwhile. */
+/** Maximum concurrent snapshots. Each reads the whole store and keeps freed pages from being reused meanwhile. */
 const STREAMS_MAX = 4;
-/** So long a client may take nothing: in beats, since time in which this process did not run is no evidence against it. */
-const STILL_MAX_BEATS = 6;
-const BEAT_MS = 10_000;
+/**
+ * A client is dropped after this many checks without progress. Checks are counted instead of elapsed time, so that a
+ * pause of this process is not blamed on the client.
+ */
+const STALLED_CHECKS_MAX = 6;
+const STALL_CHECK_MS = 10_000;
 
 const TOO_MANY = new GrpcError(
   StatusCode.RESOURCE_EXHAUSTED,
-  `etcdserver: ${STREAMS_MAX} snapshots are being read from this member: try again when one has ended`,
+  `etcdserver: too many concurrent snapshots (limit: ${STREAMS_MAX}); try again later`,
 );
-const STANDS_STILL = new GrpcError(
+const STALLED = new GrpcError(
   StatusCode.ABORTED,
-  `etcdserver: the snapshot was given up: the client took nothing of it for ${(STILL_MAX_BEATS * BEAT_MS) / 1000} s`,
+  `etcdserver: snapshot aborted: the client read nothing for ${(STALLED_CHECKS_MAX * STALL_CHECK_MS) / 1000} s`,
 );
 
-/** Maintenance.Snapshot: a few streams at a time, and none that nobody reads. */
+/** Serves snapshot streams, limiting their number and aborting those whose client has stalled. */
 export class SnapshotStreams {
   readonly #requests: ServedRequests;
   readonly #callers: ServedCallers;
@@ -40,7 +44,7 @@ export class SnapshotStreams {
   }
 
   accept(stream: Stream): void {
-    const room = new Room(stream, this.#clock);
+    const backpressure = new Backpressure(stream, this.#clock);
     stream.receive({
       message: () => {
         if (this.#sending.size >= STREAMS_MAX) {
@@ -48,38 +52,38 @@ export class SnapshotStreams {
           return;
         }
         this.#sending.add(stream);
-        stream.guard(this.#send(stream, room).finally(() => this.#sending.delete(stream)));
+        stream.guard(this.#send(stream, backpressure).finally(() => this.#sending.delete(stream)));
       },
       ended() {},
-      cancelled: () => room.made(),
-      drained: () => room.made(),
+      cancelled: () => backpressure.release(),
+      drained: () => backpressure.release(),
     });
   }
 
-  async #send(stream: Stream, room: Room): Promise<void> {
+  async #send(stream: Stream, backpressure: Backpressure): Promise<void> {
     try {
-      const refusal = await this.#callers.authorize(stream, "root");
-      const file = refusal ?? (await this.#requests.snapshot(() => !stream.cancelled));
+      const denied = await this.#callers.authorize(stream, "root");
+      const file = denied ?? (await this.#requests.snapshot(() => !stream.cancelled));
       if (isEtcdError(file)) stream.end(grpcErrorOf(file));
-      else await this.#sendIfPermitted(stream, file, room).finally(() => file.close());
+      else await this.#sendIfPermitted(stream, file, backpressure).finally(() => file.close());
     } catch (error) {
       if (error instanceof AssertionError) throw error;
-      // The store is being replaced, or its disk fails: this snapshot cannot be had, and the member has lost nothing by it.
+      // The store is being replaced or its disk is failing. That fails this snapshot but does not harm the member.
       const message = error instanceof Error ? error.message : String(error);
       stream.end(error instanceof GrpcError ? error : new GrpcError(StatusCode.UNKNOWN, message));
     }
   }
 
-  /** The file may hold a newer state than the one that the caller was first checked against. */
-  async #sendIfPermitted(stream: Stream, file: ServedFile, room: Room): Promise<void> {
-    const refusal = await this.#callers.authorize(stream, "root");
-    if (refusal !== null) throw grpcErrorOf(refusal);
-    await sendFile(stream, file, room);
+  /** Authorizes the caller again, because the file may hold a newer state than the first check saw. */
+  async #sendIfPermitted(stream: Stream, file: ServedFile, backpressure: Backpressure): Promise<void> {
+    const denied = await this.#callers.authorize(stream, "root");
+    if (denied !== null) throw grpcErrorOf(denied);
+    await sendFile(stream, file, backpressure);
   }
 }
 
-/** A file in chunks, each made when the client has room for it, and last the SHA-256 of all of them in a message of its own. */
-async function sendFile(stream: Stream, file: ServedFile, room: Room): Promise<void> {
+/** Sends the file in chunks with backpressure, followed by a final message that holds its SHA-256. */
+async function sendFile(stream: Stream, file: ServedFile, backpressure: Backpressure): Promise<void> {
   const { version } = file;
   const sha256 = createHash("sha256");
   let remainingBytes = file.bytes;
@@ -87,8 +91,8 @@ async function sendFile(stream: Stream, file: ServedFile, room: Room): Promise<v
     if (stream.cancelled) return;
     sha256.update(blob);
     remainingBytes -= blob.length;
-    const hasRoom = stream.send(SnapshotResponse.create({ remainingBytes, blob, version }));
-    if (!hasRoom) await room.wait();
+    const isWritable = stream.send(SnapshotResponse.create({ remainingBytes, blob, version }));
+    if (!isWritable) await backpressure.wait();
   }
   stream.send(SnapshotResponse.create({ blob: sha256.digest(), version }));
   stream.end();
@@ -112,8 +116,8 @@ async function* chunksOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   if (filled > 0) yield chunk.subarray(0, filled);
 }
 
-/** What a stream's queue has for the next message. */
-class Room {
+/** Waits for a stream's send queue to drain, and detects a stalled client. */
+class Backpressure {
   readonly #stream: Stream;
   readonly #clock: Clock;
   #waiting: { readonly resolve: () => void; readonly reject: (error: GrpcError) => void } | null = null;
@@ -124,7 +128,10 @@ class Room {
     this.#clock = clock;
   }
 
-  /** After `send` has returned false. Resolves when there is room, or nobody listens any more; rejects when the client stands still. */
+  /**
+   * Call after `send` returned false. Resolves when the queue has drained or the call is cancelled. Rejects if the
+   * client stalls.
+   */
   wait(): Promise<void> {
     if (this.#stream.cancelled) return Promise.resolve();
     return new Promise((resolve, reject) => {
@@ -133,18 +140,18 @@ class Room {
     });
   }
 
-  made(): void {
+  release(): void {
     this.#timer?.cancel();
     this.#waiting?.resolve();
     this.#waiting = null;
   }
 
-  #watch(queuedBytes: number, stillBeats: number): void {
-    this.#timer = this.#clock.after(BEAT_MS, () => {
+  #watch(queuedBytes: number, stalledChecks: number): void {
+    this.#timer = this.#clock.after(STALL_CHECK_MS, () => {
       const left = this.#stream.queuedBytes;
-      const still = left < queuedBytes ? 0 : stillBeats + 1;
-      if (still < STILL_MAX_BEATS) this.#watch(left, still);
-      else this.#waiting?.reject(STANDS_STILL);
+      const stalled = left < queuedBytes ? 0 : stalledChecks + 1;
+      if (stalled < STALLED_CHECKS_MAX) this.#watch(left, stalled);
+      else this.#waiting?.reject(STALLED);
     });
   }
 }

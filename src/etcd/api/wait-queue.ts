@@ -1,6 +1,7 @@
 /**
- * Keys that stand in line under one name, as etcd's client library keeps them (its client/v3/concurrency): `name/` and the id of a lease
- * in hex. The one that was made first holds the lock, or leads; the others wait until all before them are gone.
+ * The wait queue behind locks and elections, with the key layout of etcd's client/v3/concurrency: `name/` followed by
+ * the lease id in hex. The key with the lowest create revision holds the lock or leads. The others wait until all older
+ * keys are deleted.
  */
 import type { ServerCall } from "../../grpc/server.ts";
 import {
@@ -37,32 +38,32 @@ export interface LineOptions {
   readonly requests: ServedRequests;
   readonly leases: Pick<ServedLeases, "grant">;
   readonly watches: ServedMember["watches"];
-  readonly callers: ServedCallers & WaitingCallers;
+  readonly callers: ServedCallers & ReauthorizingCallers;
 }
 
-/** For calls that wait, and must not outlive their token or permission. */
-interface WaitingCallers {
+/** Lets a blocked call re-check its authorization, so that it does not outlive its token or permission. */
+interface ReauthorizingCallers {
   authorizeRange(call: ServerCall, access: "read" | "write", key: Uint8Array, rangeEnd: Uint8Array): EtcdError | null;
   whenChanged(action: () => void): () => void;
 }
 
 export interface Place {
   readonly key: Uint8Array;
-  /** Where the key was made: the lower, the earlier its turn. */
+  /** The key's create revision, which determines its position in the queue. */
   readonly revision: number;
   readonly lease: bigint;
   readonly header: ResponseHeader | null;
-  /** This call created the key. */
+  /** True if this call created the key. */
   readonly isNew: boolean;
 }
 
 type Compare = TxnRequest["compare"][number];
 
-/** Who brings no lease gets one that nobody renews. */
+/** TTL of the lease granted to a caller that supplies none. That lease is never renewed. */
 const TTL_SECONDS = 60;
 const NO_END = new Uint8Array(0);
 
-/** The line under one name, as one caller sees it. */
+/** One caller's view of the wait queue for one name. */
 export class Line {
   readonly #options: LineOptions;
   readonly #prefix: Buffer;
@@ -76,7 +77,7 @@ export class Line {
     this.#call = call;
   }
 
-  /** Takes a place, or finds the one that the lease has already; `value` is what stands there in any case. */
+  /** Creates the lease's key in the queue, or reuses it if it exists. In both cases the key ends up holding `value`. */
   async take(lease: bigint, value: Uint8Array): Promise<Place> {
     const id = lease === 0n ? await this.#grant() : lease;
     const key = Buffer.concat([this.#prefix, Buffer.from(hexOf(id))]);
@@ -94,23 +95,24 @@ export class Line {
     return { key, revision, lease: id, header, isNew: succeeded };
   }
 
-  /** The place ends, unless somebody else has the key by now. */
+  /** Deletes the entry's key, unless it has been recreated since. */
   async leave({ key, revision }: Pick<Place, "key" | "revision">, caller?: Caller): Promise<ResponseHeader | null> {
     const success = [operation("requestDeleteRange", DeleteRangeRequest.create({ key }))];
     return (await this.txn({ compare: [madeAt(key, revision)], success }, caller)).header;
   }
 
   /**
-   * Waits until the key is the oldest, and resolves with the header of the read that confirmed it; with null if the key is gone,
-   * as when its lease has expired. A call that fails or is cancelled leaves the queue.
+   * Waits until the entry's key is the oldest. Resolves to the header of the read that confirmed it, or null if the key
+   * is gone, for example after lease expiry. A call that fails or is cancelled leaves the queue.
    */
-  async turn(place: Place): Promise<ResponseHeader | null> {
-    // The caller may have lost the right to delete the key, which would block the queue for as long as its lease lives.
-    const giveUp = (): Promise<unknown> => this.leave(place, place.isNew ? SERVER_CALLER : undefined).catch(() => {});
+  async turn(entry: Place): Promise<ResponseHeader | null> {
+    // Delete a key that this call created as the server: the caller may have lost its permission, and the key would
+    // then block the queue until its lease expires.
+    const giveUp = (): Promise<unknown> => this.leave(entry, entry.isNew ? SERVER_CALLER : undefined).catch(() => {});
     this.#call.whenCancelled(() => void giveUp());
     try {
-      await this.#wait(place);
-      const { key, revision } = place;
+      await this.#wait(entry);
+      const { key, revision } = entry;
       const { header, responses } = await this.txn({
         success: [operation("requestRange", RangeRequest.create({ key }))],
       });
@@ -122,11 +124,11 @@ export class Line {
     }
   }
 
-  async #wait(place: Place): Promise<void> {
+  async #wait(entry: Place): Promise<void> {
     while (!this.#call.cancelled) {
-      const read = await this.#one({
+      const read = await this.#readOne({
         sortOrder: SortOrder.DESCEND,
-        maxCreateRevision: place.revision - 1,
+        maxCreateRevision: entry.revision - 1,
         keysOnly: true,
       });
       const { header, kvs } = read();
@@ -137,14 +139,14 @@ export class Line {
     }
   }
 
-  /** Resolves with a function that reads the oldest key: call it when the client has room for the value. */
+  /** Resolves to a function that reads the oldest key. Call it once the connection has capacity for the value. */
   first(): Promise<() => RangeResponse> {
-    return this.#one({ sortOrder: SortOrder.ASCEND });
+    return this.#readOne({ sortOrder: SortOrder.ASCEND });
   }
 
   /**
-   * Watches keys until the call is over or a compaction cancels the watch. Throws GrpcError as soon as the caller's token or
-   * permission has ended.
+   * Watches keys until the call is cancelled or a compaction cancels the watch. Throws `GrpcError` as soon as the
+   * caller's token or permission is no longer valid.
    */
   async *changes(request: Partial<WatchCreateRequest>): AsyncGenerator<WatchResponse> {
     const call = this.#call;
@@ -153,10 +155,11 @@ export class Line {
     let wake = (): void => {};
     const stream = this.#options.watches.openStream({
       send: ({ shared }) => {
-        // The rest is the watch's id. Not copying leaves one value in memory, however many calls observe it.
+        // The other part, `own`, holds only the watch id. Decoding without a copy keeps one value in memory for all
+        // observers.
         arrived.push(WatchResponse.decode(shared));
         wake();
-        // One at a time: whoever looks at them may be slow.
+        // Accept one response at a time, because the consumer may be slow.
         return false;
       },
     });
@@ -188,10 +191,10 @@ export class Line {
     }
   }
 
-  /** Everything that begins with the name. */
+  /** The key range of the whole queue: all keys with the prefix `name/`. */
   get keys(): Pick<RangeRequest, "key" | "rangeEnd"> {
     const rangeEnd = Buffer.from(this.#prefix);
-    // The byte behind the slash.
+    // 0x30 is the byte after "/".
     rangeEnd[rangeEnd.length - 1] = 0x30;
     return { key: this.#prefix, rangeEnd };
   }
@@ -199,28 +202,36 @@ export class Line {
   #checkAccess(): void {
     const { callers } = this.#options;
     const { key, rangeEnd } = this.keys;
-    const refusal =
+    const denied =
       callers.authorizeRange(this.#call, "read", key, rangeEnd) ??
       (this.#key === null ? null : callers.authorizeRange(this.#call, "write", this.#key, NO_END));
-    if (refusal !== null) throw grpcErrorOf(refusal);
+    if (denied !== null) throw grpcErrorOf(denied);
   }
 
-  /** By default as the call's own caller, looked up each time: its token may have expired during a wait. */
+  /**
+   * Runs a transaction as `caller` or, by default, as the call's user. That user is authorized each time, because the
+   * token may have expired during a wait.
+   */
   async txn(request: Partial<TxnRequest>, caller?: Caller): Promise<TxnResponse> {
     return (await this.#prepare(request, caller))();
   }
 
-  /** A read-only transaction is run by the function that this resolves with. */
+  /**
+   * Submits a transaction and resolves to a function that returns its response. A read-only transaction runs only when
+   * that function is called.
+   */
   async #prepare(request: Partial<TxnRequest>, caller?: Caller): Promise<() => TxnResponse> {
     const { requests, callers } = this.#options;
-    const refusal = caller === undefined ? await callers.authorize(this.#call, null) : null;
-    if (refusal !== null) throw grpcErrorOf(refusal);
-    const answer = await settle(requests.txn(TxnRequest.create(request), caller ?? callers.of(this.#call)));
-    return typeof answer === "function" ? answer : () => answer;
+    const denied = caller === undefined ? await callers.authorize(this.#call, null) : null;
+    if (denied !== null) throw grpcErrorOf(denied);
+    const result = await settle(requests.txn(TxnRequest.create(request), caller ?? callers.of(this.#call)));
+    return typeof result === "function" ? result : () => result;
   }
 
-  /** The oldest or the newest key that `filter` selects. A range in a transaction is never encoded. */
-  async #one(filter: Partial<RangeRequest>): Promise<() => RangeResponse> {
+  /**
+   * Reads the oldest or newest key that `filter` selects. Uses a transaction, whose range results are not pre-encoded.
+   */
+  async #readOne(filter: Partial<RangeRequest>): Promise<() => RangeResponse> {
     const range = RangeRequest.create({ ...this.keys, ...filter, limit: 1, sortTarget: SortTarget.CREATE });
     const read = await this.#prepare({ success: [operation("requestRange", range)] });
     return () => {
@@ -241,7 +252,7 @@ export function operation<Kind extends NonNullable<RequestOp["request"]>["kind"]
   return { request: { kind, value } } as RequestOp;
 }
 
-/** 0: it is not there. */
+/** A comparison that holds if the key's create revision is `revision`. 0 means that the key does not exist. */
 export function madeAt(key: Uint8Array, revision: number): Compare {
   const targetUnion = { kind: "createRevision", value: revision } as const;
   return { key, result: CompareResult.EQUAL, target: CompareTarget.CREATE, targetUnion, rangeEnd: new Uint8Array(0) };
@@ -251,7 +262,7 @@ function keysOf(response: TxnResponse["responses"][number] | undefined): readonl
   return response?.response?.kind === "responseRange" ? response.response.value.kvs : [];
 }
 
-/** As Go prints a signed number. */
+/** Formats a lease id like Go's %x, with a minus sign if it is negative. */
 function hexOf(lease: bigint): string {
   return lease.toString(16);
 }

@@ -1,3 +1,4 @@
+/** The etcdserverpb.Watch gRPC service. */
 import type { GrpcServer, ServerStream } from "../../grpc/server.ts";
 import { StatusCode } from "../../grpc/status.ts";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
@@ -8,8 +9,8 @@ import { grpcErrorOf, type ServedCallers, type ServedMember, type ServedWatchStr
 type Stream = ServerStream<WatchRequest, WatchResponse>;
 
 /**
- * etcdserverpb.Watch: one gRPC stream is one watch stream of the hub. A client that does not read its responses is not read
- * either, and its watchers fall behind without costing memory.
+ * Connects each gRPC stream to one stream of the watch hub. While a client does not read its responses, its requests
+ * are not read either, and its watchers fall behind without using more memory.
  */
 export class WatchService {
   readonly #member: ServedMember;
@@ -22,15 +23,15 @@ export class WatchService {
     server.streaming(Watch.Watch, (stream) => this.#accept(stream));
   }
 
-  /** Ends every stream: clients look for another member. */
+  /** Ends every stream with "server stopped", so that clients fail over to another member. */
   close(): void {
     for (const stream of this.#open) stream.abort(grpcErrorOf(ETCD_ERRORS.stopped));
   }
 
   #accept(stream: Stream): void {
     let watches: ServedWatchStream | null = null;
-    // Requests that came before this member serves: no more than the stream's window holds, because it is paused.
-    let early: WatchRequest[] = [];
+    // Requests received before this member is serving. The stream is paused, so its window bounds them.
+    let buffered: WatchRequest[] = [];
     let over = false;
     const close = (): void => {
       over = true;
@@ -38,24 +39,24 @@ export class WatchService {
       watches?.close();
     };
     this.#open.add(stream);
-    const begin = (refusal: EtcdError | null): void => {
+    const begin = (error: EtcdError | null): void => {
       if (over) return;
-      if (refusal !== null) {
-        stream.abort(grpcErrorOf(refusal));
+      if (error !== null) {
+        stream.abort(grpcErrorOf(error));
         return;
       }
       watches = this.#member.watches.openStream({
         send: ({ own, shared }) =>
           stream.sendEncoded({ pieces: [own, shared], length: own.length + shared.length, done: null }),
       });
-      const waiting = early;
-      early = [];
+      const waiting = buffered;
+      buffered = [];
       for (const request of waiting) this.#handle(stream, watches, request);
       if (!watches.blocked) stream.resume();
     };
     stream.receive({
       message: (request) => {
-        if (watches === null) early.push(request);
+        if (watches === null) buffered.push(request);
         else this.#handle(stream, watches, request);
         if (watches?.blocked) stream.pause();
       },
@@ -63,25 +64,25 @@ export class WatchService {
         watches?.drained();
         if (watches?.blocked === false) stream.resume();
       },
-      // Whoever has asked for all it wants is still sent what it asked for, as in etcd.
+      // A client that half-closes the stream keeps receiving events, as in etcd.
       ended() {},
       cancelled: close,
     });
     const serving = this.#member.whenServing();
-    // A login that has not come here yet; all else about the caller is a matter of each watch.
-    const known = this.#callers.authorize(stream, null);
-    if (serving instanceof Promise || known instanceof Promise) {
+    // Wait until this member has applied the caller's login. Permissions are checked for each watch.
+    const authenticated = this.#callers.authorize(stream, null);
+    if (serving instanceof Promise || authenticated instanceof Promise) {
       stream.pause();
-      stream.guard(Promise.all([serving, known]).then(([refusal]) => begin(refusal)));
+      stream.guard(Promise.all([serving, authenticated]).then(([error]) => begin(error)));
     } else begin(serving);
   }
 
-  /** A request of a kind newer than this server is ignored, as in etcd. */
+  /** Handles one request. Unknown request types are ignored, as in etcd. */
   #handle(stream: Stream, watches: ServedWatchStream, { requestUnion: request }: WatchRequest): void {
     if (request?.kind === "createRequest") {
-      const refusal = this.#callers.authorizeWatch(stream, request.value);
-      if (refusal === null) watches.create(request.value);
-      else watches.refuse(goText(refusal));
+      const error = this.#callers.authorizeWatch(stream, request.value);
+      if (error === null) watches.create(request.value);
+      else watches.refuse(goText(error));
     }
     if (request?.kind === "cancelRequest") watches.cancel(request.value.watchId);
     if (request?.kind === "progressRequest") watches.progress();
@@ -94,7 +95,7 @@ const CODE_NAMES: Readonly<Record<number, string>> = {
   [StatusCode.UNAUTHENTICATED]: "Unauthenticated",
 };
 
-/** A status as Go prints it: clients read the reason for a refused watch out of this. */
+/** Formats a status as grpc-go does, because clients parse this text from a rejected watch's cancel reason. */
 function goText({ code, message }: EtcdError): string {
   return `rpc error: code = ${CODE_NAMES[code] ?? code} desc = ${message}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Bounds the responses to writes that wait for room on their connection. A read is only run when its connection has
- * room, but a write's ranges and previous values are read when it is applied, however slow its client is.
+ * Limits the memory of write responses that wait for a congested connection. Reads run only when their connection has
+ * capacity, but a write's ranges and previous values are read when it is applied, however slow its client is.
  */
 import type { ServerCall } from "../../grpc/server.ts";
 import type { DeleteRangeResponse, PutResponse, TxnResponse } from "../../proto/gen/etcdserverpb.ts";
@@ -16,18 +16,18 @@ const SMALL_BYTES = 16 * 1024;
 type Call = Pick<ServerCall, "remote" | "whenCancelled">;
 
 export class WriteResponses {
-  /** By client address; only connections with waiting responses have an entry. */
+  /** Waiting bytes by client address. Only connections with waiting responses have an entry. */
   readonly #waitingBytes = new Map<string, number>();
 
-  /** Like `settle`, but rejects with `appliedWithFullConnection` if the call's connection is at the limit. */
+  /** Like `unwrapResult`, but rejects with `appliedWithFullConnection` if the call's connection is at the limit. */
   settle<Response extends object>(
-    answer: Soon<Response>,
+    result: Soon<Response>,
     call: Call,
     bytesOf: (response: Response) => number,
   ): Response | Promise<Response | (() => Response)> {
-    if (!(answer instanceof Promise)) return unwrap(answer);
-    return answer.then((late) => {
-      const response = unwrapLater(late);
+    if (!(result instanceof Promise)) return unwrap(result);
+    return result.then((resolved) => {
+      const response = unwrapLater(resolved);
       if (typeof response === "function") return response;
       const bytes = bytesOf(response);
       return bytes <= SMALL_BYTES ? response : this.#hold(response, bytes, call);

@@ -1,4 +1,7 @@
-/** Users, put together as the flags say: who calls, and what may be asked about users. */
+/**
+ * Builds the authentication components from the configuration: the token provider, caller identification and the Auth
+ * service.
+ */
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -23,7 +26,7 @@ export interface Auth {
   readonly requests: AuthService;
 }
 
-/** Throws `EnvironmentError`. */
+/** Throws `EnvironmentError` if a JWT key cannot be read or used. */
 export function makeAuth({ tokens, bcryptCost, certificatesCount }: AuthConfig, member: Member, trace: Trace): Auth {
   const passwords = new Passwords(bcryptCost);
   const options = { passwords, newToken, audit: new AuditLog(trace, nodeClock) };

@@ -1,4 +1,7 @@
-/** Finds out who founds a cluster: by DNS SRV records, or by another etcd (its server/etcdserver/api/v3discovery), as etcd does. */
+/**
+ * Determines the initial cluster by DNS SRV records or through a discovery etcd, like etcd's
+ * server/etcdserver/api/v3discovery.
+ */
 import { lookup, resolveSrv } from "node:dns/promises";
 import { isIP } from "node:net";
 import { hex } from "../../base/ids.ts";
@@ -23,47 +26,49 @@ type Of<Kind> = Discovery & { readonly kind: Kind };
 const RETRY_MS = 1_000;
 const SERVICES = { https: "etcd-server-ssl", http: "etcd-server" } as const;
 
-/** What is asked of DNS. */
+/** The DNS lookups that discovery needs. Tests inject a fake. */
 export interface Names {
   resolveSrv(name: string): Promise<readonly { readonly name: string; readonly port: number }[]>;
   lookup(host: string): Promise<{ readonly address: string }>;
 }
 
 /**
- * The configuration with a complete and valid initial cluster. A member that has a log gets `config` back unchecked: the
- * --initial-* flags and discovery count at the first start only. Rejects with `ConfigError` or `EnvironmentError`.
+ * Returns the configuration with a complete, validated initial cluster. A member that already has a WAL gets `config`
+ * back unchanged, because the --initial-* flags and discovery apply only to the first start. Rejects with `ConfigError`
+ * or `EnvironmentError`.
  */
 export async function withFounders(
   config: Config,
   trace: Trace,
-  names: Names = { resolveSrv, lookup },
+  dns: Names = { resolveSrv, lookup },
 ): Promise<Config> {
   const { discovery } = config;
   if (hasLog(config)) return config;
-  if (discovery === null) return validated(config, names);
+  if (discovery === null) return validated(config, dns);
   const found =
-    discovery.kind === "dns" ? await askDns(config, discovery, names) : await askEtcd(config, discovery, trace);
-  trace.info("found out who founds the cluster", { "initial-cluster": found });
+    discovery.kind === "dns" ? await discoverByDns(config, discovery, dns) : await discoverByEtcd(config, discovery, trace);
+  trace.info("discovered the initial cluster", { "initial-cluster": found });
   try {
     const token = discovery.kind === "etcd" ? discovery.token : config.initialClusterToken;
-    return await validated(withCluster(config, found, token), names);
+    return await validated(withCluster(config, found, token), dns);
   } catch (error) {
-    throw new EnvironmentError(`the founders that were found are ${found}: ${messageOf(error)}`);
+    throw new EnvironmentError(`invalid discovered initial cluster ${found}: ${messageOf(error)}`);
   }
 }
 
 /**
- * As in etcd, the advertised URLs may spell this member's entry differently, say by IP address instead of by name, if both resolve
- * alike. The entry's spelling is then used, because the other members compute this member's id from it.
+ * Validates the initial cluster. As in etcd, the advertised URLs may differ from this member's entry (an IP address
+ * instead of a name, say) if both resolve to the same addresses. The entry's form is then used, because the other
+ * members derive this member's id from it.
  */
-async function validated(config: Config, names: Names): Promise<Config> {
+async function validated(config: Config, dns: Names): Promise<Config> {
   const listed = config.initialCluster.get(config.name)?.map(({ text }) => text) ?? [];
   const resolve = async (text: string): Promise<string> => {
     const { host, port, path, secure } = parseUrl("initial-cluster", text);
     if (path !== undefined) return text;
-    // As when listening, localhost is the IPv4 loopback whatever the resolver would put first.
+    // As for listening, localhost means the IPv4 loopback, regardless of the resolver's order.
     const known = host === "localhost" ? "127.0.0.1" : isIP(host) !== 0 ? host : null;
-    const address = known ?? (await names.lookup(host).catch(() => ({ address: host }))).address;
+    const address = known ?? (await dns.lookup(host).catch(() => ({ address: host }))).address;
     return `${secure} ${address} ${port}`;
   };
   const joined = (texts: readonly string[]): string => texts.toSorted().join();
@@ -78,54 +83,57 @@ async function validated(config: Config, names: Names): Promise<Config> {
   return result;
 }
 
-/** Whoever has an address of this member's is this member; the others get numbers for names. */
-async function askDns(config: Config, { domain, suffix }: Of<"dns">, names: Names): Promise<string> {
+/**
+ * Builds --initial-cluster from SRV records. A record with one of this member's addresses gets its name, and the others
+ * are numbered.
+ */
+async function discoverByDns(config: Config, { domain, suffix }: Of<"dns">, dns: Names): Promise<string> {
   const addressOf = async (host: string, port: string | number): Promise<string> =>
-    `${(await names.lookup(host)).address}:${port}`;
+    `${(await dns.lookup(host)).address}:${port}`;
   const own = await Promise.all(
     config.advertisePeerUrls.map((text) => {
       const { hostname, port } = new URL(text);
       return addressOf(hostname, port).catch(() => text);
     }),
   );
-  const founders: string[] = [];
+  const members: string[] = [];
   for (const [scheme, service] of Object.entries(SERVICES)) {
-    const records = await names.resolveSrv(`_${service}${suffix}._tcp.${domain}`).catch(() => []);
+    const records = await dns.resolveSrv(`_${service}${suffix}._tcp.${domain}`).catch(() => []);
     for (const { name, port } of records) {
       const host = name.replace(/\.$/, "");
       const address = await addressOf(host, port).catch(() => null);
       if (address === null) continue;
-      founders.push(`${own.includes(address) ? config.name : founders.length}=${scheme}://${host}:${port}`);
+      members.push(`${own.includes(address) ? config.name : members.length}=${scheme}://${host}:${port}`);
     }
   }
-  if (founders.length > 0) return founders.join(",");
-  throw new EnvironmentError(`--discovery-srv: ${domain} has no SRV records of members that can be reached`);
+  if (members.length > 0) return members.join(",");
+  throw new EnvironmentError(`--discovery-srv: ${domain} has no SRV records with a resolvable host`);
 }
 
-/** Enters this member there, and waits until as many are as there is to be. */
-async function askEtcd(config: Config, discovery: Of<"etcd">, trace: Trace): Promise<string> {
+/** Registers this member with the discovery service, and waits until the expected number of members have registered. */
+async function discoverByEtcd(config: Config, discovery: Of<"etcd">, trace: Trace): Promise<string> {
   const { name, advertisePeerUrls } = config;
   const client = clientFor(discovery);
-  const folder = `/_etcd/registry/${discovery.token}`;
-  const own = `${folder}/members/${hex(memberIdOf(advertisePeerUrls, discovery.token))}`;
+  const prefix = `/_etcd/registry/${discovery.token}`;
+  const own = `${prefix}/members/${hex(memberIdOf(advertisePeerUrls, discovery.token))}`;
   try {
-    const [sizeRow] = (await insist(trace, () => client.kv.range({ key: bytesOf(`${folder}/_config/size`) }))).kvs;
+    const [sizeRow] = (await retry(trace, () => client.kv.range({ key: bytesOf(`${prefix}/_config/size`) }))).kvs;
     const size = Number(textOf(sizeRow?.value));
     if (!Number.isSafeInteger(size) || size < 1)
-      throw new EnvironmentError(`discovery: ${folder}/_config/size is to say how many found the cluster`);
-    for (let isEntered = false; ; ) {
-      // "0" comes behind "/".
-      const range = { key: bytesOf(`${folder}/members/`), rangeEnd: bytesOf(`${folder}/members0`) };
-      const { kvs } = await insist(trace, () => client.kv.range(range));
+      throw new EnvironmentError(`discovery: ${prefix}/_config/size must be set to the initial cluster size`);
+    for (let isRegistered = false; ; ) {
+      // "0" is the character after "/", so this range covers the prefix.
+      const range = { key: bytesOf(`${prefix}/members/`), rangeEnd: bytesOf(`${prefix}/members0`) };
+      const { kvs } = await retry(trace, () => client.kv.range(range));
       const first = [...kvs].sort((a, b) => a.createRevision - b.createRevision).slice(0, size);
-      const isIn = first.some(({ key }) => textOf(key) === own);
-      if (first.length === size && !isIn) throw new EnvironmentError("discovery: the cluster is full");
+      const isIncluded = first.some(({ key }) => textOf(key) === own);
+      if (first.length === size && !isIncluded) throw new EnvironmentError("discovery: the cluster is full");
       if (first.length === size) return first.map(({ value }) => textOf(value).trim()).join(",");
-      if (!isEntered) {
+      if (!isRegistered) {
         const value = advertisePeerUrls.map((url) => `${name}=${url}`).join(",");
-        await insist(trace, () => client.kv.put({ key: bytesOf(own), value: bytesOf(value) }));
-        isEntered = true;
-        trace.info("waits for the other founders", { found: kvs.length, size });
+        await retry(trace, () => client.kv.put({ key: bytesOf(own), value: bytesOf(value) }));
+        isRegistered = true;
+        trace.info("waiting for the other initial members", { found: kvs.length, size });
       } else await pause();
     }
   } finally {
@@ -149,13 +157,13 @@ function clientFor(discovery: Of<"etcd">): EtcdClient {
   }
 }
 
-/** Until there is an answer: the other etcd may come later. */
-async function insist<Answer>(trace: Trace, ask: () => Promise<Answer>): Promise<Answer> {
+/** Retries a request indefinitely, because the discovery service may start later than this member. */
+async function retry<Response>(trace: Trace, request: () => Promise<Response>): Promise<Response> {
   for (;;) {
     try {
-      return await ask();
+      return await request();
     } catch (error) {
-      trace.warn("the discovery service does not answer", { error: messageOf(error) });
+      trace.warn("discovery request failed; retrying", { error: messageOf(error) });
       await pause();
     }
   }

@@ -1,4 +1,4 @@
-/** What the system knows of this process. */
+/** Statistics of the current process for `/metrics` and `/debug/vars`. File descriptor counts come from /proc. */
 import { readdirSync, readFileSync } from "node:fs";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { ServedProcess } from "../api/metrics.ts";

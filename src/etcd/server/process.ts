@@ -1,4 +1,6 @@
-/** What the process of one server is told -> a server, and what it says and leaves when that ends. */
+/**
+ * The `etcd-ts` process: parses the command line, starts the server, handles signals, and maps failures to exit codes.
+ */
 import { TextError } from "../../base/text.ts";
 import { nodeTrace } from "../../env/node/trace.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -20,12 +22,15 @@ const EXIT_ENVIRONMENT = 69;
 const EXIT_BUG = 70;
 const SIGNAL_EXITS = { SIGINT: 130, SIGTERM: 143 } as const;
 
-/** Does what the command line asks for: this process is the server's alone. `wraps`: for servers that are broken on purpose. */
-export function serve(words: readonly string[], environment: NodeJS.ProcessEnv, wraps: MutationHooks = {}): void {
-  start(parseConfig(words, environment), wraps);
+/**
+ * Runs the command line. Takes over the process, including its signals and exit. `hooks` inject deliberate bugs for
+ * mutants.
+ */
+export function serve(args: readonly string[], environment: NodeJS.ProcessEnv, hooks: MutationHooks = {}): void {
+  start(parseConfig(args, environment), hooks);
 }
 
-function start(parsed: ConfigResult, wraps: MutationHooks): void {
+function start(parsed: ConfigResult, hooks: MutationHooks): void {
   switch (parsed.kind) {
     case "help":
       process.stdout.write(parsed.text);
@@ -36,29 +41,29 @@ function start(parsed: ConfigResult, wraps: MutationHooks): void {
       );
       return;
     case "error":
-      end(EXIT_USAGE, parsed.message);
+      exit(EXIT_USAGE, parsed.message);
       return;
     case "file":
-      void readFile(parsed.path, parsed.others).then((result) => start(result, wraps));
+      void readFile(parsed.path, parsed.others).then((result) => start(result, hooks));
       return;
     case "config": {
       const trace = openTrace(parsed.config);
       for (const warning of parsed.warnings) trace.warn(warning);
       process.on("uncaughtException", (error) => {
         if (error instanceof LostEntriesError)
-          end(EXIT_ENVIRONMENT, damageLine(`the data in ${parsed.config.dataDir} cannot be used`, error));
-        end(EXIT_BUG, `a bug: ${error.stack ?? error.message}`);
+          exit(EXIT_ENVIRONMENT, damageLine(`the data in ${parsed.config.dataDir} cannot be used`, error));
+        exit(EXIT_BUG, `internal error: ${error.stack ?? error.message}`);
       });
-      run(parsed.config, trace, wraps).catch((error: unknown) => {
-        if (error instanceof EnvironmentError) end(EXIT_ENVIRONMENT, error.message);
-        else if (error instanceof ConfigError) end(EXIT_USAGE, error.message);
-        else end(EXIT_BUG, `a bug: ${error instanceof Error ? error.stack : String(error)}`);
+      run(parsed.config, trace, hooks).catch((error: unknown) => {
+        if (error instanceof EnvironmentError) exit(EXIT_ENVIRONMENT, error.message);
+        else if (error instanceof ConfigError) exit(EXIT_USAGE, error.message);
+        else exit(EXIT_BUG, `internal error: ${error instanceof Error ? error.stack : String(error)}`);
       });
     }
   }
 }
 
-/** Few need what reads YAML. */
+/** Reads and parses --config-file. The YAML parser is imported lazily, because most starts do not need it. */
 async function readFile(path: string, others: readonly string[]): Promise<ConfigResult> {
   const { parseConfigFile } = await import("../config/file.ts");
   const { readTextFile } = await import("../../env/node/text-files.ts");
@@ -66,15 +71,15 @@ async function readFile(path: string, others: readonly string[]): Promise<Config
   try {
     text = await readTextFile(path, CONFIG_FILE_MAX_BYTES);
   } catch (error) {
-    if (error instanceof TextError) return end(EXIT_USAGE, `--config-file ${error.message}`);
-    return end(EXIT_ENVIRONMENT, `--config-file ${path}: ${messageOf(error)}`);
+    if (error instanceof TextError) return exit(EXIT_USAGE, `--config-file ${error.message}`);
+    return exit(EXIT_ENVIRONMENT, `--config-file ${path}: ${messageOf(error)}`);
   }
   const result = parseConfigFile(text, path);
   if (result.kind !== "config" || others.length === 0) return result;
-  return { ...result, warnings: [`${others.join(", ")} do not count beside ${path}`, ...result.warnings] };
+  return { ...result, warnings: [`ignoring ${others.join(", ")}: --config-file ${path} is used`, ...result.warnings] };
 }
 
-function end(code: number, message: string): never {
+function exit(code: number, message: string): never {
   process.stderr.write(`etcd-ts: ${message}\n`);
   process.exit(code);
 }
@@ -83,11 +88,11 @@ function openTrace({ logLevel, logOutputs, logRotation }: Config): Trace {
   try {
     return nodeTrace(logLevel === "panic" ? "fatal" : logLevel, logOutputs, logRotation);
   } catch (error) {
-    return end(EXIT_ENVIRONMENT, `--log-outputs: ${messageOf(error)}`);
+    return exit(EXIT_ENVIRONMENT, `--log-outputs: ${messageOf(error)}`);
   }
 }
 
-async function run(config: Config, trace: Trace, wraps: MutationHooks): Promise<void> {
+async function run(config: Config, trace: Trace, hooks: MutationHooks): Promise<void> {
   keepCollectionsShort();
   const { dataDir } = config;
   trace.info("starting etcd-ts", startFields(config));
@@ -95,22 +100,22 @@ async function run(config: Config, trace: Trace, wraps: MutationHooks): Promise<
   let stopping = false;
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.on(signal, () => {
-      // The second time, or before there is anything to stop: at once. What was acknowledged is durable anyway.
+      // Exit immediately on a repeated signal or during startup. Acknowledged writes are already durable.
       if (stopping || running === null) process.exit(SIGNAL_EXITS[signal]);
       stopping = true;
       trace.info("received signal; shutting down", { signal });
       void running.stop().then(() => process.exit(0));
     });
   }
-  running = await startServer(config, trace, wraps, {
+  running = await startServer(config, trace, hooks, {
     failed: (error) => {
-      const what = `the storage in ${dataDir} failed, and no promise can be kept`;
+      const what = `storage failure in ${dataDir}`;
       const message = storageFailure(disksOf(config), what, error);
-      // What this process has open goes with it: the next one finds all the room that there is.
+      // Delete temporary copies of the store, so that their disk space is free for the next start.
       clearCopies(dataDir);
-      end(EXIT_ENVIRONMENT, message);
+      exit(EXIT_ENVIRONMENT, message);
     },
-    refused: (reason) => end(EXIT_ENVIRONMENT, reason),
+    refused: (reason) => exit(EXIT_ENVIRONMENT, reason),
     removed: () => process.exit(0),
   });
   await running.serving;

@@ -1,4 +1,4 @@
-/** One server of the cluster: data directory -> log -> member -> listeners, and an orderly end. */
+/** Starts one member (data directory, WAL, Raft member, listeners, in that order) and shuts it down gracefully. */
 import { hex } from "../../base/ids.ts";
 import { withMethods } from "../../base/with-methods.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -30,49 +30,52 @@ import { withFounders } from "./discovery.ts";
 import { listenAll } from "./listeners.ts";
 import { makeServices, type Services } from "./services.ts";
 
-/** What another member may take to hash its data: some seconds for a million keys. */
-const HASH_MS = 30_000;
+/** Timeout for a peer to hash its data. A million keys take a few seconds. */
+const HASH_TIMEOUT_MS = 30_000;
 
-/** How it may end by itself. */
+/** Callbacks for the ways in which a server stops without being asked to. */
 export interface ServerEnd {
-  /** It may not serve: the reason, in a line. */
+  /** The member must not serve. `reason` is a one-line explanation. */
   refused(reason: string): void;
-  /** The storage failed, and no promise can be kept. */
+  /** The storage failed, so durability can no longer be guaranteed. */
   failed(error: Error): void;
   /** The cluster has removed this member, and it has stopped. */
   removed(): void;
 }
 
 export interface RunningServer {
-  /** Resolves when its clients are served. */
+  /** Resolves when the member is ready to serve client requests. */
   readonly serving: Promise<void>;
   stop(): Promise<void>;
 }
 
-/** Resolves when it listens; it serves when its member does. Rejects with `EnvironmentError`. */
+/**
+ * Resolves once the listeners are open, which may be before the member is serving. Rejects with `EnvironmentError` or
+ * `ConfigError`.
+ */
 export async function startServer(
   given: Config,
   trace: Trace,
-  wraps: MutationHooks,
-  end: ServerEnd,
+  hooks: MutationHooks,
+  onExit: ServerEnd,
 ): Promise<RunningServer> {
   const lock = await lockDataDirectory(given);
   const config = await withFounders(given, trace);
   const durations = new Durations(config.extensiveMetrics);
-  let failed = (error: Error): void => end.failed(error);
+  let failed = (error: Error): void => onExit.failed(error);
   const events: DataEvents = {
     synced: (seconds) => durations.walSynced(seconds),
     committed: (seconds) => durations.committed(seconds),
     failed: (error) => failed(error),
   };
   const [clientNetwork, peerNetwork] = [networkOf(config.clientTls, trace), networkOf(config.peerTls, trace)];
-  const { identity, members, storage, initialState, startNumber } = await openData(config, events, trace, wraps);
+  const { identity, members, storage, initialState, startNumber } = await openData(config, events, trace, hooks);
   await defragment(storage, config.defragmentFromBytes, trace);
   trace.info("local member", { "local-member-id": hex(identity.member), "cluster-id": hex(identity.cluster) });
   let ownPeerUrls = (): readonly string[] => config.advertisePeerUrls;
   const transport = makeTransport(config, identity, () => ownPeerUrls(), peerNetwork, durations, trace, {
     initialState,
-    mismatched: (reason) => isLeftOut(initialState, member, storage) && end.refused(reason),
+    mismatched: (reason) => missedRestore(initialState, member, storage) && onExit.refused(reason),
   });
   const options: MemberOptions = {
     identity,
@@ -94,18 +97,18 @@ export async function startServer(
     trace,
     prng: randomPrng(),
     soon: (turn) => setImmediate(turn),
-    failed: (error) => end.failed(error),
+    failed: (error) => onExit.failed(error),
     mayServe: async () => {
       if (!config.corruption.atStart || !(await corruption.differs())) return true;
-      end.refused(`the data in ${config.dataDir} are not those of the other members`);
+      onExit.refused(`the data in ${config.dataDir} is inconsistent with the other members' data`);
       return false;
     },
     removed: () => {
       trace.warn("data-dir used by this member must be removed", { "data-dir": config.dataDir });
-      void stop().then(() => end.removed());
+      void stop().then(() => onExit.removed());
     },
   };
-  const member = new Member(wraps.member?.(options) ?? options);
+  const member = new Member(hooks.member?.(options) ?? options);
   failed = (error) => member.fail(error);
   ownPeerUrls = () => member.members.get(identity.member)?.peerUrls ?? config.advertisePeerUrls;
   const requests = makeRequests(config, member, transport);
@@ -114,9 +117,10 @@ export async function startServer(
   serveHashes(peerServer, ({ revision }) => corruption.hashForPeer(revision));
   const served = {
     member,
-    requests: wraps.requests === undefined ? requests : withMethods<KvService>(requests, wraps.requests(requests)),
-    lessor: wraps.lessor?.(member) ?? member,
-    ...{ transport, durations },
+    requests: hooks.requests === undefined ? requests : withMethods<KvService>(requests, hooks.requests(requests)),
+    lessor: hooks.lessor?.(member) ?? member,
+    transport,
+durations,
   };
   const services = makeServices(config, served, trace);
   const peerListeners = await listenAll("listen-peer-urls", config.listenPeerUrls, peerNetwork, peerServer);
@@ -132,14 +136,15 @@ export async function startServer(
     await lock.release();
     trace.info("closed etcd-ts");
   };
-  return { serving: member.serving.then(() => tellServing(config, identity, trace)), stop };
+  return { serving: member.serving.then(() => logServing(config, identity, trace)), stop };
 }
 
 /**
- * Whether a member that meets a restored peer must exit: with others that were left out it could form a quorum and serve an empty
- * store without users. A cluster that has data must not stop for one stray peer.
+ * Whether a member that meets a peer restored from a backup must exit because it was not restored itself. Several such
+ * members could form a quorum and serve an empty store with auth disabled. A cluster that already has data must not
+ * stop because of one stray peer.
  */
-function isLeftOut(initialState: string, member: Member, { buffer }: Storage): boolean {
+function missedRestore(initialState: string, member: Member, { buffer }: Storage): boolean {
   if (initialState !== EMPTY_STATE) return false;
   if (!member.isServing) return buffer.appliedIndex <= BOOTSTRAP_ENTRY.index;
   return describeState(member.store.revision, member.users.revision) === EMPTY_STATE;
@@ -149,8 +154,8 @@ function makeRequests({ quotaBytes, txnOperationsMax }: Config, member: Member, 
   return new KvService(member, quotaBytes, { txnOperationsMax, allDecode: (nesting) => transport.allDecode(nesting) });
 }
 
-/** In the words that scripts wait for. */
-function tellServing({ listenClientUrls }: Config, { member }: Identity, trace: Trace): void {
+/** Logs readiness with etcd's messages, which scripts wait for. */
+function logServing({ listenClientUrls }: Config, { member }: Identity, trace: Trace): void {
   for (const { text, secure } of listenClientUrls)
     trace.info(`serving client traffic ${secure ? "securely" : "insecurely"}`, { address: text });
   trace.info("ready to serve client requests", { "local-member-id": hex(member) });
@@ -168,11 +173,11 @@ async function listenForClients(
   ];
 }
 
-/** When the disk gets so much back. The store can do without it. */
-async function defragment({ buffer }: Storage, fromBytes: number, trace: Trace): Promise<void> {
+/** Defragments at startup if that would free at least `thresholdBytes`. A failure is logged and is not fatal. */
+async function defragment({ buffer }: Storage, thresholdBytes: number, trace: Trace): Promise<void> {
   const { sizeBytes, sizeInUseBytes } = buffer;
-  if (sizeBytes - sizeInUseBytes < fromBytes) {
-    if (Number.isFinite(fromBytes))
+  if (sizeBytes - sizeInUseBytes < thresholdBytes) {
+    if (Number.isFinite(thresholdBytes))
       trace.info("Skipping defragmentation", { "size-in-use": sizeInUseBytes, size: sizeBytes });
     return;
   }
@@ -180,7 +185,7 @@ async function defragment({ buffer }: Storage, fromBytes: number, trace: Trace):
     await buffer.defragment();
     trace.info("defragmented the store", { "size-before": sizeBytes, size: buffer.sizeBytes });
   } catch (error) {
-    trace.warn("the store is not defragmented", { error: messageOf(error) });
+    trace.warn("failed to defragment the store", { error: messageOf(error) });
   }
 }
 
@@ -197,7 +202,7 @@ function makeTransport(
   return new PeerTransport({
     ...initial,
     identity,
-    // Read at each dial: the flag counts at the first start only, and after that the membership does.
+    // Evaluated on each dial: the flag applies only to the first start, and after that the membership has the URLs.
     get peerUrls() {
       return ownPeerUrls();
     },
@@ -220,9 +225,12 @@ function makeCorruptionCheck(
   trace: Trace,
 ): CorruptionCheck {
   const check = new CorruptionCheck({
-    ...{ member, requests, clock: nodeClock, trace },
+    member,
+requests,
+clock: nodeClock,
+trace,
     fetchHash: ({ id, peerUrls }, revision) =>
-      fetchHash({ network, clock: nodeClock }, addressesOf(config, id, peerUrls), revision, HASH_MS),
+      fetchHash({ network, clock: nodeClock }, addressesOf(config, id, peerUrls), revision, HASH_TIMEOUT_MS),
   });
   const { everyMs, afterCompactionsMs } = config.corruption;
   if (everyMs !== null) check.watch(everyMs, false);
@@ -237,7 +245,10 @@ function makePeerServer(transport: PeerTransport, member: Member, initialState: 
   return server;
 }
 
-/** Whose addition is in the log and not decided yet belongs to it too: it may take just that member to decide. */
+/**
+ * Describes the cluster for a joining member. Includes members whose addition is in the log but not yet committed,
+ * because committing it may need that member's vote.
+ */
 function describe(transport: PeerTransport, { members }: Member, initialState: string): Description {
   const added = [...transport.peers].filter(([id]) => members.get(id) === null);
   return {

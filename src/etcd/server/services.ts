@@ -1,4 +1,4 @@
-/** What a member serves to its clients, and what it does for them unasked. */
+/** Assembles a member's client-facing gRPC and HTTP services, and its background auto-compaction. */
 import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { gunzip } from "../../env/node/gzip.ts";
@@ -30,23 +30,23 @@ import { LeaseService } from "../service/lease.ts";
 import { makeAuth } from "./auth.ts";
 import { ownProcess } from "./own-process.ts";
 
-/** What a request may take beside its payload on the wire, as in etcd. */
+/** Allowance for gRPC overhead on top of --max-request-bytes, as in etcd. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
-/** Calls that are under way when the server stops may take so long. */
+/** Grace period for running calls when the server stops. */
 const STOP_GRACE_MS = 500;
 
 export interface Services {
-  /** gRPC, and HTTP unless that has a server of its own. */
+  /** Serves gRPC, and also HTTP unless --listen-client-http-urls is set. */
   readonly clients: GrpcServer;
   readonly http: GrpcServer;
   readonly monitoring: GrpcServer;
-  /** Refuses what is new, and lets what is under way end. */
+  /** Refuses new calls and gives running calls a grace period to finish. */
   stop(): Promise<void>;
 }
 
 export interface Served {
   readonly member: Member;
-  /** The member as those see it who count the time of leases. */
+  /** The member as passed to the lease service. Mutants substitute a faulty one. */
   readonly lessor: Member;
   readonly requests: KvService;
   readonly transport: PeerTransport;
@@ -61,7 +61,8 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
   const options = { trace, clock: nodeClock, maxRequestBytes, maxBodyBytes, gunzip, survivesAssertions: true };
   const { callers, requests: auth } = makeAuth(config.auth, member, trace);
   const clients = new ClientServer({
-    ...{ ...options, callers },
+    ...options,
+callers,
     maxConcurrentStreams: config.streamsMax,
     isLearner: () => member.isLearner,
     hasLeader: () => member.leader !== NO_MEMBER,
@@ -87,19 +88,19 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
   serveCluster(clients, member, requests, membershipOf(config, member, transport));
   serveMaintenance(clients, member, requests, callers, { quotaBytes, clock: nodeClock });
   serveAuth(clients, auth, callers);
-  const line = { requests, leases, watches: member.watches, callers };
-  serveLock(clients, line);
-  serveElection(clients, line);
+  const queueOptions = { requests, leases, watches: member.watches, callers };
+  serveLock(clients, queueOptions);
+  serveElection(clients, queueOptions);
   serveHealth(clients);
   const watchService = new WatchService(clients, member, callers);
   const leaseService = new LeaseApi(clients, leases, callers);
   durations.served(clients.calls.map(({ method }) => method));
-  const pages = monitoringPages(member, requests, metrics);
-  monitoring.http1(servePages(pages));
-  const pagesServed = servePages(clientPages(pages, member, ownProcess));
-  const namesCount = (): boolean => config.auth.certificatesCount && member.users.isEnabled;
+  const endpoints = monitoringPages(member, requests, metrics);
+  monitoring.http1(servePages(endpoints));
+  const router = servePages(clientPages(endpoints, member, ownProcess));
+  const usesCertAuth = (): boolean => config.auth.certificatesCount && member.users.isEnabled;
   http.http1(
-    guarded(config.hasGateway ? withGateway(clients, pagesServed, namesCount) : pagesServed, {
+    guarded(config.hasGateway ? withGateway(clients, router, usesCertAuth) : router, {
       origins: config.httpOrigins,
       hosts: config.httpHosts,
     }),

@@ -1,12 +1,13 @@
+/** The fields of the "starting etcd-ts" log line. */
 import type { TraceFields } from "../../env/trace.ts";
 import { SERVER_VERSION } from "../api/version.ts";
 import type { Config } from "../config/config.ts";
 import type { Url } from "../config/url.ts";
 
-/** What the log's first line says of a start, by etcd's keys. */
+/** Summarizes the configuration under the same keys as etcd's startup log. */
 export function startFields(config: Config): TraceFields {
   const textsOf = (urls: readonly Url[]): readonly string[] => urls.map(({ text }) => text);
-  const founders = [...config.initialCluster].flatMap(([name, urls]) => textsOf(urls).map((text) => `${name}=${text}`));
+  const members = [...config.initialCluster].flatMap(([name, urls]) => textsOf(urls).map((text) => `${name}=${text}`));
   return {
     name: config.name,
     "etcd-version": SERVER_VERSION,
@@ -23,7 +24,7 @@ export function startFields(config: Config): TraceFields {
     "advertise-client-urls": config.advertiseClientUrls,
     "listen-client-urls": textsOf(config.listenClientUrls),
     "listen-metrics-urls": textsOf(config.listenMetricsUrls),
-    "initial-cluster": founders.join(","),
+    "initial-cluster": members.join(","),
     "initial-cluster-state": config.initialClusterState,
     "initial-cluster-token": config.initialClusterToken,
     "quota-backend-bytes": config.quotaBytes ?? -1,

@@ -1,3 +1,4 @@
+/** Tests the `grpc_server_*` metrics. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
@@ -7,7 +8,7 @@ import { type Served, serve } from "./puppet.ts";
 
 async function readSeries(served: Served, series: string): Promise<number> {
   const line = (await served.http("GET /metrics")).split("\n").find((text) => text.startsWith(`${series} `));
-  assert.ok(line !== undefined, `${series} is there`);
+  assert.ok(line !== undefined, `${series} is missing`);
   return Number(line.slice(series.length));
 }
 
@@ -25,7 +26,7 @@ test("every method has its series from the start, with 0 for each code", async (
   }
 });
 
-test("calls are counted by how they ended, messages by their bytes", async (context) => {
+test("calls are counted by status code, and messages by number and size", async (context) => {
   const served = serve(context);
   const request = RangeRequest.create({ key: new Uint8Array(100) });
   await served.call(KV.Range, request);

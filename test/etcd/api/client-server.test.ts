@@ -1,3 +1,6 @@
+/**
+ * Tests the checks that `ClientServer` applies to every call: learner restriction, require-leader and authorization.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Method } from "../../../src/base/codec.ts";
@@ -31,7 +34,7 @@ const NO_LEADER = "etcdserver: no leader";
 
 interface Called {
   readonly state: { isLearner: boolean; hasLeader: boolean };
-  /** How a call ended; null: well. */
+  /** Resolves to the call's error message, or null on success. */
   call<Request>(
     method: Method<Request, unknown>,
     request: Request,
@@ -39,7 +42,7 @@ interface Called {
   ): Promise<string | null>;
 }
 
-/** Services that answer everything at once, but for keepalives: those streams stay open. */
+/** Starts stub services that respond immediately. Only keepalive streams stay open. */
 function serve(context: TestContext, callers: ServedCallers = EVERYBODY): Called {
   const state = { isLearner: false, hasLeader: true };
   const server = new ClientServer({
@@ -83,9 +86,9 @@ function serve(context: TestContext, callers: ServedCallers = EVERYBODY): Called
   });
   return {
     state,
-    call: (method, request, said = {}) =>
+    call: (method, request, fields = {}) =>
       new Promise((resolve) => {
-        const metadata = new Map(Object.entries(said));
+        const metadata = new Map(Object.entries(fields));
         if (method.responseStream) {
           const closed = (error: Error | null): void => resolve(error?.message ?? null);
           const stream = connection.stream(method, { metadata }, { message: () => {}, closed });
@@ -113,7 +116,7 @@ test("a learner serves its status, serializable ranges and snapshots, and everyt
   assert.ok((await outcomes()).every((outcome) => outcome === null));
 });
 
-test("a call whose client wants a leader is refused where there is none, whatever it asks for; no other call is", async (context) => {
+test("without a leader, exactly the calls with require-leader metadata fail", async (context) => {
   const { state, call } = serve(context);
   const outcomes = async (metadata: Readonly<Record<string, string>>): Promise<readonly (string | null)[]> => [
     await call(Maintenance.Status, StatusRequest.create(), metadata),
@@ -128,18 +131,18 @@ test("a call whose client wants a leader is refused where there is none, whateve
   assert.deepEqual(await outcomes({ hasleader: "true" }), [NO_LEADER, NO_LEADER, NO_LEADER, NO_LEADER]);
 });
 
-test("a stream of any kind ends when the leader that its client wants stays away", async (context) => {
+test("a stream with require-leader metadata ends when the leader is lost", async (context) => {
   const { call } = serve(context);
   const request = LeaseKeepAliveRequest.create();
   assert.equal(await call(Lease.LeaseKeepAlive, request, { hasleader: "true" }), NO_LEADER);
 });
 
-test("calls that act on the caller's rank and need a quorum check it after a read barrier, and no others", async (context) => {
+test("only role-checked calls that need a quorum are authorized after a read barrier", async (context) => {
   const ended = ETCD_ERRORS.invalidAuthToken;
-  // A lagging member, which learns of the token's end only from a barrier.
+  // Simulates a lagging member that sees the token's revocation only after a read barrier.
   const { call } = serve(context, {
     ...EVERYBODY,
-    authorize: (_call, _rank, isLinearizable) => (isLinearizable ? Promise.resolve(ended) : null),
+    authorize: (_call, _role, isLinearizable) => (isLinearizable ? Promise.resolve(ended) : null),
   });
   assert.equal(await call(KV.Compact, { revision: 2, physical: false }), ended.message);
   assert.equal(await call(Auth.UserDelete, { name: "user" }), ended.message);

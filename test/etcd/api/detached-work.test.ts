@@ -1,4 +1,7 @@
-/** An exception in a streaming service's asynchronous work fails that call, and is no unhandled rejection. */
+/**
+ * Tests that an exception in a streaming service's asynchronous work fails only that call, without an unhandled
+ * rejection.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { AssertionError } from "../../../src/base/assert.ts";
@@ -21,7 +24,7 @@ import { ManualClock } from "../../support/manual-clock.ts";
 
 const fail = (): Promise<never> => Promise.reject(new AssertionError("a bug", {}));
 
-async function failsAlone<Request, Response>(
+async function assertFailsOnlyTheCall<Request, Response>(
   context: TestContext,
   method: Method<Request, Response>,
   serve: (server: GrpcServer) => unknown,
@@ -42,14 +45,14 @@ async function failsAlone<Request, Response>(
 }
 
 test("LeaseKeepAlive", (context) =>
-  failsAlone(
+  assertFailsOnlyTheCall(
     context,
     Lease.LeaseKeepAlive,
     (server) => new LeaseService(server, { keepAlive: fail } as unknown as ServedLeases, EVERYBODY),
   ));
 
 test("Watch", (context) =>
-  failsAlone(
+  assertFailsOnlyTheCall(
     context,
     Watch.Watch,
     (server) => new WatchService(server, { whenServing: fail } as unknown as ServedMember, EVERYBODY),
@@ -58,7 +61,7 @@ test("Watch", (context) =>
 test("RangeStream, at its start and between chunks; its read is closed", async (context) => {
   let closed = 0;
   for (const rangeStream of [fail, async () => ({ turn: fail, close: () => closed++ })])
-    await failsAlone(context, KV.RangeStream, (server) =>
+    await assertFailsOnlyTheCall(context, KV.RangeStream, (server) =>
       serveKv(server, { rangeStream } as unknown as ServedRequests, EVERYBODY),
     );
   assert.equal(closed, 1);
@@ -66,12 +69,12 @@ test("RangeStream, at its start and between chunks; its read is closed", async (
 
 test("Snapshot", (context) => {
   const streams = new SnapshotStreams({ snapshot: fail } as unknown as ServedRequests, EVERYBODY, new ManualClock());
-  return failsAlone(context, Maintenance.Snapshot, (server) =>
+  return assertFailsOnlyTheCall(context, Maintenance.Snapshot, (server) =>
     server.streaming(Maintenance.Snapshot, (stream) => streams.accept(stream)),
   );
 });
 
 test("Observe", (context) =>
-  failsAlone(context, Election.Observe, (server) =>
+  assertFailsOnlyTheCall(context, Election.Observe, (server) =>
     serveElection(server, { requests: { txn: fail }, callers: EVERYBODY } as unknown as LineOptions),
   ));

@@ -1,4 +1,4 @@
-/** The gateway between scripted handlers and clients that stall, leave or ask for much. */
+/** Tests the JSON gateway with scripted handlers and clients that stall, disconnect or request large responses. */
 import assert from "node:assert/strict";
 import http2 from "node:http2";
 import { type TestContext, test } from "node:test";
@@ -68,7 +68,7 @@ async function until(condition: () => boolean): Promise<void> {
   }
 }
 
-/** "STATUS BODY" of the connection's only response, once it is complete. */
+/** Waits for the connection's only response and returns it as "STATUS BODY". */
 async function responseOf(stream: DirectStream): Promise<string> {
   await until(() => /content-length|\r\n0\r\n\r\n$/.test(stream.written().toString()));
   const text = stream.written().toString();
@@ -77,7 +77,7 @@ async function responseOf(stream: DirectStream): Promise<string> {
   return `${text.slice(9, 12)} ${text.includes("transfer-encoding: chunked") ? chunks.join("") : body}`;
 }
 
-/** Range answers with these pieces. */
+/** Registers a Range handler that responds with these encoded pieces. */
 function servePieces(server: GrpcServer, pieces: readonly Uint8Array[], done: Pieces["done"] = null): void {
   const message = { pieces, length: pieces.reduce((sum, piece) => sum + piece.length, 0), done };
   const response = { ...KV.Range.response, pieces: () => message };
@@ -117,12 +117,12 @@ test("a response larger than any string is converted only as fast as its client 
     stream.drain();
     stream.isStalled = true;
   }
-  assert.equal(piecesDone, 2, "memory is given back as the response leaves");
+  assert.equal(piecesDone, 2, "buffers are released as the response is sent");
   assert.equal(await responseOf(post("kv/put", "{}")), "200 {}");
   assert.deepEqual(errors, []);
 });
 
-test("a large response arrives whole over HTTP/1.1 and HTTP/2, and the connection goes on", async (context) => {
+test("a large response arrives whole over HTTP/1.1 and HTTP/2, and the connection stays usable", async (context) => {
   const { server, post } = rig(context);
   servePieces(server, Array(2).fill(RangeResponse.encode(RANGE_OF_A_MIB)));
   const expected = `200 ${toJson(RangeResponse, RangeResponse.create({ kvs: [KV_OF_A_MIB, KV_OF_A_MIB] }))}`;
@@ -133,7 +133,7 @@ test("a large response arrives whole over HTTP/1.1 and HTTP/2, and the connectio
   assert.ok((await postHttp2(await connectHttp2(context, server), "kv/range")) === expected);
 });
 
-test("converting gives other work a turn every 10 ms, however fast the client reads", async (context) => {
+test("conversion yields to the event loop every 10 ms, however fast the client reads", async (context) => {
   const { server, clock, post } = rig(context);
   const piece = RangeResponse.encode(RangeResponse.create({ kvs: [KeyValue.create({ value: Buffer.alloc(60_000) })] }));
   servePieces(server, Array(100).fill(piece), () => clock.nowMs++);
@@ -168,7 +168,7 @@ test("200 stalled watchers each hold one response, and other clients are served"
   );
 });
 
-test("unread responses count against their own connection, until they are gone", async (context) => {
+test("unread responses count against their own connection, until they are read or cancelled", async (context) => {
   const { server, post } = rig(context, { connectionQueueBytes: MIB });
   servePieces(server, Array(2).fill(RangeResponse.encode(RANGE_OF_A_MIB)));
   const session = await connectHttp2(context, server);
@@ -204,7 +204,7 @@ test("metadata, timeout and the client's address reach the handler", async (cont
   ]);
 });
 
-test("a stream's requests are parsed as its handler takes them, and a malformed one ends it", async (context) => {
+test("a stream's requests are parsed as its handler consumes them, and a malformed one ends it", async (context) => {
   const { server, post } = rig(context);
   let received = 0;
   let resume = (): void => {};
@@ -231,7 +231,7 @@ test("a stream's requests are parsed as its handler takes them, and a malformed 
   assert.match(late, /^200 (\{"result":.*\n){64}\{"error":\{"code":3,.*\}\}\n$/);
 });
 
-test("a stream's error is a line of its own, before the first response too", async (context) => {
+test("a stream's error is a separate JSON line, even before the first response", async (context) => {
   const { watches, post } = rig(context);
   const [refused, broken] = [post("watch", "{}"), post("watch", "{}")];
   watches[1]?.send(WatchResponse.create({ created: true }));
@@ -241,14 +241,14 @@ test("a stream's error is a line of its own, before the first response too", asy
   assert.equal(await responseOf(broken), `200 {"result":{"created":true}}\n${error}`);
 });
 
-test("the size limit of gRPC holds for the message, not for its JSON", async (context) => {
+test("gRPC's size limit applies to the protobuf message, not to its JSON", async (context) => {
   const { post } = rig(context, { maxRequestBytes: 102, maxBodyBytes: 1_000 });
   const put = (bytes: number): DirectStream => post("kv/put", `{"value":"${Buffer.alloc(bytes).toString("base64")}"}`);
   assert.equal(await responseOf(put(100)), "200 {}");
   assert.match(await responseOf(put(101)), /^429 .*larger than max \(103 vs. 102\)/);
 });
 
-test("a response that cannot be converted is a 500, or is broken off once it has begun", async (context) => {
+test("a response that cannot be converted is a 500, or is aborted once it has begun", async (context) => {
   const garbage = Buffer.of(0xff);
   const small = rig(context);
   servePieces(small.server, [garbage]);

@@ -1,3 +1,4 @@
+/** Tests the HTTP endpoints: health probes, CORS and Host checks, version and metrics. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
@@ -18,7 +19,7 @@ function requestOf(
   return { ...request, body: new Uint8Array(0), client, remote: "client:1", whenCancelled() {} };
 }
 
-test("health is a read, and says why when it fails", async (context) => {
+test("/health performs a read and reports the reason for a failure", async (context) => {
   const served = serve(context);
   const modes: boolean[] = [];
   served.puppet.requests = {
@@ -50,9 +51,9 @@ test("an alarm of any member makes every member unhealthy, unless the probe excl
     served.puppet.status = { ...STATUS, alarms: alarms.map((alarm) => ({ memberId: 8n, alarm })) };
   };
   const reason = async (query = ""): Promise<string> => {
-    const answer = await served.http(`GET /health${query}`);
-    const { health, reason } = JSON.parse(answer.slice(answer.indexOf("{"))) as { health: string; reason: string };
-    assert.equal(answer.startsWith("HTTP/1.1 200 "), health === "true");
+    const response = await served.http(`GET /health${query}`);
+    const { health, reason } = JSON.parse(response.slice(response.indexOf("{"))) as { health: string; reason: string };
+    assert.equal(response.startsWith("HTTP/1.1 200 "), health === "true");
     return reason;
   };
   raise(AlarmType.NOSPACE);
@@ -64,11 +65,11 @@ test("an alarm of any member makes every member unhealthy, unless the probe excl
   assert.equal(await reason("?exclude=NOSPACE&exclude=CORRUPT"), "");
 });
 
-test("livez and readyz say what is wrong by its name; what is excluded is not looked at", async (context) => {
+test("/livez and /readyz name the failed checks and skip excluded ones", async (context) => {
   const served = serve(context);
   const page = async (path: string): Promise<string> => {
-    const answer = await served.http(`GET ${path}`);
-    return `${answer.slice("HTTP/1.1 ".length, "HTTP/1.1 200".length)} ${answer.slice(answer.indexOf("\r\n\r\n") + 4)}`;
+    const response = await served.http(`GET ${path}`);
+    return `${response.slice("HTTP/1.1 ".length, "HTTP/1.1 200".length)} ${response.slice(response.indexOf("\r\n\r\n") + 4)}`;
   };
   assert.equal(await page("/livez"), "200 ok\n");
   assert.equal(await page("/livez?verbose"), "200 [+]serializable_read ok\nok\n");
@@ -96,56 +97,56 @@ test("livez and readyz say what is wrong by its name; what is excluded is not lo
   assert.equal(await page("/readyz/serializable_read"), "200 ok\n");
   assert.match(await page("/readyz/nonsense"), /^404 /);
   served.puppet.isServing = false;
-  assert.equal(await page("/livez"), "200 ok\n", "whoever waits for a leader is not to be started again");
-  assert.match(await page("/readyz"), /^503 [\s\S]*\[-\]serializable_read failed: this member does not serve yet\n/);
+  assert.equal(await page("/livez"), "200 ok\n", "a member that waits for a leader must not be restarted");
+  assert.match(await page("/readyz"), /^503 [\s\S]*\[-\]serializable_read failed: member is not serving yet\n/);
 });
 
-test("browsers are told whose pages may read an answer, and a page is not fooled into asking under another name", async () => {
-  const ask = async (access: Partial<HttpAccess>, ...request: Parameters<typeof requestOf>): Promise<string> => {
+test("CORS headers follow the allowed origins, and other Host names are rejected except over TLS", async () => {
+  const send = async (access: Partial<HttpAccess>, ...request: Parameters<typeof requestOf>): Promise<string> => {
     const handler = guarded(() => ({ status: 200, body: "page" }), { origins: null, hosts: null, ...access });
-    const answer = await handler(requestOf(...request));
-    return `${answer.status} ${answer.headers?.["access-control-allow-origin"] ?? "none"} ${answer.body}`;
+    const response = await handler(requestOf(...request));
+    return `${response.status} ${response.headers?.["access-control-allow-origin"] ?? "none"} ${response.body}`;
   };
-  assert.equal(await ask({}, "GET", { host: "x" }), "200 * page");
-  assert.equal(await ask({}, "OPTIONS", { host: "x" }), "200 * ");
+  assert.equal(await send({}, "GET", { host: "x" }), "200 * page");
+  assert.equal(await send({}, "OPTIONS", { host: "x" }), "200 * ");
   const origins = new Set(["http://a"]);
-  assert.equal(await ask({ origins }, "GET", { host: "x", origin: "http://a" }), "200 http://a page");
-  assert.equal(await ask({ origins }, "GET", { host: "x", origin: "http://b" }), "200 none page");
+  assert.equal(await send({ origins }, "GET", { host: "x", origin: "http://a" }), "200 http://a page");
+  assert.equal(await send({ origins }, "GET", { host: "x", origin: "http://b" }), "200 none page");
   const hosts = new Set(["localhost", "::1"]);
   for (const host of ["localhost:2379", "localhost", "[::1]:2379"])
-    assert.match(await ask({ hosts }, "GET", { host }), /^200 /);
-  assert.match(await ask({ hosts }, "GET", { host: "evil.example" }), /^421 /);
-  assert.match(await ask({ hosts }, "GET", { host: "10.0.0.1" }, { isSecure: true }), /^200 /);
+    assert.match(await send({ hosts }, "GET", { host }), /^200 /);
+  assert.match(await send({ hosts }, "GET", { host: "evil.example" }), /^421 /);
+  assert.match(await send({ hosts }, "GET", { host: "10.0.0.1" }, { isSecure: true }), /^200 /);
 });
 
-test("who calls in JSON with a certificate that names a user is told that the name does not count", async () => {
-  let namesCount = true;
+test("the gateway rejects a client certificate with a common name while certificate auth is on", async () => {
+  let usesCertAuth = true;
   const server = { connectLocally: () => assert.fail("it is called") };
   const handler = withGateway(
     server,
     () => ({ status: 200, body: "page" }),
-    () => namesCount,
+    () => usesCertAuth,
   );
-  const ask = async (path: string, client: StreamPeer): Promise<string> => {
+  const send = async (path: string, client: StreamPeer): Promise<string> => {
     const { status, body } = await handler({ ...requestOf("POST", {}, client), path });
     return `${status} ${body}`;
   };
   const named: StreamPeer = { isSecure: true, commonName: "root" };
-  assert.match(await ask("/v3/kv/put", named), /^400 CommonName .* will be ignored/);
-  assert.equal(await ask("/version", named), "200 page");
-  await assert.rejects(ask("/v3/kv/put", { ...named, commonName: "" }), /it is called/);
-  namesCount = false;
-  await assert.rejects(ask("/v3/kv/put", named), /it is called/);
+  assert.match(await send("/v3/kv/put", named), /^400 CommonName .* will be ignored/);
+  assert.equal(await send("/version", named), "200 page");
+  await assert.rejects(send("/v3/kv/put", { ...named, commonName: "" }), /it is called/);
+  usesCertAuth = false;
+  await assert.rejects(send("/v3/kv/put", named), /it is called/);
 });
 
-test("other pages: version, metrics, and what is not there", async (context) => {
+test("/version, /debug/vars, /metrics, and unknown paths and methods", async (context) => {
   const served = serve(context);
   assert.match(await served.http("GET /version"), /\{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"\}$/);
   assert.match(await served.http("GET /nothing"), /^HTTP\/1.1 404 [\s\S]*404 page not found\n$/);
   assert.match(await served.http("POST /health"), /^HTTP\/1.1 405 [\s\S]*allow: GET/);
   const variables = await served.http("GET /debug/vars");
   assert.deepEqual(JSON.parse(variables.slice(variables.indexOf("{")))["raft.status"], {
-    ...{ id: "7", term: 3, commit: 12, applied: 11, lead: "7", raftState: "StateLeader" },
+    id: "7", term: 3, commit: 12, applied: 11, lead: "7", raftState: "StateLeader",
   });
   const metrics = await served.http("GET /metrics");
   for (const line of [

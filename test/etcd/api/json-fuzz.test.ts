@@ -1,4 +1,7 @@
-/** Generated messages of every gateway method, and mutations of their JSON, against `JSON.parse` and the codecs. */
+/**
+ * Fuzzes the gateway's JSON conversion with random messages of every method and mutations of their JSON, checked
+ * against `JSON.parse` and the protobuf codecs.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eachFromJson, fromJson, toJson } from "../../../src/etcd/api/json.ts";
@@ -15,16 +18,16 @@ type AnyCodec = MessageCodec<unknown>;
 const METHODS = [Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch].flatMap((each) => Object.values(each));
 const PATTERN = Uint8Array.from({ length: 2 * SLICE_BYTES + 1 }, (_, i) => i % 251);
 
-/** `sizes`: of bytes and strings. */
+/** Generates random messages whose bytes and string fields have one of the lengths in `sizes`. */
 function messageOf(codec: AnyCodec, sizes: readonly number[], depth = 0): fc.Arbitrary<unknown> {
   const fields = codec.fields().filter(({ type }) => type !== "message" || depth < 4);
   const values = fields.map((field) => {
     const value = valueOfField(field, sizes, depth);
     return fc.option(field.repeated ? fc.array(value, { maxLength: 3 }) : value, { freq: 3 });
   });
-  return fc.tuple(...values).map((drawn) => {
+  return fc.tuple(...values).map((generated) => {
     const entries = fields.flatMap(({ key, oneof }, i) => {
-      const value = drawn[i];
+      const value = generated[i];
       return value === null ? [] : [oneof === undefined ? [key, value] : [oneof, { kind: key, value }]];
     });
     return codec.create(Object.fromEntries(entries));
@@ -68,7 +71,7 @@ function isJson(text: string): boolean {
   }
 }
 
-/** Null: refused with `JsonError`. */
+/** Parses a message, or returns null if it is rejected with `JsonError`. */
 function attempt(codec: AnyCodec, text: string): unknown {
   try {
     return fromJson(codec, text);
@@ -97,7 +100,7 @@ test("a mutated request is refused, or is valid JSON whose message survives the 
   );
 });
 
-test("an unknown field is skipped exactly if JSON.parse takes it", () => {
+test("an unknown field is skipped exactly if JSON.parse accepts it", () => {
   fc.assert(
     fc.property(fc.json({ maxDepth: 3 }), mutations, (value, changes) => {
       const text = `{"unknown":${mutated(Buffer.from(value), changes)}}`;
@@ -107,7 +110,7 @@ test("an unknown field is skipped exactly if JSON.parse takes it", () => {
   );
 });
 
-test("a response in any pieces becomes the same JSON in bounded parts, and each piece is given back in order", () => {
+test("a response in any pieces becomes the same JSON in bounded parts, and its pieces are released in order", () => {
   const likely = [KV.Txn, KV.Range, Watch.Watch, Cluster.MemberList].flatMap((method) => Array(10).fill(method));
   const codecs = [...METHODS, ...likely].map(({ response }) => response);
   const responses = anyOf(codecs, [0, 1, 2, 3, 20_000, SLICE_BYTES, SLICE_BYTES + 1]);

@@ -1,4 +1,4 @@
-/** Messages and their JSON, by protobuf's rules. */
+/** Tests the conversion between protobuf messages and JSON. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromJson, toJson } from "../../../src/etcd/api/json.ts";
@@ -10,7 +10,7 @@ import fc from "../../support/fast-check.ts";
 
 const { RangeRequest, TxnRequest, TxnResponse, LeaseGrantRequest } = etcdserverpb;
 
-test("what was written as JSON is read again as the same message", () => {
+test("messages round-trip through JSON", () => {
   const bytes = fc.uint8Array({ maxLength: 8 });
   const id = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
   const put = fc.record({ key: bytes, value: bytes, lease: id, prevKv: fc.boolean() });
@@ -38,8 +38,8 @@ test("what was written as JSON is read again as the same message", () => {
   );
 });
 
-test("names, numbers and bytes are taken in every way that protobuf allows", () => {
-  const wanted = RangeRequest.create({
+test("names, numbers and bytes are accepted in every form that ProtoJSON allows", () => {
+  const expected = RangeRequest.create({
     key: Uint8Array.of(0xfb, 0xff),
     rangeEnd: Uint8Array.of(1),
     limit: 5,
@@ -50,10 +50,10 @@ test("names, numbers and bytes are taken in every way that protobuf allows", () 
     ' {"key":"-_8","rangeEnd":"AQ","limit":"5","sortTarget":3,"unknown":{"a":null}} ',
     '{"key":"+/8=","range_end":"AQ==","limit":"5","sort_target":3,"revision":null}',
   ])
-    assert.deepEqual(RangeRequest.encode(fromJson(RangeRequest, text)), RangeRequest.encode(wanted), text);
+    assert.deepEqual(RangeRequest.encode(fromJson(RangeRequest, text)), RangeRequest.encode(expected), text);
   assert.equal(fromJson(LeaseGrantRequest, '{"ID":-9223372036854775808,"TTL":1}').id, -(2n ** 63n));
   assert.equal(fromJson(LeaseGrantRequest, '{"unknown":0.12345678901234567890,"TTL":1}').ttl, 1);
-  // Digits inside a string are no number.
+  // Digits inside a string must not be parsed as a number.
   const { name } = fromJson(etcdserverpb.AuthenticateRequest, '{"name":"a\\"12345678901234567890"}');
   assert.equal(name, 'a"12345678901234567890');
 });
@@ -68,26 +68,26 @@ test("JSON may be nested exactly as deeply as the wire format", () => {
   assert.throws(() => fromJson(TxnRequest, nestedTxn(NESTING_MAX / 2 + 1)), JsonError);
 });
 
-test("integers beyond 2^53 saturate as on the wire, and exponents are taken where they are exact", () => {
+test("integers beyond 2^53 saturate as on the wire, and exponents are accepted where they are exact", () => {
   const text = '{"limit":"9223372036854775807","revision":-9223372036854775808,"min_mod_revision":1.5e3}';
   const { limit, revision, minModRevision } = fromJson(RangeRequest, text);
   assert.deepEqual([limit, revision, minModRevision], [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER, 1_500]);
   assert.throws(() => fromJson(LeaseGrantRequest, '{"ID":8.000000000000000001e18}'), JsonError);
 });
 
-test("what is no such message is refused by name", () => {
+test("invalid input is rejected with an error that names the field", () => {
   for (const [codec, text, reason] of [
     [RangeRequest, "", /JSON/],
-    [RangeRequest, "[]", /an object is wanted/],
-    [RangeRequest, '{"key":"?"}', /"key": base64/],
-    [RangeRequest, '{"key":"Z"}', /"key": base64/],
-    [RangeRequest, '{"key":"Zg="}', /"key": base64/],
-    [RangeRequest, '{"limit":1.5}', /"limit": a whole number/],
-    [RangeRequest, '{"limit":"9223372036854775808"}', /"limit": a whole number/],
-    [RangeRequest, '{"serializable":"yes"}', /"serializable": true or false/],
-    [RangeRequest, '{"sort_order":"UP"}', /"sort_order": one of NONE, ASCEND, DESCEND/],
-    [RangeRequest, '{"sort_order":4294967296}', /"sort_order": one of NONE, ASCEND, DESCEND/],
-    [TxnRequest, '{"compare":{}}', /"compare": a list/],
+    [RangeRequest, "[]", /expected an object/],
+    [RangeRequest, '{"key":"?"}', /"key": expected base64/],
+    [RangeRequest, '{"key":"Z"}', /"key": expected base64/],
+    [RangeRequest, '{"key":"Zg="}', /"key": expected base64/],
+    [RangeRequest, '{"limit":1.5}', /"limit": expected an integer/],
+    [RangeRequest, '{"limit":"9223372036854775808"}', /"limit": expected an integer/],
+    [RangeRequest, '{"serializable":"yes"}', /"serializable": expected true or false/],
+    [RangeRequest, '{"sort_order":"UP"}', /"sort_order": expected one of NONE, ASCEND, DESCEND/],
+    [RangeRequest, '{"sort_order":4294967296}', /"sort_order": expected one of NONE, ASCEND, DESCEND/],
+    [TxnRequest, '{"compare":{}}', /"compare": expected a list/],
     [TxnRequest, '{"success":[{"request_put":{},"request_range":{}}]}', /more than one of "request"/],
     [TxnRequest, nestedTxn(100_000), /too deep/],
     [RangeRequest, `{"unknown":${"[".repeat(100_000)}`, /too deep/],
@@ -102,18 +102,18 @@ test("what is no such message is refused by name", () => {
     );
 });
 
-test("a long text takes no longer than its length", () => {
+test("long input is parsed in linear time", () => {
   const value = Buffer.alloc(12_000_000, 1);
   const put = fromJson(etcdserverpb.PutRequest, `{"value":"${value.toString("base64")}"}`);
   assert.ok(value.equals(put.value));
   const { user } = process.cpuUsage();
   for (const text of [`{"limit":${"1".repeat(100_000)}.5}`, `{"key":"${'\\"'.repeat(100_000)}`])
     assert.throws(() => fromJson(RangeRequest, text), JsonError);
-  // Microseconds; with each character looked at again from every one before it, it was half a minute.
+  // CPU time in microseconds. A quadratic scanner takes about 30 s on this input.
   assert.ok(process.cpuUsage({ user, system: 0 }).user < 2_000_000);
 });
 
-test("what is zero is left out, and an enum's value that nobody knows is a number", () => {
+test("zero values are omitted, and an unknown enum value is written as a number", () => {
   const response = { responseRange: etcdserverpb.RangeResponse.create({ count: 2 }) };
   const message = TxnResponse.create({
     responses: [{ response: { kind: "responseRange", value: response.responseRange } }],

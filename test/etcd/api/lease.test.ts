@@ -1,4 +1,4 @@
-/** The lease service over a real gRPC connection in memory; what answers behind it is a puppet. */
+/** Tests the Lease service over an in-memory gRPC connection, with a fake backend. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { MemoryStream } from "../../../src/env/memory-stream.ts";
@@ -29,17 +29,17 @@ import { EVERYBODY } from "../../support/callers.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { PROCESS } from "./puppet.ts";
 
-/** Keepalives wait until the test answers them. */
+/** A keepalive that stays pending until the test resolves it. */
 interface Waiting {
   readonly id: bigint;
-  readonly answer: (answer: LeaseKeepAliveResponse | EtcdError) => void;
+  readonly respond: (result: LeaseKeepAliveResponse | EtcdError) => void;
 }
 
 interface Served {
   readonly connection: GrpcConnection;
   readonly service: LeaseService;
   readonly waiting: Waiting[];
-  readonly answers: LeaseKeepAliveResponse[];
+  readonly responses: LeaseKeepAliveResponse[];
   ended: GrpcError | null | undefined;
   open(): ClientStream<LeaseKeepAliveRequest>;
 }
@@ -55,7 +55,7 @@ function serve(context: TestContext, leases: Partial<ServedLeases> = {}): Served
       revoke: async ({ id }) => (id === 1n ? LeaseRevokeResponse.create() : ETCD_ERRORS.leaseNotFound),
       timeToLive: async ({ id, keys }) => LeaseTimeToLiveResponse.create({ id, ttl: keys ? 1 : -1 }),
       list: async () => LeaseLeasesResponse.create({ leases: [{ id: 5n }] }),
-      keepAlive: ({ id }) => new Promise((answer) => waiting.push({ id, answer })),
+      keepAlive: ({ id }) => new Promise((respond) => waiting.push({ id, respond })),
       ...leases,
     },
     EVERYBODY,
@@ -68,15 +68,17 @@ function serve(context: TestContext, leases: Partial<ServedLeases> = {}): Served
     await server.close(0);
   });
   const served: Served = {
-    ...{ connection, service, waiting },
-    answers: [],
+    connection,
+service,
+waiting,
+    responses: [],
     ended: undefined,
     open: () =>
       connection.stream(
         Lease.LeaseKeepAlive,
         {},
         {
-          message: (answer) => served.answers.push(answer),
+          message: (response) => served.responses.push(response),
           closed: (error) => {
             served.ended = error;
           },
@@ -89,7 +91,7 @@ function serve(context: TestContext, leases: Partial<ServedLeases> = {}): Served
 const keep = (id: bigint): LeaseKeepAliveRequest => LeaseKeepAliveRequest.create({ id });
 const alive = (id: bigint, ttl = 60): LeaseKeepAliveResponse => LeaseKeepAliveResponse.create({ id, ttl });
 
-test("unary calls come to the leases and back, refusals as statuses", async (context) => {
+test("unary calls reach the backend, and its errors become gRPC statuses", async (context) => {
   const { connection } = serve(context);
   const call = <Request, Response>(
     method: Parameters<typeof connection.unary<Request, Response>>[0],
@@ -109,22 +111,22 @@ test("unary calls come to the leases and back, refusals as statuses", async (con
   assert.deepEqual(list.leases, [{ id: 5n }]);
 });
 
-test("one stream keeps many leases, and none waits for another", async (context) => {
+test("keepalives on one stream complete independently of each other", async (context) => {
   const served = serve(context);
   const stream = served.open();
   for (const id of [1n, 2n, 3n]) stream.send(keep(id));
-  await eventually(() => served.waiting.length === 3, "all are asked for");
-  served.waiting[1]?.answer(alive(2n));
-  await eventually(() => served.answers.length === 1, "the second is answered first");
-  served.waiting[0]?.answer(alive(1n, 0));
+  await eventually(() => served.waiting.length === 3, "all reach the backend");
+  served.waiting[1]?.respond(alive(2n));
+  await eventually(() => served.responses.length === 1, "the second is answered first");
+  served.waiting[0]?.respond(alive(1n, 0));
   stream.end();
-  await eventually(() => served.answers.length === 2, "an unknown lease's zero leaves the stream open");
+  await eventually(() => served.responses.length === 2, "a TTL of 0 for an unknown lease leaves the stream open");
   assert.equal(served.ended, undefined, "the third is not answered yet");
-  served.waiting[2]?.answer(alive(3n));
-  await eventually(() => served.ended !== undefined, "the stream ends after the last answer");
+  served.waiting[2]?.respond(alive(3n));
+  await eventually(() => served.ended !== undefined, "the stream ends after the last response");
   assert.equal(served.ended, null);
   assert.deepEqual(
-    served.answers.map(({ id, ttl }) => [id, ttl]),
+    served.responses.map(({ id, ttl }) => [id, ttl]),
     [
       [2n, 60],
       [1n, 0],
@@ -133,37 +135,37 @@ test("one stream keeps many leases, and none waits for another", async (context)
   );
 });
 
-test("a refused keepalive ends its stream, and what is answered after it is nobody's", async (context) => {
+test("a failed keepalive ends its stream, and later responses are dropped", async (context) => {
   const served = serve(context);
   const stream = served.open();
   for (const id of [1n, 2n]) stream.send(keep(id));
-  await eventually(() => served.waiting.length === 2, "both are asked for");
-  served.waiting[0]?.answer(ETCD_ERRORS.noLeader);
+  await eventually(() => served.waiting.length === 2, "both reach the backend");
+  served.waiting[0]?.respond(ETCD_ERRORS.noLeader);
   await eventually(() => served.ended !== undefined, "the stream ends");
   assert.deepEqual([served.ended?.code, served.ended?.message], [14, "etcdserver: no leader"]);
-  served.waiting[1]?.answer(alive(2n));
-  assert.deepEqual(served.answers, []);
+  served.waiting[1]?.respond(alive(2n));
+  assert.deepEqual(served.responses, []);
 });
 
-test("a stream with a thousand unanswered keepalives, or one that is not read, is not read on", async () => {
-  const waiting: ((answer: LeaseKeepAliveResponse) => void)[] = [];
+test("a stream is paused at 1,000 pending keepalives, or when its client stops reading", async () => {
+  const waiting: ((response: LeaseKeepAliveResponse) => void)[] = [];
   const calls: string[] = [];
-  let takes = true;
+  let isWritable = true;
   let handler: ServerStreamHandler<LeaseKeepAliveRequest> | null = null;
   const stream = {
     receive: (given: ServerStreamHandler<LeaseKeepAliveRequest>) => {
       handler = given;
     },
-    send: () => takes,
+    send: () => isWritable,
     guard() {},
     pause: () => calls.push("pause"),
     resume: () => calls.push("resume"),
   };
   const server = { unary() {}, streaming: (_: unknown, accept: (given: unknown) => void) => accept(stream) };
-  const leases = { keepAlive: () => new Promise((answer) => waiting.push(answer)) };
+  const leases = { keepAlive: () => new Promise((response) => waiting.push(response)) };
   new LeaseService(server as unknown as GrpcServer, leases as unknown as ServedLeases, EVERYBODY);
   const other = handler as unknown as ServerStreamHandler<LeaseKeepAliveRequest>;
-  const answerOne = async (): Promise<void> => {
+  const respondOnce = async (): Promise<void> => {
     waiting.shift()?.(alive(1n));
     await new Promise((resolve) => setImmediate(resolve));
   };
@@ -171,27 +173,27 @@ test("a stream with a thousand unanswered keepalives, or one that is not read, i
   assert.deepEqual(calls, []);
   other.message(keep(1n));
   assert.deepEqual(calls, ["pause"]);
-  await answerOne();
+  await respondOnce();
   assert.deepEqual(calls, ["pause", "resume"]);
-  takes = false;
-  await answerOne();
-  await answerOne();
+  isWritable = false;
+  await respondOnce();
+  await respondOnce();
   assert.deepEqual(calls, ["pause", "resume", "pause"]);
-  takes = true;
+  isWritable = true;
   other.drained?.();
   assert.deepEqual(calls, ["pause", "resume", "pause", "resume"]);
 });
 
-test("when the server stops, streams end with its word for it", async (context) => {
+test("when the server stops, streams end with the error 'server stopped'", async (context) => {
   const served = serve(context);
   served.open().send(keep(1n));
-  await eventually(() => served.waiting.length === 1, "it is asked for");
+  await eventually(() => served.waiting.length === 1, "the keepalive reaches the backend");
   served.service.close();
   await eventually(() => served.ended !== undefined, "the stream ends");
   assert.equal(served.ended?.message, "etcdserver: server stopped");
 });
 
-test("what was granted, revoked, renewed and expired is counted under etcd's names", async () => {
+test("granted, revoked, renewed and expired leases are counted under etcd's names", async () => {
   const numbers = { leaderChangesTotal: 0, commitIndex: 0, appliedIndex: 0, proposalsPending: 0, sizeBytes: 0 };
   const status = {
     ...numbers,

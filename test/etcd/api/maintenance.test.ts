@@ -1,4 +1,4 @@
-/** Defragment, Hash and Snapshot over a real gRPC connection in memory; what the member does is each test's. */
+/** Tests Defragment, Hash and Snapshot over an in-memory gRPC connection, with a fake backend. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { type TestContext, test } from "node:test";
@@ -55,34 +55,34 @@ function call<Request, Response>(
   });
 }
 
-interface Taken {
+interface Download {
   readonly messages: SnapshotResponse[];
   stream: ClientStream<SnapshotRequest>;
-  /** Undefined while it goes on. */
+  /** The stream's status (null for OK), or undefined while it is open. */
   end: GrpcError | null | undefined;
 }
 
-function take(connection: GrpcConnection, each: () => void = () => {}): Taken {
-  const taken = { messages: [], end: undefined } as unknown as Taken;
-  taken.stream = connection.stream(
+function startDownload(connection: GrpcConnection, each: () => void = () => {}): Download {
+  const download = { messages: [], end: undefined } as unknown as Download;
+  download.stream = connection.stream(
     Maintenance.Snapshot,
     {},
     {
       message: (message) => {
-        taken.messages.push(message);
+        download.messages.push(message);
         each();
       },
       closed: (error) => {
-        taken.end = error;
+        download.end = error;
       },
     },
   );
-  taken.stream.send(SnapshotRequest.create());
-  taken.stream.end();
-  return taken;
+  download.stream.send(SnapshotRequest.create());
+  download.stream.end();
+  return download;
 }
 
-/** How often it was closed. */
+/** A snapshot source that counts its `close` calls. */
 type Closable = ServedFile & { closed: number };
 
 function fileOf(bytes: number, read: ServedFile["read"]): Closable {
@@ -99,26 +99,26 @@ function fileOf(bytes: number, read: ServedFile["read"]): Closable {
 
 const CHUNKS = 100;
 const FILE = Uint8Array.from({ length: (CHUNKS - 1) * CHUNK_BYTES + 777 }, (_, i) => (i * 31) ^ (i >> 8));
-/** In pieces of many sizes. */
+/** Yields `FILE` in pieces of varying size. */
 async function* readFile(): AsyncGenerator<Uint8Array> {
   for (let at = 0, length = 1; at < FILE.length; at += length, length = (length * 3) % 100_003)
     yield FILE.subarray(at, at + length);
 }
 
-test("a defragmentation is answered when it is done, and why it is not", async (context) => {
-  let answer: EtcdError | null = null;
+test("Defragment responds when it is done, or with the reason for its failure", async (context) => {
+  let result: EtcdError | null = null;
   let error: Error | null = null;
   const connection = connect(context, {
     defragment: async () => {
       if (error !== null) throw error;
-      return answer ?? { header: null };
+      return result ?? { header: null };
     },
   });
   assert.deepEqual(await call(connection, Maintenance.Defragment, DefragmentRequest.create()), { header: null });
-  answer = ETCD_ERRORS.stopped;
+  result = ETCD_ERRORS.stopped;
   await assert.rejects(
     call(connection, Maintenance.Defragment, DefragmentRequest.create()),
-    new GrpcError(answer.code, answer.message),
+    new GrpcError(result.code, result.message),
   );
   error = new Error("no space left on device: for a copy");
   await assert.rejects(
@@ -127,21 +127,21 @@ test("a defragmentation is answered when it is done, and why it is not", async (
   );
 });
 
-test("a hash is answered with the revision it is of", async (context) => {
+test("Hash returns the hash with its revision", async (context) => {
   const header = { clusterId: 1n, memberId: 2n, revision: 3, raftTerm: 4 } as never;
   const connection = connect(context, { hash: async () => ({ header, hash: 4_000_000_000 }) });
   assert.deepEqual(await call(connection, Maintenance.Hash, HashRequest.create()), { header, hash: 4_000_000_000 });
 });
 
-test("a snapshot comes in chunks that count down, then its SHA-256, and the file is closed", async (context) => {
+test("a snapshot is sent in chunks with decreasing remaining bytes, then its SHA-256, and the file is closed", async (context) => {
   const source = fileOf(FILE.length, readFile);
-  const taken = take(connect(context, { snapshot: async () => source }));
-  await eventually(() => taken.end !== undefined, "the stream ends");
-  assert.equal(taken.end, null);
-  const chunks = taken.messages.slice(0, -1);
+  const download = startDownload(connect(context, { snapshot: async () => source }));
+  await eventually(() => download.end !== undefined, "the stream ends");
+  assert.equal(download.end, null);
+  const chunks = download.messages.slice(0, -1);
   const file = Buffer.concat(chunks.map(({ blob }) => blob));
   assert.ok(file.equals(FILE));
-  assert.deepEqual(taken.messages.at(-1)?.blob, new Uint8Array(createHash("sha256").update(FILE).digest()));
+  assert.deepEqual(download.messages.at(-1)?.blob, new Uint8Array(createHash("sha256").update(FILE).digest()));
   let left = FILE.length;
   for (const { blob, remainingBytes, header, version } of chunks) {
     assert.ok(blob.length <= CHUNK_BYTES);
@@ -151,56 +151,56 @@ test("a snapshot comes in chunks that count down, then its SHA-256, and the file
   assert.equal(source.closed, 1);
 });
 
-test("a client that does not take more is not sent more, and one that leaves closes the file", async (context) => {
+test("a snapshot stops when its client stops reading, and a cancellation closes the file", async (context) => {
   let reads = 0;
   const source = fileOf(FILE.length, async function* () {
     for (; reads < CHUNKS; reads++) yield FILE.subarray(reads * CHUNK_BYTES, (reads + 1) * CHUNK_BYTES);
   });
-  const taken = take(connect(context, { snapshot: async () => source }), () => taken.stream.pause());
-  await eventually(() => taken.messages.length > 0, "the first chunk");
+  const download = startDownload(connect(context, { snapshot: async () => source }), () => download.stream.pause());
+  await eventually(() => download.messages.length > 0, "the first chunk");
   let before = -1;
   await eventually(() => {
     const isStill = reads === before;
     before = reads;
     return isStill;
   }, "nothing more is read");
-  assert.ok(reads < CHUNKS - 20, `${reads} of ${CHUNKS} chunks were read for a client that takes no more`);
-  taken.stream.cancel();
+  assert.ok(reads < CHUNKS - 20, `${reads} of ${CHUNKS} chunks were read for a client that stopped reading`);
+  download.stream.cancel();
   await eventually(() => source.closed === 1, "the file is closed");
 });
 
-test("a client that takes nothing for a minute is given up, with the reason for when it reads again", async (context) => {
+test("a client that reads nothing for a minute is dropped, and gets the reason when it resumes", async (context) => {
   const clock = new ManualClock();
   const pieces = 32;
   const source = fileOf(pieces * 1024 ** 2, async function* () {
     for (let i = 0; i < pieces; i++) yield new Uint8Array(1024 ** 2);
   });
   let isSlow = true;
-  const taken = take(connect(context, { snapshot: async () => source }, clock), () => isSlow && taken.stream.pause());
+  const download = startDownload(connect(context, { snapshot: async () => source }, clock), () => isSlow && download.stream.pause());
   const passes = async (ms: number): Promise<void> => {
     await eventually(() => clock.hasTimers, "the server waits for the client");
     clock.advance(ms);
   };
-  // It takes some now and then, and that is enough.
+  // Reading occasionally is enough to avoid the stall timeout.
   for (let times = 0; times < 3; times++) {
     await passes(59_000);
-    const { length } = taken.messages;
-    taken.stream.resume();
-    await eventually(() => taken.messages.length > length, "it takes some more");
+    const { length } = download.messages;
+    download.stream.resume();
+    await eventually(() => download.messages.length > length, "the client reads some more");
   }
   assert.equal(source.closed, 0);
   await passes(80_000);
   await eventually(() => source.closed === 1, "the file is closed");
   isSlow = false;
-  taken.stream.resume();
-  await eventually(() => taken.end !== undefined, "the stream ends");
+  download.stream.resume();
+  await eventually(() => download.end !== undefined, "the stream ends");
   assert.deepEqual(
-    [taken.end?.code, taken.end?.message],
-    [10, "etcdserver: the snapshot was given up: the client took nothing of it for 60 s"],
+    [download.end?.code, download.end?.message],
+    [10, "etcdserver: snapshot aborted: the client read nothing for 60 s"],
   );
 });
 
-test("beyond four streams the next is refused, until one has ended or its client has left", async (context) => {
+test("a fifth concurrent snapshot is refused until one of the others ends", async (context) => {
   const sources: Closable[] = [];
   const connection = connect(context, {
     snapshot: async () => {
@@ -209,23 +209,23 @@ test("beyond four streams the next is refused, until one has ended or its client
       return source;
     },
   });
-  const begin = (): Taken => {
-    const taken = take(connection, () => taken.stream.pause());
-    return taken;
+  const begin = (): Download => {
+    const download = startDownload(connection, () => download.stream.pause());
+    return download;
   };
   const open = [begin(), begin(), begin(), begin()];
   await eventually(() => open.every(({ messages }) => messages.length > 0), "four are sent");
   const refused = begin();
   await eventually(() => refused.end !== undefined, "the fifth ends");
   assert.deepEqual([refused.end?.code, refused.messages.length, sources.length], [8, 0, 4]);
-  assert.match(refused.end?.message ?? "", /^etcdserver: 4 snapshots are being read from this member: try again when/);
+  assert.match(refused.end?.message ?? "", /^etcdserver: too many concurrent snapshots \(limit: 4\); try again/);
   open[0]?.stream.cancel();
   await eventually(() => sources[0]?.closed === 1, "the file is closed");
   const next = begin();
   await eventually(() => next.messages.length > 0, "the next is sent");
 });
 
-test("who makes a snapshot hears that its client has left, and the client's place is free when that has stopped", async (context) => {
+test("a cancellation reaches the snapshot's producer, and frees the slot once that has stopped", async (context) => {
   let stop = (): void => {};
   const making: (() => boolean)[] = [];
   const connection = connect(context, {
@@ -236,23 +236,23 @@ test("who makes a snapshot hears that its client has left, and the client's plac
       });
     },
   });
-  const takers = Array.from({ length: 4 }, () => take(connection));
+  const downloads = Array.from({ length: 4 }, () => startDownload(connection));
   await eventually(() => making.length === 4, "four are being made");
-  takers[3]?.stream.cancel();
-  await eventually(() => making[3]?.() === false, "the maker hears of it");
+  downloads[3]?.stream.cancel();
+  await eventually(() => making[3]?.() === false, "the producer sees the cancellation");
   assert.deepEqual(
     making.map((isWanted) => isWanted()),
     [true, true, true, false],
   );
-  const refused = take(connection);
+  const refused = startDownload(connection);
   await eventually(() => refused.end !== undefined, "a fifth is refused");
   stop();
-  const next = take(connection);
-  await eventually(() => making.length === 5 || next.end !== undefined, "the next has its place");
+  const next = startDownload(connection);
+  await eventually(() => making.length === 5 || next.end !== undefined, "the next gets the free slot");
   assert.equal(next.end, undefined);
 });
 
-test("a file that cannot be read to its end, and one that cannot be had, end the stream with the reason", async (context) => {
+test("a read error or a backend error ends the snapshot stream with its message", async (context) => {
   const failing = fileOf(FILE.length, async function* () {
     yield FILE.subarray(0, 2 * CHUNK_BYTES);
     throw new Error("the store was closed");
@@ -262,9 +262,9 @@ test("a file that cannot be read to its end, and one that cannot be had, end the
     [ETCD_ERRORS.tooManyRequests, ETCD_ERRORS.tooManyRequests.message],
   ];
   for (const [source, message] of cases) {
-    const taken = take(connect(context, { snapshot: async () => source }));
-    await eventually(() => taken.end !== undefined, "the stream ends");
-    assert.equal(taken.end?.message, message);
+    const download = startDownload(connect(context, { snapshot: async () => source }));
+    await eventually(() => download.end !== undefined, "the stream ends");
+    assert.equal(download.end?.message, message);
   }
   assert.equal(failing.closed, 1);
 });

@@ -1,4 +1,6 @@
-/** The services over a real gRPC connection in memory, and their HTTP pages; the member behind them is a puppet that each test sets up. */
+/**
+ * Serves the gRPC services and HTTP endpoints over in-memory connections, backed by a fake member that tests modify.
+ */
 import type { TestContext } from "node:test";
 import type { Method } from "../../../src/base/codec.ts";
 import type { ClusterId, LogIndex, MemberId, Revision, Term } from "../../../src/base/ids.ts";
@@ -32,7 +34,7 @@ import {
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { EVERYBODY } from "../../support/callers.ts";
 
-/** What the member says of itself until a test says otherwise. */
+/** The fake member's default status. */
 export const STATUS: MemberStatus = {
   identity: { cluster: 0xc1n as ClusterId, member: 7n as MemberId },
   role: "leader",
@@ -61,7 +63,7 @@ export interface Puppet {
   whenServing: () => EtcdError | null | Promise<EtcdError | null>;
   moveLeader: ServedMember["moveLeader"];
   watchCalls: string[];
-  /** Sends a response on the watch stream that was opened last. */
+  /** Sends a response on the most recently opened watch stream. */
   tell: () => void;
 }
 
@@ -140,11 +142,11 @@ export interface Served {
 export function serve(context: TestContext): Served {
   const made = puppet();
   const requests: ServedRequests = {
-    range: (...asked) => made.requests.range(...asked),
-    put: (...asked) => made.requests.put(...asked),
-    deleteRange: (...asked) => made.requests.deleteRange(...asked),
-    txn: (...asked) => made.requests.txn(...asked),
-    rangeStream: (...asked) => made.requests.rangeStream(...asked),
+    range: (...args) => made.requests.range(...args),
+    put: (...args) => made.requests.put(...args),
+    deleteRange: (...args) => made.requests.deleteRange(...args),
+    txn: (...args) => made.requests.txn(...args),
+    rangeStream: (...args) => made.requests.rangeStream(...args),
     compact: (request) => made.requests.compact(request),
     alarm: (request) => made.requests.alarm(request),
     hashKv: (request) => made.requests.hashKv(request),

@@ -1,4 +1,4 @@
-/** RangeStreams that their client does not read hold no more than the connection's queue limit. */
+/** Tests that unread RangeStreams use no more memory than the connection's queue limit. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { MemoryStream } from "../../../src/env/memory-stream.ts";
@@ -52,7 +52,7 @@ async function stalled(context: TestContext) {
     peer.send(FrameType.DATA, Flag.END_STREAM, id, message(""));
   }
   await allOpen;
-  // Turns are microtasks here, so the streams have gone as far as they can by the next turn of the event loop.
+  // `turn` is a microtask in this test, so all streams have blocked by the next event-loop turn.
   await new Promise((resolve) => setImmediate(resolve));
   return { peer, ids, counts };
 }

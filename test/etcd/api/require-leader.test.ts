@@ -1,4 +1,4 @@
-/** A client that asks for a member with a leader, by metadata, is sent away when there has been none for three election times. */
+/** Tests that streams with require-leader metadata are ended after three election timeouts without a leader. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LedStreams } from "../../../src/etcd/api/require-leader.ts";
@@ -7,10 +7,10 @@ import { ManualClock } from "../../support/manual-clock.ts";
 
 const ELECTION_MS = 1000;
 
-function makeLed() {
+function setUp() {
   const state = { hasLeader: true };
   const clock = new ManualClock();
-  const led = new LedStreams({ clock, electionMs: ELECTION_MS, hasLeader: () => state.hasLeader });
+  const streams = new LedStreams({ clock, electionMs: ELECTION_MS, hasLeader: () => state.hasLeader });
   const ended: string[] = [];
   const open = (name: string, metadata: Readonly<Record<string, string>>) => {
     const stream = {
@@ -21,26 +21,26 @@ function makeLed() {
         ended.push(`${name}: ${message}`);
       },
     };
-    return { stream, isAdmitted: led.admit(stream) };
+    return { stream, isAdmitted: streams.admit(stream) };
   };
   const pass = (elections: number): void => clock.advance(elections * ELECTION_MS);
-  return { state, led, ended, open, pass, clock };
+  return { state, streams, ended, open, pass, clock };
 }
 
-test("without a leader such a stream is refused, and any other one is not", () => {
-  const { state, open, ended } = makeLed();
+test("without a leader, only streams that require one are refused", () => {
+  const { state, open, ended } = setUp();
   state.hasLeader = false;
   assert.equal(open("asks", { hasleader: "true" }).isAdmitted, false);
   assert.equal(open("does not", {}).isAdmitted, true);
   assert.equal(open("says no", { hasleader: "false" }).isAdmitted, true);
-  // Of what a client says twice etcd reads the first.
+  // etcd uses the first value of repeated metadata.
   assert.equal(open("says both", { hasleader: "false, true" }).isAdmitted, true);
   assert.equal(open("asks twice", { hasleader: "true, true" }).isAdmitted, false);
   assert.deepEqual(ended, ["asks: etcdserver: no leader", "asks twice: etcdserver: no leader"]);
 });
 
-test("running ones end after three looks in a row without a leader; a leader in between starts the count anew", () => {
-  const { state, open, pass, ended } = makeLed();
+test("open streams end after three consecutive checks without a leader, and a leader resets the count", () => {
+  const { state, open, pass, ended } = setUp();
   open("a", { hasleader: "true" });
   open("b", { hasleader: "true" });
   open("c", {});
@@ -56,8 +56,8 @@ test("running ones end after three looks in a row without a leader; a leader in 
   assert.deepEqual(ended, ["a: etcdserver: no leader", "b: etcdserver: no leader"]);
 });
 
-test("whoever has ended is not ended again, and no timer is left when nobody is", () => {
-  const { led, state, open, pass, ended, clock } = makeLed();
+test("finished streams are not aborted, and the timer stops when no streams are left", () => {
+  const { streams, state, open, pass, ended, clock } = setUp();
   open("a", { hasleader: "true" }).stream.finished = true;
   pass(1);
   assert.ok(!clock.runNext(Number.POSITIVE_INFINITY));
@@ -69,6 +69,6 @@ test("whoever has ended is not ended again, and no timer is left when nobody is"
   assert.deepEqual(ended, ["c: etcdserver: no leader"]);
   state.hasLeader = true;
   open("d", { hasleader: "true" });
-  led.close();
+  streams.close();
   assert.ok(!clock.runNext(Number.POSITIVE_INFINITY));
 });

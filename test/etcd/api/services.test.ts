@@ -1,3 +1,4 @@
+/** Tests the KV, Cluster, Maintenance, Health and Watch services against a fake member. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
@@ -18,7 +19,7 @@ import { Cluster, Health, KV, Maintenance, Watch } from "../../../src/proto/gen/
 import { eventually } from "../../support/etcd-server.ts";
 import { STATUS, serve } from "./puppet.ts";
 
-test("answers pass through, at once or later, and refusals become etcd's codes and texts", async (context) => {
+test("synchronous and asynchronous responses pass through, and errors get etcd's codes and texts", async (context) => {
   const served = serve(context);
   assert.equal((await served.call(KV.Range, RangeRequest.create())).count, 1);
   await served.call(KV.Put, PutRequest.create());
@@ -37,7 +38,7 @@ test("answers pass through, at once or later, and refusals become etcd's codes a
   );
 });
 
-test("a read that is made later passes through, and so does its refusal", async (context) => {
+test("a lazily built read response passes through, and so does its error", async (context) => {
   const served = serve(context);
   served.puppet.requests = { ...served.puppet.requests, range: async () => () => RangeResponse.create({ count: 7 }) };
   assert.equal((await served.call(KV.Range, RangeRequest.create())).count, 7);
@@ -54,7 +55,7 @@ test("headers of the cluster service carry no revision", async (context) => {
   assert.deepEqual(response.members, [{ id: 7n, name: "n", peerUrls: ["p"], clientUrls: ["c"], isLearner: false }]);
 });
 
-test("status says what the member knows, and that there is no leader when there is none", async (context) => {
+test("Status reports the member's state, with an error if there is no leader", async (context) => {
   const served = serve(context);
   const status = await served.call(Maintenance.Status, StatusRequest.create());
   assert.deepEqual([status.leader, status.raftIndex, status.raftAppliedIndex, status.raftTerm], [7n, 12, 11, 3]);
@@ -68,7 +69,7 @@ test("status says what the member knows, and that there is no leader when there 
   assert.ok((await served.call(Maintenance.Status, StatusRequest.create())).isLearner);
 });
 
-test("leadership is handed over on request, or the refusal is the answer", async (context) => {
+test("MoveLeader transfers leadership or returns the member's error", async (context) => {
   const served = serve(context);
   const targets: bigint[] = [];
   served.puppet.moveLeader = async (target) => {
@@ -109,9 +110,9 @@ const EMPTY_CREATE = {
   fragment: false,
 };
 
-test("watch requests made before the member serves are carried out when it does, in order", async (context) => {
+test("watch requests made before the member serves are executed when it does, in order", async (context) => {
   const served = serve(context);
-  let begin: (refusal: EtcdError | null) => void = () => {};
+  let begin: (error: EtcdError | null) => void = () => {};
   served.puppet.whenServing = () =>
     new Promise((resolve) => {
       begin = resolve;
@@ -122,7 +123,7 @@ test("watch requests made before the member serves are carried out when it does,
   stream.send(create("b"));
   stream.send(WatchRequest.create({ requestUnion: { kind: "cancelRequest", value: { watchId: 5n } } }));
   stream.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
-  // A call behind the requests on the same connection: they have arrived when it is answered.
+  // A later call on the same connection acts as a barrier: once it returns, the watch requests have arrived.
   await served.call(KV.Range, RangeRequest.create());
   assert.deepEqual(served.puppet.watchCalls, []);
   begin(null);
@@ -132,7 +133,7 @@ test("watch requests made before the member serves are carried out when it does,
   await eventually(() => served.puppet.watchCalls.at(-1) === "close", "the watches end with their stream");
 });
 
-test("a client that has sent its last watch request goes on being told", async (context) => {
+test("a client that half-closes its watch stream keeps receiving events", async (context) => {
   const served = serve(context);
   const responses: WatchResponse[] = [];
   const stream = served.connection.stream(
@@ -143,7 +144,7 @@ test("a client that has sent its last watch request goes on being told", async (
   stream.send(create("a"));
   stream.end();
   await eventually(() => responses.length === 1, "created");
-  // A call behind the stream's end on the same connection: that has arrived when it is answered.
+  // A later call on the same connection acts as a barrier: once it returns, the half-close has arrived.
   await served.call(KV.Range, RangeRequest.create());
   assert.deepEqual(served.puppet.watchCalls, ["create a"]);
   served.puppet.tell();
@@ -152,7 +153,7 @@ test("a client that has sent its last watch request goes on being told", async (
   await eventually(() => served.puppet.watchCalls.at(-1) === "close", "it ends when the client cancels it");
 });
 
-test("a server that stops ends its watch streams with a reason to go elsewhere", async (context) => {
+test("a server that stops ends its watch streams with UNAVAILABLE, so that clients fail over", async (context) => {
   const served = serve(context);
   let ended: GrpcError | null = null;
   const responses: WatchResponse[] = [];

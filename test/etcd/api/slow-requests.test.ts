@@ -1,10 +1,11 @@
+/** Tests the rate limit on slow-request log lines. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SILENT, type TraceFields } from "../../../src/env/trace.ts";
 import { SlowRequests } from "../../../src/etcd/api/slow-requests.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-test("after a standstill a few slow requests are logged, and how many there were", () => {
+test("after a stall, ten slow requests are logged and the rest are counted", () => {
   const logged: (TraceFields | undefined)[] = [];
   const clock = new ManualClock();
   const slow = new SlowRequests({ ...SILENT, warn: (_, fields) => logged.push(fields) }, clock, 300);

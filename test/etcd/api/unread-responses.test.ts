@@ -1,4 +1,4 @@
-/** Large responses that a client does not read take no more memory than its connection's limits allow. */
+/** Tests that large unread responses use no more memory than their connection's limits allow. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Method } from "../../../src/base/codec.ts";
@@ -23,7 +23,7 @@ import { turn } from "../../grpc/direct.ts";
 import { EVERYBODY } from "../../support/callers.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-/** Counts as 1 MiB. One of them fills a connection of `serverOf`. */
+/** Accounts for exactly 1 MiB, including overhead. One such response fills a connection of `serverOf`. */
 const KV_OF_1_MIB = KeyValue.create({ key: Buffer.from("k"), value: Buffer.alloc(1024 ** 2 - 513) });
 const RANGE = TxnResponse.create({
   responses: [{ response: { kind: "responseRange", value: RangeResponse.create({ kvs: [KV_OF_1_MIB] }) } }],
@@ -77,7 +77,7 @@ for (const method of [KV.Put, KV.DeleteRange, KV.Txn])
   });
 
 for (const method of [Election.Leader, Election.Observe])
-  test(`${method.path} reads the leader's value only when the connection has room`, async (context) => {
+  test(`${method.path} reads the leader's value only when the connection has capacity`, async (context) => {
     const server = serverOf();
     let reads = 0;
     const txn = async () => () => {

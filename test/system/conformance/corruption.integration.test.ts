@@ -38,7 +38,7 @@ test("a member that starts with other data than the others serves nobody, and sa
   const servers = await spoilLast(context, ["--feature-gates=InitialCorruptCheck=true"]);
   const last = servers[2] as ServerProcess;
   assert.equal(await last.exited(), 69, last.log);
-  assert.match(last.log, /^etcd-ts: the data in .* are not those of the other members$/m);
+  assert.match(last.log, /^etcd-ts: the data in .* is inconsistent with the other members' data$/m);
 });
 
 test("the leader finds a member with other data, and nothing more is written until somebody has looked", async (context) => {

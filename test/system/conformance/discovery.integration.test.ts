@@ -25,7 +25,7 @@ test("as many as another etcd was told found a cluster; one more is refused", as
   await client.kv.put({ key: bytes("/_etcd/registry/t/_config/size"), value: bytes("2") });
   first.start();
   await eventually(
-    () => /waits for the other founders/.test(first.log),
+    () => /waiting for the other initial members/.test(first.log),
     () => first.log,
   );
   second.start();
