@@ -1,9 +1,9 @@
-import type { ServedCallers } from "../../src/etcd/api/backend-interfaces.ts";
+import type { Authorizer } from "../../src/etcd/api/backend-interfaces.ts";
 import { ANONYMOUS } from "../../src/etcd/model.ts";
 import type { AuthCall } from "../../src/etcd/service/auth.ts";
 
 /** A server that asks nobody who he is. */
-export const EVERYBODY: ServedCallers = { of: () => ANONYMOUS, authorize: () => null, authorizeWatch: () => null };
+export const EVERYBODY: Authorizer = { of: () => ANONYMOUS, authorize: () => null, authorizeWatch: () => null };
 
 /** A client's call that the test may cancel. */
 export class TestCall implements AuthCall {

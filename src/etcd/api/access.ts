@@ -1,6 +1,6 @@
 /** Access control for the client HTTP endpoints: CORS (--cors) and the Host check (--host-whitelist). */
 import type { Http1Handler, Http1Request, Http1Response } from "../../grpc/http1.ts";
-import { textPage } from "./pages.ts";
+import { textResponse } from "./pages.ts";
 
 /** Allow-lists for HTTP requests. A null list allows everything. */
 export interface HttpAccess {
@@ -14,11 +14,11 @@ export interface HttpAccess {
 }
 
 /** Wraps `handler` with etcd's Host check, CORS headers and preflight handling. */
-export function guarded(handler: Http1Handler, access: HttpAccess): Http1Handler {
+export function withAccessControl(handler: Http1Handler, access: HttpAccess): Http1Handler {
   return (request) => {
     const host = hostOf(request);
     if (!request.client.isSecure && access.hosts !== null && !access.hosts.has(host))
-      return textPage(421, `"${host}" is not in --host-whitelist\n`);
+      return textResponse(421, `"${host}" is not in --host-whitelist\n`);
     const headers = corsHeaders(request, access);
     const withCors = (response: Http1Response): Http1Response => ({
       ...response,

@@ -16,11 +16,11 @@ import type {
 import { Auth } from "../../proto/gen/rpc.ts";
 import type { EtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
-import { type ServedCallers, unwrap } from "./backend-interfaces.ts";
+import { type Authorizer, unwrap } from "./backend-interfaces.ts";
 
 type Result<Response> = Promise<Response | EtcdError>;
 
-export interface ServedAuth {
+export interface AuthBackend {
   authenticate(request: AuthenticateRequest, call: ServerCall): Result<AuthenticateResponse>;
   status(): Result<AuthStatusResponse>;
   addUser(request: AuthUserAddRequest, caller: Caller, call: ServerCall): Result<AuthUserAddResponse>;
@@ -33,7 +33,7 @@ export interface ServedAuth {
 }
 
 /** Registers the Auth methods. All mutations share one response type, which holds only a header. */
-export function serveAuth(server: GrpcServer, auth: ServedAuth, callers: ServedCallers): void {
+export function serveAuth(server: GrpcServer, auth: AuthBackend, callers: Authorizer): void {
   const change = async (call: ServerCall, command: Partial<InternalRaftRequest>): Promise<AuthUserAddResponse> =>
     unwrap(await auth.change(command, callers.of(call), call));
   server.unary(Auth.Authenticate, async (request, call) => unwrap(await auth.authenticate(request, call)));

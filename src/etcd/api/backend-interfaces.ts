@@ -34,12 +34,12 @@ type Result<Response> = Response | EtcdError;
  * A response or an etcd error, returned directly or as a promise. The promise may resolve to a function that builds the
  * result once the connection can send it.
  */
-export type Soon<Response> = Result<Response> | Promise<Result<Response> | (() => Result<Response>)>;
+export type PendingResult<Response> = Result<Response> | Promise<Result<Response> | (() => Result<Response>)>;
 
 type Call = Pick<ServerCall, "metadata" | "commonName">;
 
 /** Identifies and authorizes the caller of an RPC. */
-export interface ServedCallers {
+export interface Authorizer {
   /** Returns the caller's identity, which is anonymous if auth is disabled or the credentials are not recognized. */
   of(call: Call): Caller;
   /**
@@ -56,12 +56,12 @@ export interface ServedCallers {
   authorizeWatch(call: Call, request: WatchCreateRequest): EtcdError | null;
 }
 
-export interface ServedRequests {
-  range(request: RangeRequest, caller: Caller): Soon<RangeResponse>;
-  put(request: PutRequest, caller: Caller): Soon<PutResponse>;
-  deleteRange(request: DeleteRangeRequest, caller: Caller): Soon<DeleteRangeResponse>;
-  txn(request: TxnRequest, caller: Caller): Soon<TxnResponse>;
-  rangeStream(request: RangeRequest, caller: Caller): Promise<Result<ServedChunks>>;
+export interface RequestBackend {
+  range(request: RangeRequest, caller: Caller): PendingResult<RangeResponse>;
+  put(request: PutRequest, caller: Caller): PendingResult<PutResponse>;
+  deleteRange(request: DeleteRangeRequest, caller: Caller): PendingResult<DeleteRangeResponse>;
+  txn(request: TxnRequest, caller: Caller): PendingResult<TxnResponse>;
+  rangeStream(request: RangeRequest, caller: Caller): Promise<Result<ChunkSource>>;
   compact(request: CompactionRequest): Promise<Result<CompactionResponse>>;
   alarm(request: AlarmRequest): Promise<Result<AlarmResponse>>;
   hashKv(request: HashKVRequest): Promise<Result<HashKVResponse>>;
@@ -71,13 +71,13 @@ export interface ServedRequests {
    * Returns the store as a snapshot file that etcd's tools can restore. Rejects if that fails, or soon after `isWanted`
    * turns false.
    */
-  snapshot(isWanted: () => boolean): Promise<Result<ServedFile>>;
+  snapshot(isWanted: () => boolean): Promise<Result<SnapshotSource>>;
   setDowngrade(target: string | null): Promise<EtcdError | null>;
   members(options: { readonly linearizable: boolean }): Promise<Result<readonly ClusterMember[]>>;
 }
 
 /** A snapshot file that is generated while it is read. The caller must close it. */
-export interface ServedFile {
+export interface SnapshotSource {
   readonly bytes: number;
   /** The oldest etcd version that can start from this snapshot. */
   readonly version: string;
@@ -87,31 +87,31 @@ export interface ServedFile {
 }
 
 /** A streamed range response whose chunks are built on demand, one at a time. */
-export interface ServedChunks {
+export interface ChunkSource {
   /** Yields to other work before the next chunk. */
   turn(): Promise<void>;
   /** Returns the next chunk, or null if it is not ready: call again after `turn`. */
-  next(): Result<ServedChunk> | null;
+  next(): Result<RangeChunk> | null;
   close(): void;
 }
 
-export interface ServedChunk {
+export interface RangeChunk {
   /** An encoded RangeResponse. */
   readonly response: Pieces;
   readonly isLast: boolean;
 }
 
-export interface ServedMember {
+export interface MemberBackend {
   readonly status: MemberStatus;
   readonly isServing: boolean;
   readonly isLearner: boolean;
   readonly makeHeader: (revision: Revision) => ResponseHeader;
-  readonly watches: ServedWatches;
+  readonly watches: WatchBackend;
   whenServing(): EtcdError | null | Promise<EtcdError | null>;
   moveLeader(target: MemberId): Promise<EtcdError | null>;
 }
 
-export interface ServedWatches {
+export interface WatchBackend {
   readonly streamCount: number;
   readonly watcherCount: number;
   /**
@@ -120,10 +120,10 @@ export interface ServedWatches {
    */
   openStream(sink: {
     send(response: { readonly own: Uint8Array; readonly shared: Uint8Array }): boolean;
-  }): ServedWatchStream;
+  }): WatchStreamBackend;
 }
 
-export interface ServedWatchStream {
+export interface WatchStreamBackend {
   readonly blocked: boolean;
   /** Responds to a create request with a cancellation that carries `reason`. */
   refuse(reason: string): void;
@@ -150,14 +150,14 @@ export function grpcErrorOf(error: EtcdError): GrpcError {
 }
 
 /** Converts a result for a unary handler: returns the response or throws `GrpcError`, synchronously where possible. */
-export function settle<Response extends object>(
-  result: Soon<Response>,
+export function unwrapResult<Response extends object>(
+  result: PendingResult<Response>,
 ): Response | Promise<Response | (() => Response)> {
-  return result instanceof Promise ? result.then(unwrapLater) : unwrap(result);
+  return result instanceof Promise ? result.then(unwrapDeferred) : unwrap(result);
 }
 
 /** Like `unwrap`, but also accepts a function that builds the result later. */
-export function unwrapLater<Response extends object>(
+export function unwrapDeferred<Response extends object>(
   result: Result<Response> | (() => Result<Response>),
 ): Response | (() => Response) {
   return typeof result === "function" ? () => unwrap((result as () => Result<Response>)()) : unwrap(result);

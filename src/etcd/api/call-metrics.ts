@@ -5,7 +5,7 @@
 import { Counter, type Registry } from "prom-client";
 import type { Method } from "../../base/codec.ts";
 
-export interface ServedCalls {
+export interface MethodStats {
   readonly method: Method<unknown, unknown>;
   readonly started: number;
   readonly receivedMessages: number;
@@ -16,7 +16,7 @@ export interface ServedCalls {
   readonly ended: readonly number[];
 }
 
-type Count = Exclude<keyof ServedCalls, "method" | "ended">;
+type Count = Exclude<keyof MethodStats, "method" | "ended">;
 
 /** grpc-go's names for the status codes, indexed by code. */
 const CODES = [
@@ -37,7 +37,7 @@ export function labelsOf({ path, requestStream, responseStream }: Method<unknown
 }
 
 /** Registers the gRPC call counters. `read` is called on each scrape. */
-export function registerCalls(registry: Registry, read: () => readonly ServedCalls[]): void {
+export function registerCalls(registry: Registry, read: () => readonly MethodStats[]): void {
   const counted: readonly (readonly [Count, string, string])[] = [
     ["started", "grpc_server_started_total", "Total number of RPCs started on the server."],
     [
@@ -77,8 +77,8 @@ type Add = (labels: Readonly<Record<string, string>>, count: number) => void;
 function counter(registry: Registry, name: string, help: string, labelNames: string[], fill: (add: Add) => void): void {
   new Counter({
     name,
-help,
-labelNames,
+    help,
+    labelNames,
     registers: [registry],
     collect() {
       this.reset();

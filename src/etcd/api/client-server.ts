@@ -7,16 +7,16 @@ import { GrpcServer, type GrpcServerOptions, type ServerStream, type UnaryHandle
 import type { RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Health, KV, Maintenance } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS } from "../errors.ts";
-import { grpcErrorOf, type ServedCallers } from "./backend-interfaces.ts";
-import { LedStreams, wantsLeader } from "./require-leader.ts";
-import { checkedAfterBarrier, ranksOf } from "./rpc-permissions.ts";
+import { type Authorizer, grpcErrorOf } from "./backend-interfaces.ts";
+import { RequireLeaderStreams, requiresLeader } from "./require-leader.ts";
+import { checkedAfterBarrier, requiredRoleOf } from "./rpc-permissions.ts";
 
 export interface ClientServerOptions extends GrpcServerOptions {
   /** Evaluated for each call, as is `hasLeader`. */
   readonly isLearner: () => boolean;
   readonly hasLeader: () => boolean;
   readonly electionMs: number;
-  readonly callers: ServedCallers;
+  readonly callers: Authorizer;
 }
 
 /** Methods that a learner serves, in addition to serializable ranges. All others need a voting member. */
@@ -26,24 +26,24 @@ const LEARNER_METHODS: ReadonlySet<string> = new Set(
 
 export class ClientServer extends GrpcServer {
   readonly #options: ClientServerOptions;
-  readonly #leaderStreams: LedStreams;
+  readonly #leaderStreams: RequireLeaderStreams;
 
   constructor(options: ClientServerOptions) {
     super(options);
     this.#options = options;
-    this.#leaderStreams = new LedStreams(options);
+    this.#leaderStreams = new RequireLeaderStreams(options);
   }
 
   override unary<Request, Response>(method: Method<Request, Response>, handler: UnaryHandler<Request, Response>): void {
     const { isLearner, hasLeader, callers } = this.#options;
     const isRange = method.path === KV.Range.path;
     const isForLearners = LEARNER_METHODS.has(method.path);
-    const roleOf = ranksOf(method.path);
+    const roleOf = requiredRoleOf(method.path);
     const isLinearizable = checkedAfterBarrier(method.path);
     super.unary(method, (request, call) => {
       if (!isForLearners && isLearner() && !(isRange && (request as RangeRequest).serializable))
         throw grpcErrorOf(ETCD_ERRORS.notSupportedForLearner);
-      if (wantsLeader(call) && !hasLeader()) throw grpcErrorOf(ETCD_ERRORS.noLeader);
+      if (requiresLeader(call) && !hasLeader()) throw grpcErrorOf(ETCD_ERRORS.noLeader);
       const role = roleOf(request);
       const denied = role === undefined ? null : callers.authorize(call, role, isLinearizable(request));
       if (denied === null) return handler(request, call);

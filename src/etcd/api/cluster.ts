@@ -12,13 +12,13 @@ import {
 import { Cluster } from "../../proto/gen/rpc.ts";
 import type { EtcdError } from "../errors.ts";
 import type { ClusterMember } from "../model.ts";
-import { type ServedMember, type ServedRequests, unwrap } from "./backend-interfaces.ts";
+import { type MemberBackend, type RequestBackend, unwrap } from "./backend-interfaces.ts";
 
 /** Headers of the cluster service carry no revision. */
 const NO_REVISION = 0 as Revision;
 
 /** Membership changes. Each resolves to the member list after the change. */
-export interface ServedMembership {
+export interface MembershipBackend {
   add(
     peerUrls: readonly string[],
     isLearner: boolean,
@@ -30,9 +30,9 @@ export interface ServedMembership {
 
 export function serveCluster(
   server: GrpcServer,
-  member: ServedMember,
-  requests: ServedRequests,
-  membership: ServedMembership,
+  member: MemberBackend,
+  requests: RequestBackend,
+  membership: MembershipBackend,
 ): void {
   const membersResponse = (members: readonly ClusterMember[]): Pick<MemberListResponse, "header" | "members"> => ({
     header: member.makeHeader(NO_REVISION),

@@ -6,10 +6,10 @@ import type { GrpcServer } from "../../grpc/server.ts";
 import { DowngradeAction, type DowngradeRequest, DowngradeResponse } from "../../proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import { grpcErrorOf, type ServedMember, type ServedRequests } from "./backend-interfaces.ts";
+import { grpcErrorOf, type MemberBackend, type RequestBackend } from "./backend-interfaces.ts";
 import { CLUSTER_VERSION, DOWNGRADE_VERSION, minorOf } from "./version.ts";
 
-export function serveDowngrade(server: GrpcServer, member: ServedMember, requests: ServedRequests): void {
+export function serveDowngrade(server: GrpcServer, member: MemberBackend, requests: RequestBackend): void {
   server.unary(Maintenance.Downgrade, async (request) => {
     const { downgradeTarget, revision } = member.status;
     const error = validate(request, downgradeTarget) ?? (await execute(request, requests));
@@ -28,7 +28,7 @@ function validate({ action, version }: DowngradeRequest, target: string | null):
   return target === null ? null : ETCD_ERRORS.downgradeInProgress;
 }
 
-async function execute({ action }: DowngradeRequest, requests: ServedRequests): Promise<EtcdError | null> {
+async function execute({ action }: DowngradeRequest, requests: RequestBackend): Promise<EtcdError | null> {
   if (action === DowngradeAction.VALIDATE) return null;
   return await requests.setDowngrade(action === DowngradeAction.ENABLE ? DOWNGRADE_VERSION : null);
 }

@@ -12,7 +12,7 @@ const CALL_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 /**
  * Records latencies in seconds. Created before `Metrics`, because the WAL and the backend already sync during startup.
  */
-export class Durations {
+export class LatencyHistograms {
   readonly #walSyncs: Histogram;
   readonly #commits: Histogram;
   readonly #roundTrips: Histogram;
@@ -58,7 +58,7 @@ export class Durations {
     this.#commits.observe(seconds);
   }
 
-  peerAnswered(peer: MemberId, seconds: number): void {
+  peerRoundTrip(peer: MemberId, seconds: number): void {
     this.#roundTrips.observe({ To: hex(peer) }, seconds);
   }
 
@@ -69,7 +69,7 @@ export class Durations {
   }
 
   /** Creates empty series for these methods, so that they are exported before their first call. */
-  served(methods: readonly Method<unknown, unknown>[]): void {
+  initMethods(methods: readonly Method<unknown, unknown>[]): void {
     for (const method of methods) this.#calls?.zero(labelsOf(method));
   }
 }

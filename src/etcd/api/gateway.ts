@@ -12,7 +12,7 @@ import type { MessageCodec } from "../../proto/wire.ts";
 import { callInJson, errorResponse } from "./gateway-call.ts";
 import { methodAt } from "./gateway-paths.ts";
 import { eachFromJson, fromJson } from "./json.ts";
-import { textPage } from "./pages.ts";
+import { textResponse } from "./pages.ts";
 
 type AnyMethod = NonNullable<ReturnType<typeof methodAt>>;
 
@@ -37,7 +37,7 @@ export function withGateway(
   return (request) => {
     const method = methodAt(request.path);
     if (method === null) return fallback(request);
-    if (request.client.commonName && usesCertAuth()) return textPage(400, COMMON_NAME_IGNORED);
+    if (request.client.commonName && usesCertAuth()) return textResponse(400, COMMON_NAME_IGNORED);
     if (request.method !== "POST") {
       const response = errorResponse(new GrpcError(StatusCode.UNIMPLEMENTED, "Method Not Allowed"));
       return { ...response, status: 405, headers: { ...response.headers, allow: "POST" } };

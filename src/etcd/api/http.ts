@@ -1,26 +1,29 @@
 /** The plain HTTP endpoints of a member (metrics, probes, version, debug variables) and their router. */
 import { hex } from "../../base/ids.ts";
 import type { Http1Handler } from "../../grpc/http1.ts";
-import type { ServedMember, ServedRequests } from "./backend-interfaces.ts";
-import type { Metrics, ServedProcess } from "./metrics.ts";
-import { type Page, textPage } from "./endpoints.ts";
-import { probePages } from "./probes.ts";
+import type { MemberBackend, RequestBackend } from "./backend-interfaces.ts";
+import { type Page, textPage } from "./endpoint.ts";
+import type { Metrics, ProcessStats } from "./metrics.ts";
+import { probeEndpoints } from "./probes.ts";
 import { CLUSTER_VERSION, SERVER_VERSION, STORAGE_VERSION } from "./version.ts";
 
 type Endpoints = ReadonlyMap<string, Page>;
 
 /** The endpoints for monitoring: `/metrics` and the health probes. */
-export function monitoringPages(member: ServedMember, requests: ServedRequests, metrics: Metrics): Endpoints {
+export function monitoringEndpoints(member: MemberBackend, requests: RequestBackend, metrics: Metrics): Endpoints {
   const endpoint: Page = async () => ({
     status: 200,
     headers: { "content-type": metrics.contentType },
     body: await metrics.text(),
   });
-  return new Map([...probePages(member, requests, (isHealthy) => metrics.probed(isHealthy)), ["/metrics", endpoint]]);
+  return new Map([
+    ...probeEndpoints(member, requests, (isHealthy) => metrics.countHealthCheck(isHealthy)),
+    ["/metrics", endpoint],
+  ]);
 }
 
 /** The endpoints on the client port: those for monitoring, plus `/version` and `/debug/vars`. */
-export function clientPages(monitoring: Endpoints, member: ServedMember, process: ServedProcess): Endpoints {
+export function clientEndpoints(monitoring: Endpoints, member: MemberBackend, process: ProcessStats): Endpoints {
   return new Map([
     ...monitoring,
     ["/version", () => jsonResponse(versions(member))],
@@ -28,7 +31,7 @@ export function clientPages(monitoring: Endpoints, member: ServedMember, process
   ]);
 }
 
-function versions({ status: { downgradeTarget } }: ServedMember): object {
+function versions({ status: { downgradeTarget } }: MemberBackend): object {
   return {
     etcdserver: SERVER_VERSION,
     etcdcluster: downgradeTarget ?? CLUSTER_VERSION,
@@ -37,7 +40,7 @@ function versions({ status: { downgradeTarget } }: ServedMember): object {
 }
 
 /** Builds `/debug/vars` in the format of Go's expvar, with the fields that have a Node.js equivalent. */
-function variables({ status }: ServedMember, { commandLine, filesMax }: ServedProcess): object {
+function variables({ status }: MemberBackend, { commandLine, filesMax }: ProcessStats): object {
   const { rss, heapTotal, heapUsed } = process.memoryUsage();
   return {
     cmdline: commandLine,
@@ -58,7 +61,7 @@ function jsonResponse(value: object): ReturnType<Page> {
   return { status: 200, headers: { "content-type": "application/json" }, body: JSON.stringify(value) };
 }
 
-export function servePages(endpoints: Endpoints): Http1Handler {
+export function routeEndpoints(endpoints: Endpoints): Http1Handler {
   return (request) => {
     const endpoint = endpoints.get(request.path);
     if (endpoint === undefined) return textPage(404, "404 page not found\n");

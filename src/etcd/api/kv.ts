@@ -6,13 +6,13 @@ import { KV } from "../../proto/gen/rpc.ts";
 import { fieldPrefix } from "../../proto/wire.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
 import {
+  type Authorizer,
+  type ChunkSource,
   grpcErrorOf,
-  type ServedCallers,
-  type ServedChunk,
-  type ServedChunks,
-  type ServedRequests,
-  settle,
+  type RangeChunk,
+  type RequestBackend,
   unwrap,
+  unwrapResult,
 } from "./backend-interfaces.ts";
 import { bytesOfDeleteRange, bytesOfPut, bytesOfTxn, WriteResponses } from "./write-responses.ts";
 
@@ -32,17 +32,17 @@ const RANGE: Method<RangeRequest, RangeResponse> = {
 const RANGE_RESPONSE_TAG = 0x0a;
 
 /** Registers the KV methods. Serializable reads respond synchronously. */
-export function serveKv(server: GrpcServer, requests: ServedRequests, callers: ServedCallers): void {
-  server.unary(RANGE, (request, call) => settle(requests.range(request, callers.of(call))));
+export function serveKv(server: GrpcServer, requests: RequestBackend, callers: Authorizer): void {
+  server.unary(RANGE, (request, call) => unwrapResult(requests.range(request, callers.of(call))));
   const writes = new WriteResponses();
   server.unary(KV.Put, (request, call) => {
     const result = requests.put(request, callers.of(call));
-    return request.prevKv ? writes.settle(result, call, bytesOfPut) : settle(result);
+    return request.prevKv ? writes.unwrap(result, call, bytesOfPut) : unwrapResult(result);
   });
   server.unary(KV.DeleteRange, (request, call) =>
-    writes.settle(requests.deleteRange(request, callers.of(call)), call, bytesOfDeleteRange),
+    writes.unwrap(requests.deleteRange(request, callers.of(call)), call, bytesOfDeleteRange),
   );
-  server.unary(KV.Txn, (request, call) => writes.settle(requests.txn(request, callers.of(call)), call, bytesOfTxn));
+  server.unary(KV.Txn, (request, call) => writes.unwrap(requests.txn(request, callers.of(call)), call, bytesOfTxn));
   server.unary(KV.Compact, async (request) => unwrap(await requests.compact(request)));
   server.streaming(KV.RangeStream, (stream) => streamRange(stream, requests, callers));
 }
@@ -50,16 +50,16 @@ export function serveKv(server: GrpcServer, requests: ServedRequests, callers: S
 /** Serves RangeStream: reads one request, then sends chunks as fast as the client accepts them. */
 function streamRange(
   stream: ServerStream<RangeRequest, RangeStreamResponse>,
-  requests: ServedRequests,
-  callers: ServedCallers,
+  requests: RequestBackend,
+  callers: Authorizer,
 ): void {
-  let chunks: ServedChunks | null = null;
+  let chunks: ChunkSource | null = null;
   const close = (): void => {
     chunks?.close();
     chunks = null;
   };
   /** Sends a chunk or an error. Returns true if the next chunk can follow immediately. */
-  const send = (chunk: ServedChunk | EtcdError): boolean => {
+  const send = (chunk: RangeChunk | EtcdError): boolean => {
     if (isEtcdError(chunk)) {
       close();
       stream.end(grpcErrorOf(chunk));

@@ -14,7 +14,7 @@ import type {
 import { Lease } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
-import { grpcErrorOf, type ServedCallers, type Soon, settle } from "./backend-interfaces.ts";
+import { type Authorizer, grpcErrorOf, type PendingResult, unwrapResult } from "./backend-interfaces.ts";
 
 /** Lease counters since the process started. */
 export interface LeaseCounts {
@@ -27,13 +27,13 @@ export interface LeaseCounts {
 
 type Result<Response> = Promise<Response | EtcdError>;
 
-export interface ServedLeases {
+export interface LeaseBackend {
   readonly counts: LeaseCounts;
   grant(request: LeaseGrantRequest): Result<LeaseGrantResponse>;
   revoke(request: LeaseRevokeRequest, caller: Caller): Result<LeaseRevokeResponse>;
   keepAlive(request: LeaseKeepAliveRequest, caller: Caller): Result<LeaseKeepAliveResponse>;
   timeToLive(request: LeaseTimeToLiveRequest, caller: Caller): Result<LeaseTimeToLiveResponse>;
-  list(caller: Caller): Soon<LeaseLeasesResponse>;
+  list(caller: Caller): PendingResult<LeaseLeasesResponse>;
 }
 
 type Stream = ServerStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
@@ -46,17 +46,17 @@ const PENDING_MAX = 1_000;
  * a revocation does not delay the rest. Clients match responses by lease id.
  */
 export class LeaseService {
-  readonly #leases: ServedLeases;
-  readonly #callers: ServedCallers;
+  readonly #leases: LeaseBackend;
+  readonly #callers: Authorizer;
   readonly #open = new Set<Stream>();
 
-  constructor(server: GrpcServer, leases: ServedLeases, callers: ServedCallers) {
+  constructor(server: GrpcServer, leases: LeaseBackend, callers: Authorizer) {
     this.#leases = leases;
     this.#callers = callers;
-    server.unary(Lease.LeaseGrant, (request) => settle(leases.grant(request)));
-    server.unary(Lease.LeaseRevoke, (request, call) => settle(leases.revoke(request, callers.of(call))));
-    server.unary(Lease.LeaseTimeToLive, (request, call) => settle(leases.timeToLive(request, callers.of(call))));
-    server.unary(Lease.LeaseLeases, (_, call) => settle(leases.list(callers.of(call))));
+    server.unary(Lease.LeaseGrant, (request) => unwrapResult(leases.grant(request)));
+    server.unary(Lease.LeaseRevoke, (request, call) => unwrapResult(leases.revoke(request, callers.of(call))));
+    server.unary(Lease.LeaseTimeToLive, (request, call) => unwrapResult(leases.timeToLive(request, callers.of(call))));
+    server.unary(Lease.LeaseLeases, (_, call) => unwrapResult(leases.list(callers.of(call))));
     server.streaming(Lease.LeaseKeepAlive, (stream) => this.#accept(stream));
   }
 

@@ -8,13 +8,7 @@ import { MoveLeaderResponse, StatusResponse } from "../../proto/gen/etcdserverpb
 import { Maintenance } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS } from "../errors.ts";
 import { alarmText } from "./alarm-text.ts";
-import {
-  grpcErrorOf,
-  type ServedCallers,
-  type ServedMember,
-  type ServedRequests,
-  unwrap,
-} from "./backend-interfaces.ts";
+import { type Authorizer, grpcErrorOf, type MemberBackend, type RequestBackend, unwrap } from "./backend-interfaces.ts";
 import { serveDowngrade } from "./downgrade.ts";
 import { SnapshotStreams } from "./snapshot.ts";
 import { SERVER_VERSION, STORAGE_VERSION } from "./version.ts";
@@ -28,9 +22,9 @@ export interface MaintenanceOptions {
 /** Registers the Maintenance methods. Status reports this member's local view, without contacting its peers. */
 export function serveMaintenance(
   server: GrpcServer,
-  member: ServedMember,
-  requests: ServedRequests,
-  callers: ServedCallers,
+  member: MemberBackend,
+  requests: RequestBackend,
+  callers: Authorizer,
   { quotaBytes, clock }: MaintenanceOptions,
 ): void {
   const snapshots = new SnapshotStreams(requests, callers, clock);
@@ -62,7 +56,7 @@ function throwReason(error: unknown): never {
   throw new GrpcError(StatusCode.UNKNOWN, error instanceof Error ? error.message : String(error));
 }
 
-function statusOf(member: ServedMember, quotaBytes: number | null): StatusResponse {
+function statusOf(member: MemberBackend, quotaBytes: number | null): StatusResponse {
   const { leader, term, commitIndex, appliedIndex, revision, sizeBytes, sizeInUseBytes, alarms } = member.status;
   const { downgradeTarget } = member.status;
   const errors = leader === NO_MEMBER ? [ETCD_ERRORS.noLeader.message] : [];

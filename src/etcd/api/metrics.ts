@@ -1,22 +1,22 @@
 /** The Prometheus metrics of a member, with etcd's names and help texts. */
 import { Counter, Gauge, Registry } from "prom-client";
 import { hex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
-import type { ServedMember } from "./backend-interfaces.ts";
-import { registerCalls, type ServedCalls } from "./call-metrics.ts";
-import type { Durations } from "./durations.ts";
-import type { LeaseCounts, ServedLeases } from "./lease.ts";
+import type { MemberBackend } from "./backend-interfaces.ts";
+import { type MethodStats, registerCalls } from "./call-metrics.ts";
+import type { LatencyHistograms } from "./durations.ts";
+import type { LeaseBackend, LeaseCounts } from "./lease.ts";
 import { CLUSTER_VERSION, minorOf, SERVER_VERSION } from "./version.ts";
 
 export interface MetricsOptions {
-  readonly member: ServedMember;
+  readonly member: MemberBackend;
   /** The backend quota, or null if unlimited. */
   readonly quotaBytes: number | null;
-  readonly durations: Durations;
-  readonly process: ServedProcess;
+  readonly durations: LatencyHistograms;
+  readonly process: ProcessStats;
 }
 
 /** Process statistics, read on each scrape. */
-export interface ServedProcess {
+export interface ProcessStats {
   /** Start time in seconds since the Unix epoch. */
   readonly startedSeconds: number;
   readonly commandLine: readonly string[];
@@ -25,14 +25,14 @@ export interface ServedProcess {
   readonly filesMax: number | null;
 }
 
-export interface ServedKeys {
+export interface KeyStats {
   readonly keys: number;
   readonly puts: number;
   readonly deletes: number;
 }
 
 /** Traffic counters between this member and one peer. */
-export interface ServedPeer {
+export interface PeerStats {
   readonly sentBytes: number;
   readonly receivedBytes: number;
   readonly sendFailures: number;
@@ -43,7 +43,7 @@ export interface ServedPeer {
   readonly snapshotReceiveFailures: number;
 }
 
-const PEER_SERIES: readonly (readonly [keyof ServedPeer, "To" | "From", string, string])[] = [
+const PEER_SERIES: readonly (readonly [keyof PeerStats, "To" | "From", string, string])[] = [
   ["sentBytes", "To", "etcd_network_peer_sent_bytes_total", "The total number of bytes sent to peers."],
   ["receivedBytes", "From", "etcd_network_peer_received_bytes_total", "The total number of bytes received from peers."],
   ["sendFailures", "To", "etcd_network_peer_sent_failures_total", "The total number of send failures from peers."],
@@ -86,18 +86,18 @@ export class Metrics {
   }
 
   /** Counts one `/health` request by its result. */
-  probed(isHealthy: boolean): void {
+  countHealthCheck(isHealthy: boolean): void {
     if (isHealthy) this.#healthy++;
     else this.#unhealthy++;
   }
 
   /** Registers the gRPC call metrics. */
-  calls(read: () => readonly ServedCalls[]): void {
+  addCalls(read: () => readonly MethodStats[]): void {
     registerCalls(this.#registry, read);
   }
 
   /** Registers the lease metrics. */
-  leases(leases: Pick<ServedLeases, "counts">): void {
+  addLeases(leases: Pick<LeaseBackend, "counts">): void {
     const counted: readonly (readonly [keyof LeaseCounts, string, string])[] = [
       ["granted", "etcd_debugging_lease_granted_total", "The total number of granted leases."],
       ["revoked", "etcd_debugging_lease_revoked_total", "The total number of revoked leases."],
@@ -108,19 +108,19 @@ export class Metrics {
   }
 
   /** Registers the key count and the put and delete counters. */
-  keys(read: () => ServedKeys): void {
+  addKeys(read: () => KeyStats): void {
     this.#gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", () => read().keys);
     this.#counter("etcd_mvcc_put_total", "Total number of puts seen by this member.", () => read().puts);
     this.#counter("etcd_mvcc_delete_total", "Total number of deletes seen by this member.", () => read().deletes);
   }
 
   /** Registers the auth store's revision. */
-  users(read: () => { readonly revision: number }): void {
+  addAuth(read: () => { readonly revision: number }): void {
     this.#gauge("etcd_debugging_auth_revision", "The current revision of auth store.", () => read().revision);
   }
 
   /** Registers per-peer network metrics, for the peers that exist at scrape time. */
-  peers(read: () => ReadonlyMap<MemberId, ServedPeer>): void {
+  addPeers(read: () => ReadonlyMap<MemberId, PeerStats>): void {
     for (const [key, label, name, help] of PEER_SERIES)
       new Gauge({
         name,
@@ -134,7 +134,7 @@ export class Metrics {
       });
   }
 
-  #process(own: ServedProcess): void {
+  #process(own: ProcessStats): void {
     this.#counter("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", () => {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1e6;
@@ -147,8 +147,8 @@ export class Metrics {
       this.#gauge("process_max_fds", "Maximum number of open file descriptors.", () => own.filesMax ?? 0);
   }
 
-  #server(member: ServedMember, quotaBytes: number | null): void {
-    const status = (): ServedMember["status"] => member.status;
+  #server(member: MemberBackend, quotaBytes: number | null): void {
+    const status = (): MemberBackend["status"] => member.status;
     this.#gauge("etcd_server_has_leader", "Whether or not a leader exists.", () =>
       status().leader === NO_MEMBER ? 0 : 1,
     );
@@ -211,7 +211,7 @@ export class Metrics {
     });
   }
 
-  #store(member: ServedMember): void {
+  #store(member: MemberBackend): void {
     this.#gauge(
       "etcd_mvcc_db_total_size_in_bytes",
       "Total size of the underlying database in bytes.",

@@ -8,19 +8,19 @@ import { AlarmType, RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { isEtcdError } from "../errors.ts";
 import { SERVER_CALLER } from "../model.ts";
 import { alarmName } from "./alarm-text.ts";
-import type { ServedMember, ServedRequests } from "./backend-interfaces.ts";
-import { type Page, textPage } from "./pages.ts";
+import type { MemberBackend, RequestBackend } from "./backend-interfaces.ts";
+import { type Endpoint, textResponse } from "./pages.ts";
 
 /** Resolves to the reason for a failure, or null if the check passes. */
 type Check = () => Promise<string | null>;
 type Checks = ReadonlyMap<string, Check>;
 
 /** Returns the probe endpoints by path. `onHealthCheck` receives the result of each `/health` request. */
-export function probePages(
-  member: ServedMember,
-  requests: ServedRequests,
+export function probeEndpoints(
+  member: MemberBackend,
+  requests: RequestBackend,
   onHealthCheck: (isHealthy: boolean) => void,
-): ReadonlyMap<string, Page> {
+): ReadonlyMap<string, Endpoint> {
   const read =
     (serializable: boolean): Check =>
     () =>
@@ -56,8 +56,8 @@ export function probePages(
  */
 async function serveHealthProbe(
   { query }: Http1Request,
-  member: ServedMember,
-  requests: ServedRequests,
+  member: MemberBackend,
+  requests: RequestBackend,
 ): Promise<Http1Response> {
   const serializable = query.get("serializable") === "true";
   const excluded = query.getAll("exclude");
@@ -71,17 +71,17 @@ async function serveHealthProbe(
 function health(reason: string): Http1Response {
   const isHealthy = reason === "";
   const body = JSON.stringify({ health: String(isHealthy), reason });
-  return isHealthy ? textPage(200, body) : textPage(503, `${body}\n`);
+  return isHealthy ? textResponse(200, body) : textResponse(503, `${body}\n`);
 }
 
 // ---- /livez and /readyz ----
 
-function checkEndpoints(path: string, checks: Checks): readonly (readonly [string, Page])[] {
-  const root: Page = ({ query }) => {
+function checkEndpoints(path: string, checks: Checks): readonly (readonly [string, Endpoint])[] {
+  const root: Endpoint = ({ query }) => {
     const excluded = query.getAll("exclude");
     return runChecks(new Map([...checks].filter(([name]) => !excluded.includes(name))), query.has("verbose"));
   };
-  const single = [...checks].map(([name, check]): [string, Page] => [
+  const single = [...checks].map(([name, check]): [string, Endpoint] => [
     `${path}/${name}`,
     ({ query }) => runChecks(new Map([[name, check]]), query.has("verbose")),
   ]);
@@ -96,10 +96,10 @@ async function runChecks(checks: Checks, verbose: boolean): Promise<Http1Respons
     if (failure !== null) isHealthy = false;
     list += failure === null ? `[+]${name} ok\n` : `[-]${name} failed: ${failure}\n`;
   }
-  return isHealthy ? textPage(200, verbose ? `${list}ok\n` : "ok\n") : textPage(503, `${list}\n`);
+  return isHealthy ? textResponse(200, verbose ? `${list}ok\n` : "ok\n") : textResponse(503, `${list}\n`);
 }
 
-function corruption({ status }: ServedMember): string | null {
+function corruption({ status }: MemberBackend): string | null {
   return status.alarms.some(({ alarm }) => alarm === AlarmType.CORRUPT) ? "alarm activated: CORRUPT" : null;
 }
 
@@ -108,8 +108,8 @@ function corruption({ status }: ServedMember): string | null {
  * serving yet, because a probe would time out waiting.
  */
 async function readFailure(
-  member: ServedMember,
-  requests: ServedRequests,
+  member: MemberBackend,
+  requests: RequestBackend,
   serializable: boolean,
 ): Promise<string | null> {
   if (!member.isServing) return "member is not serving yet";

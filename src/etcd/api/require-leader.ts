@@ -11,14 +11,14 @@ import { grpcErrorOf } from "./backend-interfaces.ts";
 const LEADERLESS_CHECKS_MAX = 3;
 
 /** Whether the call has the metadata `hasleader: true`. If the key is repeated, the first value applies. */
-export function wantsLeader({ metadata }: Pick<ServerCall, "metadata">): boolean {
+export function requiresLeader({ metadata }: Pick<ServerCall, "metadata">): boolean {
   const value = metadata.get("hasleader");
   return value !== undefined && /^true(?:,|$)/.test(value);
 }
 
 type TrackedStream = Pick<ServerStream<never, never>, "metadata" | "finished" | "abort">;
 
-export interface LedStreamsOptions {
+export interface RequireLeaderOptions {
   readonly clock: Clock;
   /** Interval between leader checks. */
   readonly electionMs: number;
@@ -29,20 +29,20 @@ export interface LedStreamsOptions {
  * Tracks the open streams that require a leader, and ends them with "no leader" when it is lost. Runs a timer only
  * while there are such streams.
  */
-export class LedStreams {
-  readonly #options: LedStreamsOptions;
+export class RequireLeaderStreams {
+  readonly #options: RequireLeaderOptions;
   /** Finished streams stay in this set until the next check. */
   readonly #streams = new Set<TrackedStream>();
   #timer: Timer | null = null;
   #leaderlessChecks = 0;
 
-  constructor(options: LedStreamsOptions) {
+  constructor(options: RequireLeaderOptions) {
     this.#options = options;
   }
 
   /** Starts tracking a stream that requires a leader. If there is none now, ends the stream and returns false. */
   admit(stream: TrackedStream): boolean {
-    if (!wantsLeader(stream)) return true;
+    if (!requiresLeader(stream)) return true;
     if (!this.#options.hasLeader()) {
       stream.abort(grpcErrorOf(ETCD_ERRORS.noLeader));
       return false;

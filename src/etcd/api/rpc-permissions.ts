@@ -4,9 +4,9 @@
  */
 import { AlarmAction, type AlarmRequest, type MemberListRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance } from "../../proto/gen/rpc.ts";
-import type { ServedCallers } from "./backend-interfaces.ts";
+import type { Authorizer } from "./backend-interfaces.ts";
 
-type RequiredRole = Parameters<ServedCallers["authorize"]>[1];
+type RequiredRole = Parameters<Authorizer["authorize"]>[1];
 
 const OPEN: ReadonlySet<string> = pathsOf(Health.Check, Health.Watch, Auth.Authenticate);
 const USER: ReadonlySet<string> = pathsOf(
@@ -26,7 +26,7 @@ const ROOT: ReadonlySet<string> = pathsOf(
  * Returns a function that gives the role a request requires: undefined if the method is never authenticated, null if
  * only per-key permissions apply. Call it once per method, not per request.
  */
-export function ranksOf(path: string): (request: unknown) => RequiredRole | undefined {
+export function requiredRoleOf(path: string): (request: unknown) => RequiredRole | undefined {
   if (path === Maintenance.Alarm.path)
     return (request) => ((request as AlarmRequest).action === AlarmAction.GET ? "user" : "root");
   const role = USER.has(path) ? "user" : ROOT.has(path) ? "root" : OPEN.has(path) ? undefined : null;

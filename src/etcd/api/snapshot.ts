@@ -6,7 +6,7 @@ import type { ServerStream } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { type SnapshotRequest, SnapshotResponse } from "../../proto/gen/etcdserverpb.ts";
 import { isEtcdError } from "../errors.ts";
-import { grpcErrorOf, type ServedCallers, type ServedFile, type ServedRequests } from "./backend-interfaces.ts";
+import { type Authorizer, grpcErrorOf, type RequestBackend, type SnapshotSource } from "./backend-interfaces.ts";
 
 type Stream = ServerStream<SnapshotRequest, SnapshotResponse>;
 
@@ -32,12 +32,12 @@ const STALLED = new GrpcError(
 
 /** Serves snapshot streams, limiting their number and aborting those whose client has stalled. */
 export class SnapshotStreams {
-  readonly #requests: ServedRequests;
-  readonly #callers: ServedCallers;
+  readonly #requests: RequestBackend;
+  readonly #callers: Authorizer;
   readonly #clock: Clock;
   readonly #sending = new Set<Stream>();
 
-  constructor(requests: ServedRequests, callers: ServedCallers, clock: Clock) {
+  constructor(requests: RequestBackend, callers: Authorizer, clock: Clock) {
     this.#requests = requests;
     this.#callers = callers;
     this.#clock = clock;
@@ -75,7 +75,7 @@ export class SnapshotStreams {
   }
 
   /** Authorizes the caller again, because the file may hold a newer state than the first check saw. */
-  async #sendIfPermitted(stream: Stream, file: ServedFile, backpressure: Backpressure): Promise<void> {
+  async #sendIfPermitted(stream: Stream, file: SnapshotSource, backpressure: Backpressure): Promise<void> {
     const denied = await this.#callers.authorize(stream, "root");
     if (denied !== null) throw grpcErrorOf(denied);
     await sendFile(stream, file, backpressure);
@@ -83,7 +83,7 @@ export class SnapshotStreams {
 }
 
 /** Sends the file in chunks with backpressure, followed by a final message that holds its SHA-256. */
-async function sendFile(stream: Stream, file: ServedFile, backpressure: Backpressure): Promise<void> {
+async function sendFile(stream: Stream, file: SnapshotSource, backpressure: Backpressure): Promise<void> {
   const { version } = file;
   const sha256 = createHash("sha256");
   let remainingBytes = file.bytes;

@@ -25,20 +25,20 @@ import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import type { EtcdError } from "../errors.ts";
 import { type Caller, SERVER_CALLER } from "../model.ts";
 import {
+  type Authorizer,
   grpcErrorOf,
-  type ServedCallers,
-  type ServedMember,
-  type ServedRequests,
-  settle,
+  type MemberBackend,
+  type RequestBackend,
   unwrap,
+  unwrapResult,
 } from "./backend-interfaces.ts";
-import type { ServedLeases } from "./lease.ts";
+import type { LeaseBackend } from "./lease.ts";
 
-export interface LineOptions {
-  readonly requests: ServedRequests;
-  readonly leases: Pick<ServedLeases, "grant">;
-  readonly watches: ServedMember["watches"];
-  readonly callers: ServedCallers & ReauthorizingCallers;
+export interface WaitQueueOptions {
+  readonly requests: RequestBackend;
+  readonly leases: Pick<LeaseBackend, "grant">;
+  readonly watches: MemberBackend["watches"];
+  readonly callers: Authorizer & ReauthorizingCallers;
 }
 
 /** Lets a blocked call re-check its authorization, so that it does not outlive its token or permission. */
@@ -47,7 +47,7 @@ interface ReauthorizingCallers {
   whenChanged(action: () => void): () => void;
 }
 
-export interface Place {
+export interface QueueEntry {
   readonly key: Uint8Array;
   /** The key's create revision, which determines its position in the queue. */
   readonly revision: number;
@@ -64,48 +64,51 @@ const TTL_SECONDS = 60;
 const NO_END = new Uint8Array(0);
 
 /** One caller's view of the wait queue for one name. */
-export class Line {
-  readonly #options: LineOptions;
+export class WaitQueue {
+  readonly #options: WaitQueueOptions;
   readonly #prefix: Buffer;
   readonly #call: ServerCall;
   /** The caller's own key, once it has one. */
   #key: Uint8Array | null = null;
 
-  constructor(options: LineOptions, name: Uint8Array, call: ServerCall) {
+  constructor(options: WaitQueueOptions, name: Uint8Array, call: ServerCall) {
     this.#options = options;
     this.#prefix = Buffer.concat([name, Buffer.from("/")]);
     this.#call = call;
   }
 
   /** Creates the lease's key in the queue, or reuses it if it exists. In both cases the key ends up holding `value`. */
-  async take(lease: bigint, value: Uint8Array): Promise<Place> {
+  async enqueue(lease: bigint, value: Uint8Array): Promise<QueueEntry> {
     const id = lease === 0n ? await this.#grant() : lease;
     const key = Buffer.concat([this.#prefix, Buffer.from(hexOf(id))]);
     const put: RequestOp = operation("requestPut", PutRequest.create({ key, value, lease: id }));
     const { header, succeeded, responses } = await this.txn({
-      compare: [madeAt(key, 0)],
+      compare: [createRevisionIs(key, 0)],
       success: [put],
       failure: [operation("requestRange", RangeRequest.create({ key }))],
     });
     const own = succeeded ? null : keysOf(responses[0])[0];
     const revision = own?.createRevision ?? header?.revision ?? 0;
     if (own && Buffer.compare(own.value, value) !== 0)
-      await this.txn({ compare: [madeAt(key, revision)], success: [put] });
+      await this.txn({ compare: [createRevisionIs(key, revision)], success: [put] });
     this.#key = key;
     return { key, revision, lease: id, header, isNew: succeeded };
   }
 
   /** Deletes the entry's key, unless it has been recreated since. */
-  async leave({ key, revision }: Pick<Place, "key" | "revision">, caller?: Caller): Promise<ResponseHeader | null> {
+  async leave(
+    { key, revision }: Pick<QueueEntry, "key" | "revision">,
+    caller?: Caller,
+  ): Promise<ResponseHeader | null> {
     const success = [operation("requestDeleteRange", DeleteRangeRequest.create({ key }))];
-    return (await this.txn({ compare: [madeAt(key, revision)], success }, caller)).header;
+    return (await this.txn({ compare: [createRevisionIs(key, revision)], success }, caller)).header;
   }
 
   /**
    * Waits until the entry's key is the oldest. Resolves to the header of the read that confirmed it, or null if the key
    * is gone, for example after lease expiry. A call that fails or is cancelled leaves the queue.
    */
-  async turn(entry: Place): Promise<ResponseHeader | null> {
+  async waitUntilFirst(entry: QueueEntry): Promise<ResponseHeader | null> {
     // Delete a key that this call created as the server: the caller may have lost its permission, and the key would
     // then block the queue until its lease expires.
     const giveUp = (): Promise<unknown> => this.leave(entry, entry.isNew ? SERVER_CALLER : undefined).catch(() => {});
@@ -124,7 +127,7 @@ export class Line {
     }
   }
 
-  async #wait(entry: Place): Promise<void> {
+  async #wait(entry: QueueEntry): Promise<void> {
     while (!this.#call.cancelled) {
       const read = await this.#readOne({
         sortOrder: SortOrder.DESCEND,
@@ -135,7 +138,7 @@ export class Line {
       const [before] = kvs;
       if (before === undefined) return;
       const gone = { key: before.key, startRevision: (header?.revision ?? 0) + 1, filters: [FilterType.NOPUT] };
-      for await (const { events } of this.changes(gone)) if (events.length > 0) break;
+      for await (const { events } of this.watch(gone)) if (events.length > 0) break;
     }
   }
 
@@ -148,7 +151,7 @@ export class Line {
    * Watches keys until the call is cancelled or a compaction cancels the watch. Throws `GrpcError` as soon as the
    * caller's token or permission is no longer valid.
    */
-  async *changes(request: Partial<WatchCreateRequest>): AsyncGenerator<WatchResponse> {
+  async *watch(request: Partial<WatchCreateRequest>): AsyncGenerator<WatchResponse> {
     const call = this.#call;
     const arrived: WatchResponse[] = [];
     let isOver = call.cancelled;
@@ -224,7 +227,7 @@ export class Line {
     const { requests, callers } = this.#options;
     const denied = caller === undefined ? await callers.authorize(this.#call, null) : null;
     if (denied !== null) throw grpcErrorOf(denied);
-    const result = await settle(requests.txn(TxnRequest.create(request), caller ?? callers.of(this.#call)));
+    const result = await unwrapResult(requests.txn(TxnRequest.create(request), caller ?? callers.of(this.#call)));
     return typeof result === "function" ? result : () => result;
   }
 
@@ -253,7 +256,7 @@ export function operation<Kind extends NonNullable<RequestOp["request"]>["kind"]
 }
 
 /** A comparison that holds if the key's create revision is `revision`. 0 means that the key does not exist. */
-export function madeAt(key: Uint8Array, revision: number): Compare {
+export function createRevisionIs(key: Uint8Array, revision: number): Compare {
   const targetUnion = { kind: "createRevision", value: revision } as const;
   return { key, result: CompareResult.EQUAL, target: CompareTarget.CREATE, targetUnion, rangeEnd: new Uint8Array(0) };
 }

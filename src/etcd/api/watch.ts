@@ -4,7 +4,7 @@ import { StatusCode } from "../../grpc/status.ts";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { Watch } from "../../proto/gen/rpc.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import { grpcErrorOf, type ServedCallers, type ServedMember, type ServedWatchStream } from "./backend-interfaces.ts";
+import { type Authorizer, grpcErrorOf, type MemberBackend, type WatchStreamBackend } from "./backend-interfaces.ts";
 
 type Stream = ServerStream<WatchRequest, WatchResponse>;
 
@@ -13,11 +13,11 @@ type Stream = ServerStream<WatchRequest, WatchResponse>;
  * are not read either, and its watchers fall behind without using more memory.
  */
 export class WatchService {
-  readonly #member: ServedMember;
-  readonly #callers: ServedCallers;
+  readonly #member: MemberBackend;
+  readonly #callers: Authorizer;
   readonly #open = new Set<Stream>();
 
-  constructor(server: GrpcServer, member: ServedMember, callers: ServedCallers) {
+  constructor(server: GrpcServer, member: MemberBackend, callers: Authorizer) {
     this.#member = member;
     this.#callers = callers;
     server.streaming(Watch.Watch, (stream) => this.#accept(stream));
@@ -29,7 +29,7 @@ export class WatchService {
   }
 
   #accept(stream: Stream): void {
-    let watches: ServedWatchStream | null = null;
+    let watches: WatchStreamBackend | null = null;
     // Requests received before this member is serving. The stream is paused, so its window bounds them.
     let buffered: WatchRequest[] = [];
     let over = false;
@@ -78,7 +78,7 @@ export class WatchService {
   }
 
   /** Handles one request. Unknown request types are ignored, as in etcd. */
-  #handle(stream: Stream, watches: ServedWatchStream, { requestUnion: request }: WatchRequest): void {
+  #handle(stream: Stream, watches: WatchStreamBackend, { requestUnion: request }: WatchRequest): void {
     if (request?.kind === "createRequest") {
       const error = this.#callers.authorizeWatch(stream, request.value);
       if (error === null) watches.create(request.value);

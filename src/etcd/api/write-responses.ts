@@ -7,7 +7,7 @@ import type { DeleteRangeResponse, PutResponse, TxnResponse } from "../../proto/
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { ETCD_ERRORS } from "../errors.ts";
 import { KV_OVERHEAD_BYTES } from "../model.ts";
-import { grpcErrorOf, type Soon, unwrap, unwrapLater } from "./backend-interfaces.ts";
+import { grpcErrorOf, type PendingResult, unwrap, unwrapDeferred } from "./backend-interfaces.ts";
 
 const WAITING_MAX_BYTES = 256 * 1024 ** 2;
 /** Responses up to this size are not counted: the limit on writes in flight bounds them. */
@@ -20,14 +20,14 @@ export class WriteResponses {
   readonly #waitingBytes = new Map<string, number>();
 
   /** Like `unwrapResult`, but rejects with `appliedWithFullConnection` if the call's connection is at the limit. */
-  settle<Response extends object>(
-    result: Soon<Response>,
+  unwrap<Response extends object>(
+    result: PendingResult<Response>,
     call: Call,
     bytesOf: (response: Response) => number,
   ): Response | Promise<Response | (() => Response)> {
     if (!(result instanceof Promise)) return unwrap(result);
     return result.then((resolved) => {
-      const response = unwrapLater(resolved);
+      const response = unwrapDeferred(resolved);
       if (typeof response === "function") return response;
       const bytes = bytesOf(response);
       return bytes <= SMALL_BYTES ? response : this.#hold(response, bytes, call);

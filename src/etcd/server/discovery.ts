@@ -27,7 +27,7 @@ const RETRY_MS = 1_000;
 const SERVICES = { https: "etcd-server-ssl", http: "etcd-server" } as const;
 
 /** The DNS lookups that discovery needs. Tests inject a fake. */
-export interface Names {
+export interface DnsResolver {
   resolveSrv(name: string): Promise<readonly { readonly name: string; readonly port: number }[]>;
   lookup(host: string): Promise<{ readonly address: string }>;
 }
@@ -37,16 +37,18 @@ export interface Names {
  * back unchanged, because the --initial-* flags and discovery apply only to the first start. Rejects with `ConfigError`
  * or `EnvironmentError`.
  */
-export async function withFounders(
+export async function resolveInitialCluster(
   config: Config,
   trace: Trace,
-  dns: Names = { resolveSrv, lookup },
+  dns: DnsResolver = { resolveSrv, lookup },
 ): Promise<Config> {
   const { discovery } = config;
   if (hasLog(config)) return config;
   if (discovery === null) return validated(config, dns);
   const found =
-    discovery.kind === "dns" ? await discoverByDns(config, discovery, dns) : await discoverByEtcd(config, discovery, trace);
+    discovery.kind === "dns"
+      ? await discoverByDns(config, discovery, dns)
+      : await discoverByEtcd(config, discovery, trace);
   trace.info("discovered the initial cluster", { "initial-cluster": found });
   try {
     const token = discovery.kind === "etcd" ? discovery.token : config.initialClusterToken;
@@ -61,7 +63,7 @@ export async function withFounders(
  * instead of a name, say) if both resolve to the same addresses. The entry's form is then used, because the other
  * members derive this member's id from it.
  */
-async function validated(config: Config, dns: Names): Promise<Config> {
+async function validated(config: Config, dns: DnsResolver): Promise<Config> {
   const listed = config.initialCluster.get(config.name)?.map(({ text }) => text) ?? [];
   const resolve = async (text: string): Promise<string> => {
     const { host, port, path, secure } = parseUrl("initial-cluster", text);
@@ -87,7 +89,7 @@ async function validated(config: Config, dns: Names): Promise<Config> {
  * Builds --initial-cluster from SRV records. A record with one of this member's addresses gets its name, and the others
  * are numbered.
  */
-async function discoverByDns(config: Config, { domain, suffix }: Of<"dns">, dns: Names): Promise<string> {
+async function discoverByDns(config: Config, { domain, suffix }: Of<"dns">, dns: DnsResolver): Promise<string> {
   const addressOf = async (host: string, port: string | number): Promise<string> =>
     `${(await dns.lookup(host)).address}:${port}`;
   const own = await Promise.all(

@@ -1,9 +1,9 @@
 /** Statistics of the current process for `/metrics` and `/debug/vars`. File descriptor counts come from /proc. */
 import { readdirSync, readFileSync } from "node:fs";
 import { nodeClock } from "../../env/node/clock.ts";
-import type { ServedProcess } from "../api/metrics.ts";
+import type { ProcessStats } from "../api/metrics.ts";
 
-export const ownProcess: ServedProcess = {
+export const ownProcess: ProcessStats = {
   startedSeconds: nodeClock.wallMs() / 1000 - process.uptime(),
   commandLine: process.argv,
   get openFiles(): number | null {

@@ -6,7 +6,7 @@ import { randomPrng } from "../../env/node/random-prng.ts";
 import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
-import { Durations } from "../api/durations.ts";
+import { LatencyHistograms } from "../api/durations.ts";
 import { type DataEvents, lockDataDirectory, openData } from "../boot/data-directory.ts";
 import { messageOf } from "../boot/environment.ts";
 import { describeState } from "../boot/initial-state.ts";
@@ -26,7 +26,7 @@ import { PeerTransport, type PeerTransportOptions } from "../peer/transport.ts";
 import { CorruptionCheck } from "../service/corruption-check.ts";
 import { KvService } from "../service/kv.ts";
 import type { MutationHooks } from "../service/mutation-hooks.ts";
-import { withFounders } from "./discovery.ts";
+import { resolveInitialCluster } from "./discovery.ts";
 import { listenAll } from "./listeners.ts";
 import { makeServices, type Services } from "./services.ts";
 
@@ -34,7 +34,7 @@ import { makeServices, type Services } from "./services.ts";
 const HASH_TIMEOUT_MS = 30_000;
 
 /** Callbacks for the ways in which a server stops without being asked to. */
-export interface ServerEnd {
+export interface ExitHandlers {
   /** The member must not serve. `reason` is a one-line explanation. */
   refused(reason: string): void;
   /** The storage failed, so durability can no longer be guaranteed. */
@@ -57,11 +57,11 @@ export async function startServer(
   given: Config,
   trace: Trace,
   hooks: MutationHooks,
-  onExit: ServerEnd,
+  onExit: ExitHandlers,
 ): Promise<RunningServer> {
   const lock = await lockDataDirectory(given);
-  const config = await withFounders(given, trace);
-  const durations = new Durations(config.extensiveMetrics);
+  const config = await resolveInitialCluster(given, trace);
+  const durations = new LatencyHistograms(config.extensiveMetrics);
   let failed = (error: Error): void => onExit.failed(error);
   const events: DataEvents = {
     synced: (seconds) => durations.walSynced(seconds),
@@ -79,18 +79,9 @@ export async function startServer(
   });
   const options: MemberOptions = {
     identity,
-    name: config.name,
-    clientUrls: config.advertiseClientUrls,
+    ...memberSettings(config),
     initialMembers: members,
-    heartbeatMs: config.heartbeatMs,
-    electionMs: config.electionMs,
-    requestMaxBytes: config.requestMaxBytes,
-    readMaxBytes: config.txnReadMaxBytes,
     startNumber,
-    snapshotCount: config.snapshotCount,
-    watchProgressMs: config.watchProgressMs,
-    learnersMax: config.learnersMax,
-    catchUpEntries: config.catchUpEntries,
     storage,
     clock: nodeClock,
     transport,
@@ -120,7 +111,7 @@ export async function startServer(
     requests: hooks.requests === undefined ? requests : withMethods<KvService>(requests, hooks.requests(requests)),
     lessor: hooks.lessor?.(member) ?? member,
     transport,
-durations,
+    durations,
   };
   const services = makeServices(config, served, trace);
   const peerListeners = await listenAll("listen-peer-urls", config.listenPeerUrls, peerNetwork, peerServer);
@@ -137,6 +128,22 @@ durations,
     trace.info("closed etcd-ts");
   };
   return { serving: member.serving.then(() => logServing(config, identity, trace)), stop };
+}
+
+/** The member options that come straight from flags. */
+function memberSettings(config: Config) {
+  return {
+    name: config.name,
+    clientUrls: config.advertiseClientUrls,
+    heartbeatMs: config.heartbeatMs,
+    electionMs: config.electionMs,
+    requestMaxBytes: config.requestMaxBytes,
+    readMaxBytes: config.txnReadMaxBytes,
+    snapshotCount: config.snapshotCount,
+    watchProgressMs: config.watchProgressMs,
+    learnersMax: config.learnersMax,
+    catchUpEntries: config.catchUpEntries,
+  };
 }
 
 /**
@@ -194,7 +201,7 @@ function makeTransport(
   identity: Identity,
   ownPeerUrls: () => readonly string[],
   network: Network,
-  durations: Durations,
+  durations: LatencyHistograms,
   trace: Trace,
   initial: Pick<PeerTransportOptions, "initialState" | "mismatched">,
 ): PeerTransport {
@@ -213,7 +220,7 @@ function makeTransport(
     clock: nodeClock,
     trace,
     prng: randomPrng(),
-    answered: (peer, seconds) => durations.peerAnswered(peer, seconds),
+    answered: (peer, seconds) => durations.peerRoundTrip(peer, seconds),
   });
 }
 
@@ -226,9 +233,9 @@ function makeCorruptionCheck(
 ): CorruptionCheck {
   const check = new CorruptionCheck({
     member,
-requests,
-clock: nodeClock,
-trace,
+    requests,
+    clock: nodeClock,
+    trace,
     fetchHash: ({ id, peerUrls }, revision) =>
       fetchHash({ network, clock: nodeClock }, addressesOf(config, id, peerUrls), revision, HASH_TIMEOUT_MS),
   });

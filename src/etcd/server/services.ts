@@ -4,15 +4,15 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { gunzip } from "../../env/node/gzip.ts";
 import type { Trace } from "../../env/trace.ts";
 import { GrpcServer } from "../../grpc/server.ts";
-import { guarded } from "../api/access.ts";
+import { withAccessControl } from "../api/access.ts";
 import { serveAuth } from "../api/auth.ts";
 import { ClientServer } from "../api/client-server.ts";
 import { serveCluster } from "../api/cluster.ts";
-import type { Durations } from "../api/durations.ts";
+import type { LatencyHistograms } from "../api/durations.ts";
 import { serveElection } from "../api/election.ts";
 import { gatewayBodyMaxBytes, withGateway } from "../api/gateway.ts";
 import { serveHealth } from "../api/health.ts";
-import { clientPages, monitoringPages, servePages } from "../api/http.ts";
+import { clientEndpoints, monitoringEndpoints, routeEndpoints } from "../api/http.ts";
 import { serveKv } from "../api/kv.ts";
 import { LeaseService as LeaseApi } from "../api/lease.ts";
 import { serveLock } from "../api/lock.ts";
@@ -44,16 +44,16 @@ export interface Services {
   stop(): Promise<void>;
 }
 
-export interface Served {
+export interface ServiceBackends {
   readonly member: Member;
   /** The member as passed to the lease service. Mutants substitute a faulty one. */
   readonly lessor: Member;
   readonly requests: KvService;
   readonly transport: PeerTransport;
-  readonly durations: Durations;
+  readonly durations: LatencyHistograms;
 }
 
-export function makeServices(config: Config, served: Served, trace: Trace): Services {
+export function makeServices(config: Config, served: ServiceBackends, trace: Trace): Services {
   const { member, lessor, requests, transport, durations } = served;
   const { quotaBytes } = config;
   const maxRequestBytes = config.requestMaxBytes + GRPC_OVERHEAD_BYTES;
@@ -62,7 +62,7 @@ export function makeServices(config: Config, served: Served, trace: Trace): Serv
   const { callers, requests: auth } = makeAuth(config.auth, member, trace);
   const clients = new ClientServer({
     ...options,
-callers,
+    callers,
     maxConcurrentStreams: config.streamsMax,
     isLearner: () => member.isLearner,
     hasLeader: () => member.leader !== NO_MEMBER,
@@ -79,11 +79,11 @@ callers,
     electionMs: config.electionMs,
     checkQuota: () => requests.checkLeaseQuota(),
   });
-  metrics.leases(leases);
-  metrics.keys(() => member.store.counts);
-  metrics.users(() => member.users);
-  metrics.peers(() => transport.counts);
-  metrics.calls(() => clients.calls);
+  metrics.addLeases(leases);
+  metrics.addKeys(() => member.store.counts);
+  metrics.addAuth(() => member.users);
+  metrics.addPeers(() => transport.counts);
+  metrics.addCalls(() => clients.calls);
   serveKv(clients, requests, callers);
   serveCluster(clients, member, requests, membershipOf(config, member, transport));
   serveMaintenance(clients, member, requests, callers, { quotaBytes, clock: nodeClock });
@@ -94,13 +94,13 @@ callers,
   serveHealth(clients);
   const watchService = new WatchService(clients, member, callers);
   const leaseService = new LeaseApi(clients, leases, callers);
-  durations.served(clients.calls.map(({ method }) => method));
-  const endpoints = monitoringPages(member, requests, metrics);
-  monitoring.http1(servePages(endpoints));
-  const router = servePages(clientPages(endpoints, member, ownProcess));
+  durations.initMethods(clients.calls.map(({ method }) => method));
+  const endpoints = monitoringEndpoints(member, requests, metrics);
+  monitoring.http1(routeEndpoints(endpoints));
+  const router = routeEndpoints(clientEndpoints(endpoints, member, ownProcess));
   const usesCertAuth = (): boolean => config.auth.certificatesCount && member.users.isEnabled;
   http.http1(
-    guarded(config.hasGateway ? withGateway(clients, router, usesCertAuth) : router, {
+    withAccessControl(config.hasGateway ? withGateway(clients, router, usesCertAuth) : router, {
       origins: config.httpOrigins,
       hosts: config.httpHosts,
     }),

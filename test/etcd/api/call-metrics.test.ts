@@ -31,9 +31,9 @@ test("calls are counted by status code, and messages by number and size", async 
   const request = RangeRequest.create({ key: new Uint8Array(100) });
   await served.call(KV.Range, request);
   await served.call(KV.Range, request);
-  served.puppet.requests = { ...served.puppet.requests, range: () => ETCD_ERRORS.noLeader };
+  served.fake.requests = { ...served.fake.requests, range: () => ETCD_ERRORS.noLeader };
   await assert.rejects(served.call(KV.Range, request));
-  served.puppet.requests = { ...served.puppet.requests, put: () => new Promise(() => {}) };
+  served.fake.requests = { ...served.fake.requests, put: () => new Promise(() => {}) };
   served.connection.unary(KV.Put, PutRequest.create({ key: new Uint8Array(1) }), {}, () => {}).cancel();
   await served.call(KV.Range, request).catch(() => {});
   assert.equal(await readSeries(served, `grpc_server_started_total{${RANGE}}`), 4);

@@ -7,7 +7,7 @@ import type { Method } from "../../../src/base/codec.ts";
 import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
-import type { ServedCallers } from "../../../src/etcd/api/backend-interfaces.ts";
+import type { Authorizer } from "../../../src/etcd/api/backend-interfaces.ts";
 import { ClientServer } from "../../../src/etcd/api/client-server.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
@@ -43,7 +43,7 @@ interface Called {
 }
 
 /** Starts stub services that respond immediately. Only keepalive streams stay open. */
-function serve(context: TestContext, callers: ServedCallers = EVERYBODY): Called {
+function serve(context: TestContext, callers: Authorizer = EVERYBODY): Called {
   const state = { isLearner: false, hasLeader: true };
   const server = new ClientServer({
     trace: SILENT,

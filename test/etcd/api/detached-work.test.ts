@@ -7,12 +7,12 @@ import { type TestContext, test } from "node:test";
 import { AssertionError } from "../../../src/base/assert.ts";
 import type { Method } from "../../../src/base/codec.ts";
 import { MemoryStream } from "../../../src/env/memory-stream.ts";
-import type { ServedMember, ServedRequests } from "../../../src/etcd/api/backend-interfaces.ts";
+import type { MemberBackend, RequestBackend } from "../../../src/etcd/api/backend-interfaces.ts";
 import { serveElection } from "../../../src/etcd/api/election.ts";
 import { serveKv } from "../../../src/etcd/api/kv.ts";
-import { LeaseService, type ServedLeases } from "../../../src/etcd/api/lease.ts";
+import { type LeaseBackend, LeaseService } from "../../../src/etcd/api/lease.ts";
 import { SnapshotStreams } from "../../../src/etcd/api/snapshot.ts";
-import type { LineOptions } from "../../../src/etcd/api/wait-queue.ts";
+import type { WaitQueueOptions } from "../../../src/etcd/api/wait-queue.ts";
 import { WatchService } from "../../../src/etcd/api/watch.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
@@ -48,27 +48,27 @@ test("LeaseKeepAlive", (context) =>
   assertFailsOnlyTheCall(
     context,
     Lease.LeaseKeepAlive,
-    (server) => new LeaseService(server, { keepAlive: fail } as unknown as ServedLeases, EVERYBODY),
+    (server) => new LeaseService(server, { keepAlive: fail } as unknown as LeaseBackend, EVERYBODY),
   ));
 
 test("Watch", (context) =>
   assertFailsOnlyTheCall(
     context,
     Watch.Watch,
-    (server) => new WatchService(server, { whenServing: fail } as unknown as ServedMember, EVERYBODY),
+    (server) => new WatchService(server, { whenServing: fail } as unknown as MemberBackend, EVERYBODY),
   ));
 
 test("RangeStream, at its start and between chunks; its read is closed", async (context) => {
   let closed = 0;
   for (const rangeStream of [fail, async () => ({ turn: fail, close: () => closed++ })])
     await assertFailsOnlyTheCall(context, KV.RangeStream, (server) =>
-      serveKv(server, { rangeStream } as unknown as ServedRequests, EVERYBODY),
+      serveKv(server, { rangeStream } as unknown as RequestBackend, EVERYBODY),
     );
   assert.equal(closed, 1);
 });
 
 test("Snapshot", (context) => {
-  const streams = new SnapshotStreams({ snapshot: fail } as unknown as ServedRequests, EVERYBODY, new ManualClock());
+  const streams = new SnapshotStreams({ snapshot: fail } as unknown as RequestBackend, EVERYBODY, new ManualClock());
   return assertFailsOnlyTheCall(context, Maintenance.Snapshot, (server) =>
     server.streaming(Maintenance.Snapshot, (stream) => streams.accept(stream)),
   );
@@ -76,5 +76,5 @@ test("Snapshot", (context) => {
 
 test("Observe", (context) =>
   assertFailsOnlyTheCall(context, Election.Observe, (server) =>
-    serveElection(server, { requests: { txn: fail }, callers: EVERYBODY } as unknown as LineOptions),
+    serveElection(server, { requests: { txn: fail }, callers: EVERYBODY } as unknown as WaitQueueOptions),
   ));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
 import type { StreamPeer } from "../../../src/env/streams.ts";
-import { guarded, type HttpAccess } from "../../../src/etcd/api/access.ts";
+import { type HttpAccess, withAccessControl } from "../../../src/etcd/api/access.ts";
 import { withGateway } from "../../../src/etcd/api/gateway.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import type { Http1Handler } from "../../../src/grpc/http1.ts";
@@ -22,8 +22,8 @@ function requestOf(
 test("/health performs a read and reports the reason for a failure", async (context) => {
   const served = serve(context);
   const modes: boolean[] = [];
-  served.puppet.requests = {
-    ...served.puppet.requests,
+  served.fake.requests = {
+    ...served.fake.requests,
     range: (request) => {
       modes.push(request.serializable);
       return RangeResponse.create();
@@ -32,23 +32,23 @@ test("/health performs a read and reports the reason for a failure", async (cont
   assert.match(await served.http("GET /health"), /^HTTP\/1.1 200 OK\r\n[\s\S]*\{"health":"true","reason":""\}$/);
   await served.http("GET /health?serializable=true");
   assert.deepEqual(modes, [false, true]);
-  served.puppet.status = { ...STATUS, leader: 0n as MemberId };
+  served.fake.status = { ...STATUS, leader: 0n as MemberId };
   assert.match(
     await served.http("GET /health"),
     /^HTTP\/1.1 503 [\s\S]*\{"health":"false","reason":"RAFT NO LEADER"\}\n$/,
   );
   assert.match(await served.http("GET /health?serializable=true"), /^HTTP\/1.1 200 /);
-  served.puppet.requests = { ...served.puppet.requests, range: () => ETCD_ERRORS.timeout };
-  served.puppet.status = STATUS;
+  served.fake.requests = { ...served.fake.requests, range: () => ETCD_ERRORS.timeout };
+  served.fake.status = STATUS;
   assert.match(await served.http("GET /health"), /503 [\s\S]*"RANGE ERROR:etcdserver: request timed out"/);
-  served.puppet.isServing = false;
+  served.fake.isServing = false;
   assert.match(await served.http("GET /health"), /^HTTP\/1.1 503 /);
 });
 
 test("an alarm of any member makes every member unhealthy, unless the probe excludes it", async (context) => {
   const served = serve(context);
   const raise = (...alarms: AlarmType[]): void => {
-    served.puppet.status = { ...STATUS, alarms: alarms.map((alarm) => ({ memberId: 8n, alarm })) };
+    served.fake.status = { ...STATUS, alarms: alarms.map((alarm) => ({ memberId: 8n, alarm })) };
   };
   const reason = async (query = ""): Promise<string> => {
     const response = await served.http(`GET /health${query}`);
@@ -79,10 +79,10 @@ test("/livez and /readyz name the failed checks and skip excluded ones", async (
     await page("/readyz?verbose=1&exclude=linearizable_read&exclude=nonsense"),
     "200 [+]data_corruption ok\n[+]serializable_read ok\n[+]non_learner ok\nok\n",
   );
-  served.puppet.status = { ...STATUS, alarms: [{ memberId: 8n, alarm: AlarmType.CORRUPT }] };
-  served.puppet.isLearner = true;
-  served.puppet.requests = {
-    ...served.puppet.requests,
+  served.fake.status = { ...STATUS, alarms: [{ memberId: 8n, alarm: AlarmType.CORRUPT }] };
+  served.fake.isLearner = true;
+  served.fake.requests = {
+    ...served.fake.requests,
     range: ({ serializable }) => (serializable ? RangeResponse.create() : ETCD_ERRORS.timeout),
   };
   assert.equal(await page("/livez"), "200 ok\n");
@@ -96,14 +96,14 @@ test("/livez and /readyz name the failed checks and skip excluded ones", async (
   assert.equal(await page("/readyz/non_learner"), `503 ${failures[3]}\n\n`);
   assert.equal(await page("/readyz/serializable_read"), "200 ok\n");
   assert.match(await page("/readyz/nonsense"), /^404 /);
-  served.puppet.isServing = false;
+  served.fake.isServing = false;
   assert.equal(await page("/livez"), "200 ok\n", "a member that waits for a leader must not be restarted");
   assert.match(await page("/readyz"), /^503 [\s\S]*\[-\]serializable_read failed: member is not serving yet\n/);
 });
 
 test("CORS headers follow the allowed origins, and other Host names are rejected except over TLS", async () => {
   const send = async (access: Partial<HttpAccess>, ...request: Parameters<typeof requestOf>): Promise<string> => {
-    const handler = guarded(() => ({ status: 200, body: "page" }), { origins: null, hosts: null, ...access });
+    const handler = withAccessControl(() => ({ status: 200, body: "page" }), { origins: null, hosts: null, ...access });
     const response = await handler(requestOf(...request));
     return `${response.status} ${response.headers?.["access-control-allow-origin"] ?? "none"} ${response.body}`;
   };
@@ -146,7 +146,12 @@ test("/version, /debug/vars, /metrics, and unknown paths and methods", async (co
   assert.match(await served.http("POST /health"), /^HTTP\/1.1 405 [\s\S]*allow: GET/);
   const variables = await served.http("GET /debug/vars");
   assert.deepEqual(JSON.parse(variables.slice(variables.indexOf("{")))["raft.status"], {
-    id: "7", term: 3, commit: 12, applied: 11, lead: "7", raftState: "StateLeader",
+    id: "7",
+    term: 3,
+    commit: 12,
+    applied: 11,
+    lead: "7",
+    raftState: "StateLeader",
   });
   const metrics = await served.http("GET /metrics");
   for (const line of [

@@ -4,9 +4,9 @@ import { type TestContext, test } from "node:test";
 import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
-import type { ServedMember } from "../../../src/etcd/api/backend-interfaces.ts";
-import { Durations } from "../../../src/etcd/api/durations.ts";
-import { LeaseService, type ServedLeases } from "../../../src/etcd/api/lease.ts";
+import type { MemberBackend } from "../../../src/etcd/api/backend-interfaces.ts";
+import { LatencyHistograms } from "../../../src/etcd/api/durations.ts";
+import { type LeaseBackend, LeaseService } from "../../../src/etcd/api/lease.ts";
 import { Metrics } from "../../../src/etcd/api/metrics.ts";
 import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
 import { type ClientStream, GrpcConnection } from "../../../src/grpc/connection.ts";
@@ -44,7 +44,7 @@ interface Served {
   open(): ClientStream<LeaseKeepAliveRequest>;
 }
 
-function serve(context: TestContext, leases: Partial<ServedLeases> = {}): Served {
+function serve(context: TestContext, leases: Partial<LeaseBackend> = {}): Served {
   const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
   const waiting: Waiting[] = [];
   const service = new LeaseService(
@@ -69,8 +69,8 @@ function serve(context: TestContext, leases: Partial<ServedLeases> = {}): Served
   });
   const served: Served = {
     connection,
-service,
-waiting,
+    service,
+    waiting,
     responses: [],
     ended: undefined,
     open: () =>
@@ -163,7 +163,7 @@ test("a stream is paused at 1,000 pending keepalives, or when its client stops r
   };
   const server = { unary() {}, streaming: (_: unknown, accept: (given: unknown) => void) => accept(stream) };
   const leases = { keepAlive: () => new Promise((response) => waiting.push(response)) };
-  new LeaseService(server as unknown as GrpcServer, leases as unknown as ServedLeases, EVERYBODY);
+  new LeaseService(server as unknown as GrpcServer, leases as unknown as LeaseBackend, EVERYBODY);
   const other = handler as unknown as ServerStreamHandler<LeaseKeepAliveRequest>;
   const respondOnce = async (): Promise<void> => {
     waiting.shift()?.(alive(1n));
@@ -203,9 +203,9 @@ test("granted, revoked, renewed and expired leases are counted under etcd's name
     revision: 1,
     compactedRevision: -1,
   };
-  const member = { status, watches: { watcherCount: 0, streamCount: 0 } } as unknown as ServedMember;
-  const metrics = new Metrics({ member, quotaBytes: null, durations: new Durations(false), process: PROCESS });
-  metrics.leases({ counts: { granted: 5, revoked: 3, renewed: 9, expired: 2 } });
+  const member = { status, watches: { watcherCount: 0, streamCount: 0 } } as unknown as MemberBackend;
+  const metrics = new Metrics({ member, quotaBytes: null, durations: new LatencyHistograms(false), process: PROCESS });
+  metrics.addLeases({ counts: { granted: 5, revoked: 3, renewed: 9, expired: 2 } });
   const page = await metrics.text();
   for (const line of [
     "etcd_debugging_lease_granted_total 5",

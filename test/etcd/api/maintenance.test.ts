@@ -7,7 +7,7 @@ import type { Clock } from "../../../src/env/clock.ts";
 import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
-import type { ServedFile, ServedMember, ServedRequests } from "../../../src/etcd/api/backend-interfaces.ts";
+import type { MemberBackend, RequestBackend, SnapshotSource } from "../../../src/etcd/api/backend-interfaces.ts";
 import { serveMaintenance } from "../../../src/etcd/api/maintenance.ts";
 import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
 import { type ClientStream, GrpcConnection } from "../../../src/grpc/connection.ts";
@@ -28,11 +28,11 @@ const CHUNK_BYTES = 64 * 1024;
 
 function connect(
   context: TestContext,
-  requests: Partial<ServedRequests>,
+  requests: Partial<RequestBackend>,
   clock: Clock = new ManualClock(),
 ): GrpcConnection {
   const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
-  serveMaintenance(server, {} as ServedMember, requests as ServedRequests, EVERYBODY, { quotaBytes: null, clock });
+  serveMaintenance(server, {} as MemberBackend, requests as RequestBackend, EVERYBODY, { quotaBytes: null, clock });
   const [end, accepted] = MemoryStream.pair();
   server.accept(accepted);
   const connection = new GrpcConnection(end, { clock: nodeClock });
@@ -83,9 +83,9 @@ function startDownload(connection: GrpcConnection, each: () => void = () => {}):
 }
 
 /** A snapshot source that counts its `close` calls. */
-type Closable = ServedFile & { closed: number };
+type Closable = SnapshotSource & { closed: number };
 
-function fileOf(bytes: number, read: ServedFile["read"]): Closable {
+function fileOf(bytes: number, read: SnapshotSource["read"]): Closable {
   return {
     bytes,
     version: "3.7.0",
@@ -176,7 +176,10 @@ test("a client that reads nothing for a minute is dropped, and gets the reason w
     for (let i = 0; i < pieces; i++) yield new Uint8Array(1024 ** 2);
   });
   let isSlow = true;
-  const download = startDownload(connect(context, { snapshot: async () => source }, clock), () => isSlow && download.stream.pause());
+  const download = startDownload(
+    connect(context, { snapshot: async () => source }, clock),
+    () => isSlow && download.stream.pause(),
+  );
   const passes = async (ms: number): Promise<void> => {
     await eventually(() => clock.hasTimers, "the server waits for the client");
     clock.advance(ms);
@@ -257,7 +260,7 @@ test("a read error or a backend error ends the snapshot stream with its message"
     yield FILE.subarray(0, 2 * CHUNK_BYTES);
     throw new Error("the store was closed");
   });
-  const cases: readonly (readonly [ServedFile | EtcdError, string])[] = [
+  const cases: readonly (readonly [SnapshotSource | EtcdError, string])[] = [
     [failing, "the store was closed"],
     [ETCD_ERRORS.tooManyRequests, ETCD_ERRORS.tooManyRequests.message],
   ];

@@ -7,14 +7,14 @@ import type { ClusterId, LogIndex, MemberId, Revision, Term } from "../../../src
 import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
-import type { ServedMember, ServedRequests } from "../../../src/etcd/api/backend-interfaces.ts";
+import type { MemberBackend, RequestBackend } from "../../../src/etcd/api/backend-interfaces.ts";
 import { serveCluster } from "../../../src/etcd/api/cluster.ts";
-import { Durations } from "../../../src/etcd/api/durations.ts";
+import { LatencyHistograms } from "../../../src/etcd/api/durations.ts";
 import { serveHealth } from "../../../src/etcd/api/health.ts";
-import { clientPages, monitoringPages, servePages } from "../../../src/etcd/api/http.ts";
+import { clientEndpoints, monitoringEndpoints, routeEndpoints } from "../../../src/etcd/api/http.ts";
 import { serveKv } from "../../../src/etcd/api/kv.ts";
 import { serveMaintenance } from "../../../src/etcd/api/maintenance.ts";
-import { Metrics, type ServedProcess } from "../../../src/etcd/api/metrics.ts";
+import { Metrics, type ProcessStats } from "../../../src/etcd/api/metrics.ts";
 import { WatchService } from "../../../src/etcd/api/watch.ts";
 import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
 import type { MemberStatus } from "../../../src/etcd/model.ts";
@@ -53,21 +53,21 @@ export const STATUS: MemberStatus = {
   proposalsFailedTotal: 1,
 };
 
-export const PROCESS: ServedProcess = { startedSeconds: 1, commandLine: ["etcd-ts"], openFiles: 5, filesMax: 1024 };
+export const PROCESS: ProcessStats = { startedSeconds: 1, commandLine: ["etcd-ts"], openFiles: 5, filesMax: 1024 };
 
-export interface Puppet {
-  requests: ServedRequests;
+export interface FakeMember {
+  requests: RequestBackend;
   status: MemberStatus;
   isServing: boolean;
   isLearner: boolean;
   whenServing: () => EtcdError | null | Promise<EtcdError | null>;
-  moveLeader: ServedMember["moveLeader"];
+  moveLeader: MemberBackend["moveLeader"];
   watchCalls: string[];
   /** Sends a response on the most recently opened watch stream. */
-  tell: () => void;
+  sendWatchResponse: () => void;
 }
 
-function puppet(): Puppet {
+function makeFake(): FakeMember {
   return {
     requests: {
       range: () => RangeResponse.create({ count: 1 }),
@@ -90,41 +90,41 @@ function puppet(): Puppet {
     whenServing: () => null,
     moveLeader: async () => null,
     watchCalls: [],
-    tell() {},
+    sendWatchResponse() {},
   };
 }
 
-function memberOf(puppet: Puppet): ServedMember {
+function memberOf(fake: FakeMember): MemberBackend {
   return {
     get status() {
-      return puppet.status;
+      return fake.status;
     },
     get isServing() {
-      return puppet.isServing;
+      return fake.isServing;
     },
     get isLearner() {
-      return puppet.isLearner;
+      return fake.isLearner;
     },
     makeHeader: (revision) => ({ clusterId: 0xc1n, memberId: 7n, revision, raftTerm: 3 }),
-    whenServing: () => puppet.whenServing(),
-    moveLeader: (target) => puppet.moveLeader(target),
+    whenServing: () => fake.whenServing(),
+    moveLeader: (target) => fake.moveLeader(target),
     watches: {
       streamCount: 0,
       watcherCount: 0,
       openStream: (sink) => {
         const shared = WatchResponse.encode(WatchResponse.create({ created: true }));
-        puppet.tell = () => sink.send({ own: new Uint8Array(0), shared });
+        fake.sendWatchResponse = () => sink.send({ own: new Uint8Array(0), shared });
         return {
           blocked: false,
           create: ({ key }) => {
-            puppet.watchCalls.push(`create ${new TextDecoder().decode(key)}`);
-            puppet.tell();
+            fake.watchCalls.push(`create ${new TextDecoder().decode(key)}`);
+            fake.sendWatchResponse();
           },
-          cancel: (id) => puppet.watchCalls.push(`cancel ${id}`),
-          refuse: (reason) => puppet.watchCalls.push(`refuse ${reason}`),
-          progress: () => puppet.watchCalls.push("progress"),
+          cancel: (id) => fake.watchCalls.push(`cancel ${id}`),
+          refuse: (reason) => fake.watchCalls.push(`refuse ${reason}`),
+          progress: () => fake.watchCalls.push("progress"),
           drained() {},
-          close: () => puppet.watchCalls.push("close"),
+          close: () => fake.watchCalls.push("close"),
         };
       },
     },
@@ -132,7 +132,7 @@ function memberOf(puppet: Puppet): ServedMember {
 }
 
 export interface Served {
-  readonly puppet: Puppet;
+  readonly fake: FakeMember;
   readonly connection: GrpcConnection;
   readonly watchService: WatchService;
   call<Request, Response>(method: Method<Request, Response>, request: Request): Promise<Response>;
@@ -140,8 +140,8 @@ export interface Served {
 }
 
 export function serve(context: TestContext): Served {
-  const made = puppet();
-  const requests: ServedRequests = {
+  const made = makeFake();
+  const requests: RequestBackend = {
     range: (...args) => made.requests.range(...args),
     put: (...args) => made.requests.put(...args),
     deleteRange: (...args) => made.requests.deleteRange(...args),
@@ -157,7 +157,7 @@ export function serve(context: TestContext): Served {
     setDowngrade: (target) => made.requests.setDowngrade(target),
   };
   const member = memberOf(made);
-  const durations = new Durations(true);
+  const durations = new LatencyHistograms(true);
   const server = new GrpcServer({
     trace: SILENT,
     clock: nodeClock,
@@ -173,10 +173,10 @@ export function serve(context: TestContext): Served {
   serveMaintenance(server, member, requests, EVERYBODY, { quotaBytes: 1_000_000, clock: nodeClock });
   serveHealth(server);
   const metrics = new Metrics({ member, quotaBytes: 1_000_000, durations, process: PROCESS });
-  metrics.calls(() => server.calls);
-  server.http1(servePages(clientPages(monitoringPages(member, requests, metrics), member, PROCESS)));
+  metrics.addCalls(() => server.calls);
+  server.http1(routeEndpoints(clientEndpoints(monitoringEndpoints(member, requests, metrics), member, PROCESS)));
   const watchService = new WatchService(server, member, EVERYBODY);
-  durations.served(server.calls.map(({ method }) => method));
+  durations.initMethods(server.calls.map(({ method }) => method));
   const [client, accepted] = MemoryStream.pair();
   server.accept(accepted);
   const connection = new GrpcConnection(client, { clock: nodeClock });
@@ -185,7 +185,7 @@ export function serve(context: TestContext): Served {
     await server.close(0);
   });
   return {
-    puppet: made,
+    fake: made,
     connection,
     watchService,
     call: (method, request) =>

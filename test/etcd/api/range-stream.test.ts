@@ -39,7 +39,7 @@ async function stalled(context: TestContext) {
     };
     return { turn: async () => {}, next, close: () => void counts.closed++ };
   };
-  serveKv(server, { ...serve(context).puppet.requests, rangeStream }, EVERYBODY);
+  serveKv(server, { ...serve(context).fake.requests, rangeStream }, EVERYBODY);
   const [near, far] = MemoryStream.pair();
   context.after(() => near.destroy());
   server.accept(far);

@@ -1,7 +1,7 @@
 /** Tests that streams with require-leader metadata are ended after three election timeouts without a leader. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LedStreams } from "../../../src/etcd/api/require-leader.ts";
+import { RequireLeaderStreams } from "../../../src/etcd/api/require-leader.ts";
 import type { GrpcError } from "../../../src/grpc/status.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
@@ -10,7 +10,7 @@ const ELECTION_MS = 1000;
 function setUp() {
   const state = { hasLeader: true };
   const clock = new ManualClock();
-  const streams = new LedStreams({ clock, electionMs: ELECTION_MS, hasLeader: () => state.hasLeader });
+  const streams = new RequireLeaderStreams({ clock, electionMs: ELECTION_MS, hasLeader: () => state.hasLeader });
   const ended: string[] = [];
   const open = (name: string, metadata: Readonly<Record<string, string>>) => {
     const stream = {

@@ -23,8 +23,8 @@ test("synchronous and asynchronous responses pass through, and errors get etcd's
   const served = serve(context);
   assert.equal((await served.call(KV.Range, RangeRequest.create())).count, 1);
   await served.call(KV.Put, PutRequest.create());
-  served.puppet.requests = {
-    ...served.puppet.requests,
+  served.fake.requests = {
+    ...served.fake.requests,
     range: () => ETCD_ERRORS.compacted,
     put: async () => ETCD_ERRORS.timeout,
   };
@@ -40,9 +40,9 @@ test("synchronous and asynchronous responses pass through, and errors get etcd's
 
 test("a lazily built read response passes through, and so does its error", async (context) => {
   const served = serve(context);
-  served.puppet.requests = { ...served.puppet.requests, range: async () => () => RangeResponse.create({ count: 7 }) };
+  served.fake.requests = { ...served.fake.requests, range: async () => () => RangeResponse.create({ count: 7 }) };
   assert.equal((await served.call(KV.Range, RangeRequest.create())).count, 7);
-  served.puppet.requests = { ...served.puppet.requests, range: async () => () => ETCD_ERRORS.compacted };
+  served.fake.requests = { ...served.fake.requests, range: async () => () => ETCD_ERRORS.compacted };
   await assert.rejects(
     served.call(KV.Range, RangeRequest.create()),
     (error: GrpcError) => error.code === 11 && error.message === ETCD_ERRORS.compacted.message,
@@ -62,17 +62,17 @@ test("Status reports the member's state, with an error if there is no leader", a
   assert.deepEqual([status.version, status.header?.revision, status.isLearner], ["3.7.1", 9, false]);
   assert.deepEqual([status.dbSize, status.dbSizeInUse], [4096, 1024]);
   assert.deepEqual(status.errors, []);
-  served.puppet.status = { ...STATUS, leader: 0n as MemberId };
+  served.fake.status = { ...STATUS, leader: 0n as MemberId };
   const alone = await served.call(Maintenance.Status, StatusRequest.create());
   assert.deepEqual(alone.errors, ["etcdserver: no leader"]);
-  served.puppet.isLearner = true;
+  served.fake.isLearner = true;
   assert.ok((await served.call(Maintenance.Status, StatusRequest.create())).isLearner);
 });
 
 test("MoveLeader transfers leadership or returns the member's error", async (context) => {
   const served = serve(context);
   const targets: bigint[] = [];
-  served.puppet.moveLeader = async (target) => {
+  served.fake.moveLeader = async (target) => {
     targets.push(target);
     return target === 9n ? ETCD_ERRORS.badTransferee : null;
   };
@@ -113,7 +113,7 @@ const EMPTY_CREATE = {
 test("watch requests made before the member serves are executed when it does, in order", async (context) => {
   const served = serve(context);
   let begin: (error: EtcdError | null) => void = () => {};
-  served.puppet.whenServing = () =>
+  served.fake.whenServing = () =>
     new Promise((resolve) => {
       begin = resolve;
     });
@@ -125,12 +125,12 @@ test("watch requests made before the member serves are executed when it does, in
   stream.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
   // A later call on the same connection acts as a barrier: once it returns, the watch requests have arrived.
   await served.call(KV.Range, RangeRequest.create());
-  assert.deepEqual(served.puppet.watchCalls, []);
+  assert.deepEqual(served.fake.watchCalls, []);
   begin(null);
   await eventually(() => responses.length === 2, "both are created");
-  assert.deepEqual(served.puppet.watchCalls, ["create a", "create b", "cancel 5", "progress"]);
+  assert.deepEqual(served.fake.watchCalls, ["create a", "create b", "cancel 5", "progress"]);
   stream.cancel();
-  await eventually(() => served.puppet.watchCalls.at(-1) === "close", "the watches end with their stream");
+  await eventually(() => served.fake.watchCalls.at(-1) === "close", "the watches end with their stream");
 });
 
 test("a client that half-closes its watch stream keeps receiving events", async (context) => {
@@ -146,11 +146,11 @@ test("a client that half-closes its watch stream keeps receiving events", async 
   await eventually(() => responses.length === 1, "created");
   // A later call on the same connection acts as a barrier: once it returns, the half-close has arrived.
   await served.call(KV.Range, RangeRequest.create());
-  assert.deepEqual(served.puppet.watchCalls, ["create a"]);
-  served.puppet.tell();
+  assert.deepEqual(served.fake.watchCalls, ["create a"]);
+  served.fake.sendWatchResponse();
   await eventually(() => responses.length === 2, "an event after the end of the requests");
   stream.cancel();
-  await eventually(() => served.puppet.watchCalls.at(-1) === "close", "it ends when the client cancels it");
+  await eventually(() => served.fake.watchCalls.at(-1) === "close", "it ends when the client cancels it");
 });
 
 test("a server that stops ends its watch streams with UNAVAILABLE, so that clients fail over", async (context) => {

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Method } from "../../../src/base/codec.ts";
 import { SILENT } from "../../../src/env/trace.ts";
-import type { ServedRequests } from "../../../src/etcd/api/backend-interfaces.ts";
+import type { RequestBackend } from "../../../src/etcd/api/backend-interfaces.ts";
 import { serveElection } from "../../../src/etcd/api/election.ts";
 import { serveKv } from "../../../src/etcd/api/kv.ts";
-import type { LineOptions } from "../../../src/etcd/api/wait-queue.ts";
+import type { WaitQueueOptions } from "../../../src/etcd/api/wait-queue.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import type { LocalCall, LocalConnection } from "../../../src/grpc/local-connection.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
@@ -66,7 +66,7 @@ for (const method of [KV.Put, KV.DeleteRange, KV.Txn])
       deleteRange: async () => DeleteRangeResponse.create({ prevKvs: [KV_OF_1_MIB] }),
       txn: async () => TxnResponse.create({ responses: [{ response: { kind: "responseTxn", value: RANGE } }] }),
     };
-    serveKv(server, requests as unknown as ServedRequests, EVERYBODY);
+    serveKv(server, requests as unknown as RequestBackend, EVERYBODY);
     const connection = server.connectLocally("client:1");
     for (let round = 0; round < 2; round++) {
       const calls = await stall(context, connection, method, 258);
@@ -84,7 +84,7 @@ for (const method of [Election.Leader, Election.Observe])
       reads++;
       return RANGE;
     };
-    serveElection(server, { requests: { txn }, callers: EVERYBODY } as unknown as LineOptions);
+    serveElection(server, { requests: { txn }, callers: EVERYBODY } as unknown as WaitQueueOptions);
     const calls = await stall(context, server.connectLocally("client:1"), method, 10);
     assert.equal(reads, 1);
     calls[0]?.close();

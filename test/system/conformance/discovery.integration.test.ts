@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SILENT } from "../../../src/env/trace.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
-import { withFounders } from "../../../src/etcd/server/discovery.ts";
+import { resolveInitialCluster } from "../../../src/etcd/server/discovery.ts";
 import { clientOf } from "../../client/member.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 
@@ -61,7 +61,7 @@ test("a domain's records name the founders; whoever has an address of this membe
     lookup: async (host: string) =>
       host.startsWith("gone") ? Promise.reject(new Error("ENOTFOUND")) : { address: `address of ${host}` },
   };
-  const { initialCluster } = await withFounders(parsed.config, SILENT, names);
+  const { initialCluster } = await resolveInitialCluster(parsed.config, SILENT, names);
   assert.deepEqual(
     [...initialCluster].map(([name, urls]) => [name, ...urls.map(({ text }) => text)]),
     [
@@ -69,7 +69,10 @@ test("a domain's records name the founders; whoever has an address of this membe
       ["me", "http://b.example.test:2380"],
     ],
   );
-  await assert.rejects(withFounders(parsed.config, SILENT, { ...names, resolveSrv: async () => [] }), /no SRV records/);
+  await assert.rejects(
+    resolveInitialCluster(parsed.config, SILENT, { ...names, resolveSrv: async () => [] }),
+    /no SRV records/,
+  );
 });
 
 test("at a first start the advertised URL may be another spelling of this member's entry, if it resolves alike", async () => {
@@ -78,7 +81,7 @@ test("at a first start the advertised URL may be another spelling of this member
     const flags = ["--name=me", "--initial-cluster=me=http://me.test:1", `--initial-advertise-peer-urls=${advertised}`];
     const parsed = parseConfig(flags, {});
     assert.ok(parsed.kind === "config");
-    return (await withFounders(parsed.config, SILENT, names)).advertisePeerUrls;
+    return (await resolveInitialCluster(parsed.config, SILENT, names)).advertisePeerUrls;
   };
   assert.deepEqual(await start("http://127.0.0.7:1"), ["http://me.test:1"]);
   for (const other of ["http://127.0.0.8:1", "http://127.0.0.7:2", "https://127.0.0.7:1"])

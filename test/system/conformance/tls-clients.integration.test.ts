@@ -13,7 +13,7 @@ import { EtcdClient } from "../../../src/client/node.ts";
 import { targetOf } from "../../../src/commands/run/endpoints.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
-import { withFounders } from "../../../src/etcd/server/discovery.ts";
+import { resolveInitialCluster } from "../../../src/etcd/server/discovery.ts";
 import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
@@ -33,12 +33,12 @@ const clientFlags = (prefix: string, bundle = "ca"): readonly string[] => [
   `${prefix}key=${folder}/key`,
 ];
 
-function discover(endpoint: string, ...flags: readonly string[]): ReturnType<typeof withFounders> {
+function discover(endpoint: string, ...flags: readonly string[]): ReturnType<typeof resolveInitialCluster> {
   const where = [`--data-dir=${folder}/data`, "--discovery-token=t", `--discovery-endpoints=${endpoint}`];
   const parsed = parseConfig([...where, ...flags], {});
   assert.ok(parsed.kind === "config");
   // Discovery retries for ever, so its first warning ends the test.
-  return withFounders(parsed.config, { ...SILENT, warn: (_, fields) => assert.fail(JSON.stringify(fields)) });
+  return resolveInitialCluster(parsed.config, { ...SILENT, warn: (_, fields) => assert.fail(JSON.stringify(fields)) });
 }
 
 test("the library, etcdctl-ts, the harness and discovery connect", async (context) => {
