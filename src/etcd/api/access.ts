@@ -1,6 +1,6 @@
 /** Access control for the client HTTP endpoints: CORS (--cors) and the Host check (--host-whitelist). */
 import type { Http1Handler, Http1Request, Http1Response } from "../../grpc/http1.ts";
-import { textResponse } from "./pages.ts";
+import { textResponse } from "./endpoint.ts";
 
 /** Allow-lists for HTTP requests. A null list allows everything. */
 export interface HttpAccess {

@@ -9,10 +9,10 @@ import type { GrpcServer } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { parseTimeout } from "../../grpc/timeout.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
+import { textResponse } from "./endpoint.ts";
 import { callInJson, errorResponse } from "./gateway-call.ts";
 import { methodAt } from "./gateway-paths.ts";
 import { eachFromJson, fromJson } from "./json.ts";
-import { textResponse } from "./pages.ts";
 
 type AnyMethod = NonNullable<ReturnType<typeof methodAt>>;
 

@@ -2,16 +2,16 @@
 import { hex } from "../../base/ids.ts";
 import type { Http1Handler } from "../../grpc/http1.ts";
 import type { MemberBackend, RequestBackend } from "./backend-interfaces.ts";
-import { type Page, textPage } from "./endpoint.ts";
+import { type Endpoint, textResponse } from "./endpoint.ts";
 import type { Metrics, ProcessStats } from "./metrics.ts";
 import { probeEndpoints } from "./probes.ts";
 import { CLUSTER_VERSION, SERVER_VERSION, STORAGE_VERSION } from "./version.ts";
 
-type Endpoints = ReadonlyMap<string, Page>;
+type Endpoints = ReadonlyMap<string, Endpoint>;
 
 /** The endpoints for monitoring: `/metrics` and the health probes. */
 export function monitoringEndpoints(member: MemberBackend, requests: RequestBackend, metrics: Metrics): Endpoints {
-  const endpoint: Page = async () => ({
+  const endpoint: Endpoint = async () => ({
     status: 200,
     headers: { "content-type": metrics.contentType },
     body: await metrics.text(),
@@ -57,16 +57,16 @@ function variables({ status }: MemberBackend, { commandLine, filesMax }: Process
   };
 }
 
-function jsonResponse(value: object): ReturnType<Page> {
+function jsonResponse(value: object): ReturnType<Endpoint> {
   return { status: 200, headers: { "content-type": "application/json" }, body: JSON.stringify(value) };
 }
 
 export function routeEndpoints(endpoints: Endpoints): Http1Handler {
   return (request) => {
     const endpoint = endpoints.get(request.path);
-    if (endpoint === undefined) return textPage(404, "404 page not found\n");
+    if (endpoint === undefined) return textResponse(404, "404 page not found\n");
     if (request.method === "GET" || request.method === "HEAD") return endpoint(request);
-    const response = textPage(405, "Method Not Allowed\n");
+    const response = textResponse(405, "Method Not Allowed\n");
     return { ...response, headers: { ...response.headers, allow: "GET" } };
   };
 }

@@ -3,7 +3,7 @@ import { Counter, Gauge, Registry } from "prom-client";
 import { hex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { MemberBackend } from "./backend-interfaces.ts";
 import { type MethodStats, registerCalls } from "./call-metrics.ts";
-import type { LatencyHistograms } from "./durations.ts";
+import type { LatencyHistograms } from "./latency-histograms.ts";
 import type { LeaseBackend, LeaseCounts } from "./lease.ts";
 import { CLUSTER_VERSION, minorOf, SERVER_VERSION } from "./version.ts";
 

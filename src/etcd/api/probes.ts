@@ -9,7 +9,7 @@ import { isEtcdError } from "../errors.ts";
 import { SERVER_CALLER } from "../model.ts";
 import { alarmName } from "./alarm-text.ts";
 import type { MemberBackend, RequestBackend } from "./backend-interfaces.ts";
-import { type Endpoint, textResponse } from "./pages.ts";
+import { type Endpoint, textResponse } from "./endpoint.ts";
 
 /** Resolves to the reason for a failure, or null if the check passes. */
 type Check = () => Promise<string | null>;

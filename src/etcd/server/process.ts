@@ -15,7 +15,7 @@ import { CONFIG_FILE_MAX_BYTES } from "../config/table.ts";
 import { LostEntriesError } from "../raft/follower.ts";
 import type { MutationHooks } from "../service/mutation-hooks.ts";
 import { type RunningServer, startServer } from "./server.ts";
-import { startFields } from "./start-line.ts";
+import { startFields } from "./startup-log.ts";
 
 const EXIT_USAGE = 64;
 const EXIT_ENVIRONMENT = 69;

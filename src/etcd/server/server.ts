@@ -6,7 +6,7 @@ import { randomPrng } from "../../env/node/random-prng.ts";
 import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
-import { LatencyHistograms } from "../api/durations.ts";
+import { LatencyHistograms } from "../api/latency-histograms.ts";
 import { type DataEvents, lockDataDirectory, openData } from "../boot/data-directory.ts";
 import { messageOf } from "../boot/environment.ts";
 import { describeState } from "../boot/initial-state.ts";

@@ -8,12 +8,12 @@ import { withAccessControl } from "../api/access.ts";
 import { serveAuth } from "../api/auth.ts";
 import { ClientServer } from "../api/client-server.ts";
 import { serveCluster } from "../api/cluster.ts";
-import type { LatencyHistograms } from "../api/durations.ts";
 import { serveElection } from "../api/election.ts";
 import { gatewayBodyMaxBytes, withGateway } from "../api/gateway.ts";
 import { serveHealth } from "../api/health.ts";
 import { clientEndpoints, monitoringEndpoints, routeEndpoints } from "../api/http.ts";
 import { serveKv } from "../api/kv.ts";
+import type { LatencyHistograms } from "../api/latency-histograms.ts";
 import { LeaseService as LeaseApi } from "../api/lease.ts";
 import { serveLock } from "../api/lock.ts";
 import { serveMaintenance } from "../api/maintenance.ts";
@@ -28,7 +28,7 @@ import { ClusterService } from "../service/cluster.ts";
 import type { KvService } from "../service/kv.ts";
 import { LeaseService } from "../service/lease.ts";
 import { makeAuth } from "./auth.ts";
-import { ownProcess } from "./own-process.ts";
+import { ownProcess } from "./process-stats.ts";
 
 /** Allowance for gRPC overhead on top of --max-request-bytes, as in etcd. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;

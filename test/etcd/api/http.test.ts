@@ -8,7 +8,7 @@ import { withGateway } from "../../../src/etcd/api/gateway.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import type { Http1Handler } from "../../../src/grpc/http1.ts";
 import { AlarmType, RangeResponse } from "../../../src/proto/gen/etcdserverpb.ts";
-import { STATUS, serve } from "./puppet.ts";
+import { STATUS, serve } from "./fake-member.ts";
 
 function requestOf(
   method: string,

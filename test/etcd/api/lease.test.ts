@@ -5,7 +5,7 @@ import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import type { MemberBackend } from "../../../src/etcd/api/backend-interfaces.ts";
-import { LatencyHistograms } from "../../../src/etcd/api/durations.ts";
+import { LatencyHistograms } from "../../../src/etcd/api/latency-histograms.ts";
 import { type LeaseBackend, LeaseService } from "../../../src/etcd/api/lease.ts";
 import { Metrics } from "../../../src/etcd/api/metrics.ts";
 import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
@@ -27,7 +27,7 @@ import {
 import { Lease } from "../../../src/proto/gen/rpc.ts";
 import { EVERYBODY } from "../../support/callers.ts";
 import { eventually } from "../../support/etcd-server.ts";
-import { PROCESS } from "./puppet.ts";
+import { PROCESS } from "./fake-member.ts";
 
 /** A keepalive that stays pending until the test resolves it. */
 interface Waiting {

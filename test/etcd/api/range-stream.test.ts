@@ -14,7 +14,7 @@ import { message, RawPeer, REQUEST } from "../../grpc/raw-peer.ts";
 import { EVERYBODY } from "../../support/callers.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
-import { serve } from "./puppet.ts";
+import { serve } from "./fake-member.ts";
 
 const STREAMS = 20;
 const CHUNKS = 5;

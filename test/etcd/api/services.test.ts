@@ -17,7 +17,7 @@ import {
 import { HealthCheckRequest } from "../../../src/proto/gen/healthpb.ts";
 import { Cluster, Health, KV, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 import { eventually } from "../../support/etcd-server.ts";
-import { STATUS, serve } from "./puppet.ts";
+import { STATUS, serve } from "./fake-member.ts";
 
 test("synchronous and asynchronous responses pass through, and errors get etcd's codes and texts", async (context) => {
   const served = serve(context);
