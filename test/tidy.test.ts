@@ -215,7 +215,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   "src/toxiproxy": ["src/base", "src/env", "src/env/node"],
   "src/harness/model": [],
   "src/harness/stats": ["src/base"],
-  "src/harness/host": ["src/base", "src/env/node", "src/harness/model"],
+  "src/harness/host": ["src/base", "src/env", "src/env/node", "src/harness/model"],
   "src/harness/plan": [
     "src/harness/host",
     "src/base",

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { EtcdClient } from "../../client/client.ts";
@@ -7,6 +6,7 @@ import { Login } from "../../client/login.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
+import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { Cluster, ClusterMember } from "./cluster.ts";
@@ -18,7 +18,6 @@ import { TargetError } from "./targets/command-line.ts";
 const LOOKS = 4;
 const LOOK_MS = 5000;
 const REMOVE_LIMIT_MS = 10_000;
-const REMOVE_PAUSE_MS = 200;
 const encoder = new TextEncoder();
 
 export interface EndpointsOptions {
@@ -199,23 +198,20 @@ export class EndpointsCluster implements Cluster {
     const { client, keyPrefix, say } = this.#options;
     const key = encoder.encode(keyPrefix);
     const rangeEnd = encoder.encode(`${keyPrefix.slice(0, -1)}0`); // "0" follows "/".
-    const untilMs = nodeClock.monotonicMs() + REMOVE_LIMIT_MS;
     let reason = "they come again";
     let removed = 0;
-    do {
+    const removeAll = async (): Promise<boolean> => {
       try {
         removed += (await client.kv.deleteRange({ key, rangeEnd })).deleted;
-        if ((await client.kv.range({ key, rangeEnd, countOnly: true })).count === 0) {
-          this.#removed = true;
-          say(`removed ${removed} keys with the prefix ${keyPrefix}`);
-          return;
-        }
+        this.#removed = (await client.kv.range({ key, rangeEnd, countOnly: true })).count === 0;
       } catch (error) {
         reason = (error as Error).message;
       }
-      await delay(REMOVE_PAUSE_MS);
-    } while (nodeClock.monotonicMs() < untilMs);
-    this.#sayThatKeysStay(reason);
+      return this.#removed;
+    };
+    if (await pollUntil(removeAll, { clock: nodeClock, intervalMs: 200, timeoutMs: REMOVE_LIMIT_MS }))
+      say(`removed ${removed} keys with the prefix ${keyPrefix}`);
+    else this.#sayThatKeysStay(reason);
   }
 
   #sayThatKeysStay(reason: string): void {

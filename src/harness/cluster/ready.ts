@@ -1,10 +1,10 @@
-import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../base/prng.ts";
+import { nodeClock } from "../../env/node/clock.ts";
+import { pollUntil } from "../../env/poll.ts";
 import { type Cluster, LaunchError } from "./cluster.ts";
 import { MemberProbe, type MemberStatus } from "./probe.ts";
 
-export const READY_LIMIT_MS = 30_000;
-const POLL_MS = 25;
+const READY_LIMIT_MS = 30_000;
 
 export interface ReadyOptions {
   readonly cluster: Pick<Cluster, "members" | "leader" | "onExit">;
@@ -26,22 +26,17 @@ export async function membersServe({ cluster, prng, signal, lastWords }: ReadyOp
     name,
     probe: new MemberProbe(clientEndpoint, prng.fork()),
   }));
-  const untilMs = performance.now() + READY_LIMIT_MS;
+  let unready = "";
+  const isReady = async (): Promise<boolean> => {
+    const answers = await Promise.all(probes.map(async ({ name, probe }) => ({ name, status: await probe.status() })));
+    if (ended !== null) throw await failure(ended.name, ended.what);
+    unready = (answers.find(({ status }) => status === null || status.leaderId === 0n) ?? answers[0])?.name ?? "";
+    // The cluster's own look, past the proxies, learns which id is whose.
+    return agreeOnLeader(answers.map(({ status }) => status)) && (await cluster.leader()) !== null;
+  };
   try {
-    for (;;) {
-      const answers = await Promise.all(
-        probes.map(async ({ name, probe }) => ({ name, status: await probe.status() })),
-      );
-      const exit = ended as { readonly name: string; readonly what: string } | null;
-      if (exit !== null) throw await failure(exit.name, exit.what);
-      // The cluster's own look, past the proxies, learns which id is whose.
-      if (agreeOnLeader(answers.map(({ status }) => status)) && (await cluster.leader()) !== null) return;
-      if (performance.now() > untilMs) {
-        const silent = answers.find(({ status }) => status === null || status.leaderId === 0n) ?? answers[0];
-        throw await failure(silent?.name ?? "", `did not serve within ${READY_LIMIT_MS / 1000} s`);
-      }
-      await pollPause(signal);
-    }
+    if (!(await pollStartup(isReady, signal)))
+      throw await failure(unready, `did not serve within ${READY_LIMIT_MS / 1000} s`);
   } finally {
     for (const { probe } of probes) probe.close();
   }
@@ -53,8 +48,26 @@ function agreeOnLeader(statuses: readonly (MemberStatus | null)[]): boolean {
   return statuses.every((status) => status?.leaderId === first.leaderId && status.term === first.term);
 }
 
-/** Between two looks at something that is coming up. */
-export async function pollPause(signal: AbortSignal | undefined): Promise<void> {
-  signal?.throwIfAborted();
-  await delay(POLL_MS);
+/** Retries `request` to a program that is starting. Rejects with the last error on timeout or once `hasExited`. */
+export async function firstResponse<T>(
+  request: () => Promise<T>,
+  signal: AbortSignal | undefined,
+  hasExited: () => boolean = () => false,
+): Promise<T> {
+  let failure: unknown;
+  const failed = (error: unknown): null => {
+    if (hasExited()) throw error;
+    failure = error;
+    return null;
+  };
+  const answered = await pollStartup(() => request().then((response) => ({ response }), failed), signal);
+  if (answered === null) throw failure;
+  return answered.response;
+}
+
+/** Resolves with null on timeout. Rejects with the signal's reason. */
+async function pollStartup<T>(attempt: () => Promise<T | null>, signal: AbortSignal | undefined): Promise<T | null> {
+  const result = await pollUntil(attempt, { clock: nodeClock, intervalMs: 25, timeoutMs: READY_LIMIT_MS, signal });
+  if (result === null) signal?.throwIfAborted();
+  return result;
 }

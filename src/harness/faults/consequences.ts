@@ -1,7 +1,8 @@
-import { setTimeout as delay } from "node:timers/promises";
+import { nodeClock } from "../../env/node/clock.ts";
+import { pollUntil } from "../../env/poll.ts";
 import type { FaultMetric, RunEvent } from "../model/events.ts";
 
-const POLL_MS = 10;
+const SAMPLE_INTERVAL_MS = 10;
 /** After a fault, for writes to go on. */
 const LATE_MS = 10_000;
 
@@ -29,7 +30,7 @@ export class Consequences {
     this.#sinceNs = witness.nowNs();
     this.#changedNs = this.#sinceNs;
     this.#newest = witness.newestChange();
-    this.#timer = setInterval(() => this.#look(), POLL_MS);
+    this.#timer = setInterval(() => this.#look(), SAMPLE_INTERVAL_MS);
   }
 
   happened(event: RunEvent): void {
@@ -40,8 +41,8 @@ export class Consequences {
   async end(over: AbortSignal): Promise<readonly FaultMetric[]> {
     const healedNs = this.#witness.nowNs();
     try {
-      while (this.#changedNs < healedNs && this.#witness.nowNs() < healedNs + LATE_MS * 1e6 && !over.aborted)
-        await delay(POLL_MS, undefined, { signal: over }).catch(() => undefined);
+      const isDone = (): boolean => this.#changedNs >= healedNs || this.#witness.nowNs() >= healedNs + LATE_MS * 1e6;
+      await pollUntil(isDone, { clock: nodeClock, intervalMs: SAMPLE_INTERVAL_MS, signal: over });
     } finally {
       clearInterval(this.#timer);
     }

@@ -1,12 +1,12 @@
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import { nodeClock } from "../../env/node/clock.ts";
+import { pollUntil } from "../../env/poll.ts";
 import { sweepThrottles } from "./cgroup-io.ts";
 import { isRunning, type ProcessIdentity } from "./pid.ts";
 import { type RegistryFile, readRegistry, removeRegistry } from "./pid-registry.ts";
 
-const GONE_POLL_MS = 10;
 const GONE_LIMIT_MS = 5000;
 
 /** A night, or a comparison, is a folder of runs among the others. */
@@ -60,11 +60,8 @@ function killGroup({ pid }: ProcessIdentity): void {
 }
 
 async function allGone(identities: readonly ProcessIdentity[]): Promise<boolean> {
-  for (let waitedMs = 0; waitedMs < GONE_LIMIT_MS; waitedMs += GONE_POLL_MS) {
-    if (!identities.some(isRunning)) return true;
-    await delay(GONE_POLL_MS);
-  }
-  return false;
+  const polling = { clock: nodeClock, intervalMs: 10, timeoutMs: GONE_LIMIT_MS };
+  return (await pollUntil(() => !identities.some(isRunning), polling)) !== null;
 }
 
 function names(processes: RegistryFile["processes"]): string {

@@ -3,6 +3,7 @@ import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
+import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { RangeRequest, type RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
@@ -242,13 +243,9 @@ export class LoadDriver {
 
   /** Where nobody is known to lead, all members are asked. */
   async #clientsFor(phase: Phase): Promise<ClientPicker> {
-    const { leader = async () => null, onEvent, signal } = this.#options;
+    const { leader = async () => null, onEvent, clock, signal } = this.#options;
     if (!asksByRole(phase)) return clientPicker(this.#clients, phase, null);
-    let leading = await leader();
-    for (let tries = 0; leading === null && tries < LEADER_LIMIT_MS / POLL_MS && !signal.aborted; tries++) {
-      await this.#pause();
-      leading = await leader();
-    }
+    const leading = await pollUntil(leader, { clock, intervalMs: POLL_MS, timeoutMs: LEADER_LIMIT_MS, signal });
     if (this.#clients.some(({ member }) => member === leading)) return clientPicker(this.#clients, phase, leading);
     onEvent({ atNs: this.#nowNs(), kind: "note", text: `${phase.name}: nobody leads, so all members are asked` });
     return clientPicker(this.#clients, phase, null);
@@ -540,12 +537,7 @@ export class LoadDriver {
 
   async #until(limitMs: number, condition: () => boolean): Promise<boolean> {
     const { clock, signal } = this.#options;
-    const until = clock.monotonicMs() + limitMs;
-    while (!condition()) {
-      if (clock.monotonicMs() >= until || signal.aborted) return condition();
-      await this.#pause();
-    }
-    return true;
+    return (await pollUntil(condition, { clock, intervalMs: POLL_MS, timeoutMs: limitMs, signal })) !== null;
   }
 
   #pause(): Promise<void> {

@@ -3,6 +3,7 @@
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import { pollUntil } from "../../env/poll.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { MemberProbe } from "../cluster/probe.ts";
 import type { LoadDriver, PhaseRun } from "../load/driver.ts";
@@ -101,23 +102,17 @@ async function seePaths(context: Settling): Promise<void> {
   if (cluster.own === null) return;
   const probeOf = (endpoint: string): MemberProbe =>
     new MemberProbe(endpoint, prng.fork(), { login: cluster.logins?.operator });
-  const untilMs = nodeClock.monotonicMs() + PATHS_LIMIT_MS;
   const seen = cluster.members.map(async ({ name, clientEndpoint, directClientEndpoint }) => {
     if (!expectedMembers(context).includes(name)) return;
     const probe = probeOf(clientEndpoint);
     // As new as the other: connections that have long been open tell nothing about one that is not.
     const direct = probeOf(directClientEndpoint);
     try {
-      while ((await probe.status()) === null) {
-        if (signal.aborted) return;
-        if (nodeClock.monotonicMs() > untilMs) {
-          // It may have come up between the two questions.
-          if ((await direct.status()) !== null && !(await answersNow(probeOf(clientEndpoint))))
-            record({ atNs: nowNs(), kind: "harness-broke", reason: `${name} answers, but not through its proxy` });
-          return;
-        }
-        await new Promise<void>((resolve) => nodeClock.after(CONVERGE_POLL_MS, resolve));
-      }
+      const polling = { clock: nodeClock, intervalMs: CONVERGE_POLL_MS, timeoutMs: PATHS_LIMIT_MS, signal };
+      if ((await pollUntil(() => probe.status(), polling)) !== null || signal.aborted) return;
+      // The member may have come up between the two probes.
+      if ((await direct.status()) !== null && !(await answersNow(probeOf(clientEndpoint))))
+        record({ atNs: nowNs(), kind: "harness-broke", reason: `${name} answers, but not through its proxy` });
     } finally {
       probe.close();
       direct.close();
@@ -150,7 +145,7 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
   const patience = new ProgressDeadline({ startMs, idleMs, maxMs: mostMs });
   const served = new Set<string>();
   const standstill = new Standstill(cluster);
-  for (;;) {
+  const attempt = async (): Promise<Converged | null> => {
     // Without a leader members may agree and not stay as they are.
     const living = expectedMembers(context);
     const serving = living
@@ -194,8 +189,10 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
       });
       return { behind, unserved };
     }
-    await new Promise<void>((resolve) => nodeClock.after(CONVERGE_POLL_MS, resolve));
-  }
+    return null;
+  };
+  // There is no timeout here: `attempt` gives up by its own deadline.
+  return (await pollUntil(attempt, { clock: nodeClock, intervalMs: CONVERGE_POLL_MS })) as Converged;
 }
 
 /**
@@ -205,19 +202,18 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
 async function refusingWrites(context: Settling, timeoutMs: number): Promise<readonly string[]> {
   const { cluster, prng, signal } = context;
   if (cluster.own === null) return [];
-  const untilMs = nodeClock.monotonicMs() + timeoutMs;
   const refusing = cluster.members.map(async ({ name, directClientEndpoint }) => {
     const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
+    const isExcused = (): boolean => {
+      // A member may crash meanwhile, and the quorum go with it.
+      const expected = expectedMembers(context);
+      const hasQuorum = hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
+      return signal.aborted || !hasQuorum || !expected.includes(name);
+    };
     try {
-      for (;;) {
-        // A member may crash meanwhile, and the quorum go with it.
-        const expected = expectedMembers(context);
-        const hasQuorum = hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
-        if (signal.aborted || !hasQuorum || !expected.includes(name)) return [];
-        if (nodeClock.monotonicMs() > untilMs) return [name];
-        if (await probe.servesWrites(WRITE_TIMEOUT_MS)) return [];
-        await new Promise<void>((resolve) => nodeClock.after(CONVERGE_POLL_MS, resolve));
-      }
+      const polling = { clock: nodeClock, intervalMs: CONVERGE_POLL_MS, timeoutMs };
+      const commits = await pollUntil(() => isExcused() || probe.servesWrites(WRITE_TIMEOUT_MS), polling);
+      return commits || isExcused() ? [] : [name];
     } finally {
       probe.close();
     }

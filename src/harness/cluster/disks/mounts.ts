@@ -3,12 +3,14 @@
  * are ext4 in a sparse file beside the member's folder. They are mounted in a mount namespace that a process keeps: when that ends, also
  * because the harness was killed and its next start sweeps up, they are gone, and so are their loop devices.
  */
+
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../../base/shell-word.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import { runCommand } from "../../host/exec.ts";
 import { logTail, ManagedProcess } from "../../host/managed-process.ts";
 import type { ProcessRegistry } from "../../host/pid-registry.ts";
@@ -18,7 +20,6 @@ import { CANARY, cutPower, preparePowerCut } from "./power-cut.ts";
 
 const KEEPER_NAME = "own-disks";
 const READY_LIMIT_MS = 10_000;
-const POLL_MS = 5;
 const COMMAND_LIMIT_MS = 60_000;
 /** Of a disk that is not meant to get full: etcd's largest store, its copy and a snapshot fit. Only what is written takes room. */
 const ROOMY_MEGABYTES = 32 * 1024;
@@ -68,15 +69,12 @@ export class OwnDisks {
       ...{ logFile, registry },
     });
     const disks = new OwnDisks(keeper, folders);
-    const untilMs = performance.now() + READY_LIMIT_MS;
-    while (!folders.every((folder) => existsSync(`${disks.#pathOf(folder)}/${READY_FILE}`))) {
-      if (keeper.exit !== null || performance.now() > untilMs) {
-        await keeper.kill();
-        throw new LaunchError(`the members' disks could not be mounted: ${logTail(logFile)}`);
-      }
-      await delay(POLL_MS);
-    }
-    return disks;
+    const isMounted = (): boolean => folders.every((folder) => existsSync(`${disks.#pathOf(folder)}/${READY_FILE}`));
+    const polling = { clock: nodeClock, intervalMs: 5, timeoutMs: READY_LIMIT_MS };
+    await pollUntil(() => isMounted() || keeper.exit !== null, polling);
+    if (isMounted()) return disks;
+    await keeper.kill();
+    throw new LaunchError(`the members' disks could not be mounted: ${logTail(logFile)}`);
   }
 
   /** The command in front of one that is to see them. */

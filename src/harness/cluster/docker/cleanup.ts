@@ -1,11 +1,11 @@
 import { hostname } from "node:os";
-import { setTimeout as delay } from "node:timers/promises";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import { isRunning } from "../../host/pid.ts";
 import { type Engine, engineTrouble, isSettled, limited } from "./engine/engine.ts";
 import { abandoned, LABEL, type Labels } from "./labels.ts";
 
 const REMOVE_LIMIT_MS = 20_000;
-const REMOVE_POLL_MS = 50;
 
 /** How much was removed. */
 export interface Removed {
@@ -20,9 +20,10 @@ export interface Removed {
  */
 export async function removeCluster(engine: Engine, cluster: string): Promise<Removed> {
   const label = `${LABEL.cluster}=${cluster}`;
-  const untilMs = performance.now() + REMOVE_LIMIT_MS;
   const removed = new Map<string, "containers" | "networks" | "volumes">();
-  for (;;) {
+  let failure: unknown;
+  const removeAll = async (): Promise<boolean> => {
+    failure = undefined;
     const found = await findAll(engine, label);
     // Networks and volumes can go when the containers that use them are gone; what was refused is tried again.
     for (const kind of ["containers", "networks", "volumes"] as const) {
@@ -30,13 +31,13 @@ export async function removeCluster(engine: Engine, cluster: string): Promise<Re
       const attempts = await Promise.allSettled(names.map((name) => removeOne(engine, kind, name)));
       attempts.forEach((attempt, i) => {
         if (attempt.status === "fulfilled") removed.set(`${kind} ${names[i]}`, kind);
-        else if (!isSettled(attempt.reason) && performance.now() > untilMs) throw attempt.reason;
+        else if (!isSettled(attempt.reason)) failure ??= attempt.reason;
       });
     }
-    if (found.containers.length + found.networks.length + found.volumes.length === 0) break;
-    if (performance.now() > untilMs) throw new Error(`the cluster ${cluster} could not be removed completely`);
-    await delay(REMOVE_POLL_MS);
-  }
+    return found.containers.length + found.networks.length + found.volumes.length === 0;
+  };
+  if (!(await pollUntil(removeAll, { clock: nodeClock, intervalMs: 50, timeoutMs: REMOVE_LIMIT_MS })))
+    throw failure ?? new Error(`the cluster ${cluster} could not be removed completely`);
   const count = (kind: string): number => [...removed.values()].filter((each) => each === kind).length;
   return { containers: count("containers"), networks: count("networks"), volumes: count("volumes") };
 }

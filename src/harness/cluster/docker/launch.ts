@@ -13,7 +13,7 @@ import { TOLD_VARIABLE, toldName } from "../disks/disk-control.ts";
 import { requireLogins } from "../enable-auth.ts";
 import { PROXY_NAME } from "../process/driver.ts";
 import type { ProxyControl } from "../proxies.ts";
-import { membersServe, pollPause, READY_LIMIT_MS } from "../ready.ts";
+import { firstResponse, membersServe } from "../ready.ts";
 import { etcdFlags, flagWords, logFlags } from "../targets/command-line.ts";
 import { founding, joining } from "../targets/join-flags.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
@@ -159,19 +159,13 @@ class Launch {
   async connectProxy(): Promise<void> {
     const { engine, images, signal } = this.#options;
     const { control, proxyUrl } = this.#cluster;
-    const untilMs = performance.now() + READY_LIMIT_MS;
-    for (;;) {
-      try {
-        this.#cluster.proxyVersion = `${images.proxy.name} ${await control.version()}, in a container`;
-        break;
-      } catch (error) {
-        if (performance.now() > untilMs)
-          throw new LaunchError(
-            `the proxy does not answer at ${proxyUrl}: ${(error as Error).message}; is the engine at ${engine.url} reached through a tunnel? Its ports are published on its own machine: name that machine in DOCKER_HOST; ${await this.lastWords(PROXY_NAME)}`,
-          );
-      }
-      await pollPause(signal);
-    }
+    const version = await firstResponse(() => control.version(), signal).catch(async (error: Error) => {
+      signal.throwIfAborted();
+      throw new LaunchError(
+        `the proxy does not answer at ${proxyUrl}: ${error.message}; is the engine at ${engine.url} reached through a tunnel? Its ports are published on its own machine: name that machine in DOCKER_HOST; ${await this.lastWords(PROXY_NAME)}`,
+      );
+    });
+    this.#cluster.proxyVersion = `${images.proxy.name} ${version}, in a container`;
     const { NetworkSettings } = await engine.dockerode.getContainer(this.#topology.proxyContainer).inspect(limited());
     const addressIn = ({ object }: MemberPlace): string => {
       const address = NetworkSettings.Networks[object]?.IPAddress ?? "";

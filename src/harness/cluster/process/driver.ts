@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../../base/prng.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import { ManagedProcess } from "../../host/managed-process.ts";
 import { isStopped } from "../../host/pid.ts";
 import type { ProcessRegistry } from "../../host/pid-registry.ts";
@@ -32,7 +33,6 @@ const MEMBER_GRACE_MS = 3000;
 const PROXY_GRACE_MS = 1000;
 const HEAL_LIMIT_MS = 2000;
 const PAUSE_LIMIT_MS = 2000;
-const PAUSE_POLL_MS = 2;
 
 export interface ProcessClusterOptions {
   readonly target: Program;
@@ -222,8 +222,7 @@ export class ProcessCluster implements OwnCluster {
   /** Resolves when it stands still: while others have the cores, its threads go on until one of them has taken the signal. */
   async pause(member: string): Promise<void> {
     this.#member(member).supervisor.process?.pause();
-    const untilMs = nodeClock.monotonicMs() + PAUSE_LIMIT_MS;
-    while (!(await this.isPaused(member)) && nodeClock.monotonicMs() < untilMs) await delay(PAUSE_POLL_MS);
+    await pollUntil(() => this.isPaused(member), { clock: nodeClock, intervalMs: 2, timeoutMs: PAUSE_LIMIT_MS });
   }
 
   async resume(member: string): Promise<void> {

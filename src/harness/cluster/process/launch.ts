@@ -10,7 +10,7 @@ import type { DiskNeeds } from "../disk-faults.ts";
 import { OwnDisks } from "../disks/mounts.ts";
 import { requireLogins } from "../enable-auth.ts";
 import { createProxies, localUrl, type MemberAddresses, type ProxyProgram, reserveAddresses } from "../proxies.ts";
-import { membersServe, pollPause, READY_LIMIT_MS } from "../ready.ts";
+import { firstResponse, membersServe } from "../ready.ts";
 import { memberDataDir, needsDialer, type Program } from "../targets/command-line.ts";
 import { dialerAnswers, startDialer } from "../targets/dialer.ts";
 import { memberLogFile, PROXY_NAME, ProcessCluster } from "./driver.ts";
@@ -118,14 +118,8 @@ async function answer<T>(
   ask: () => Promise<T>,
   signal?: AbortSignal,
 ): Promise<T> {
-  const untilMs = performance.now() + READY_LIMIT_MS;
-  for (;;) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (program.exit !== null || performance.now() > untilMs)
-        throw new LaunchError(`${name} did not come up: ${(error as Error).message}\n${logTail(program.logFile)}`);
-    }
-    await pollPause(signal);
-  }
+  return await firstResponse(ask, signal, () => program.exit !== null).catch((error: Error) => {
+    signal?.throwIfAborted();
+    throw new LaunchError(`${name} did not come up: ${error.message}\n${logTail(program.logFile)}`);
+  });
 }

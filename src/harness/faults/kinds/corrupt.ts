@@ -1,6 +1,8 @@
 /** The fault `corrupt`: damages a stopped member's files. The member may then refuse to serve, but not serve wrong data. */
-import { setTimeout as delay } from "node:timers/promises";
+
 import { z } from "zod";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import { belongs } from "../../cluster/cluster.ts";
 import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disk-faults.ts";
 import { reasonIn } from "../../cluster/process/crash-reason.ts";
@@ -15,7 +17,6 @@ import { isDown, keepDown } from "../members/down.ts";
 const SNAPSHOT_COUNT = 100;
 const SERVES_TIMEOUT_MS = 1000;
 const WAIT_TIMEOUT_MS = 30_000;
-const POLL_MS = 50;
 
 interface Corrupt extends Corruption {
   readonly member: MemberChoice;
@@ -87,10 +88,6 @@ function allowRefusal(member: string, { cluster, recordRefusal: refused }: Fault
 
 /** False after `WAIT_TIMEOUT_MS`, or when the run is interrupted. */
 async function waitFor({ interrupted }: FaultContext, condition: () => Promise<boolean>): Promise<boolean> {
-  const untilMs = performance.now() + WAIT_TIMEOUT_MS;
-  while (!(await condition())) {
-    if (interrupted.aborted || performance.now() > untilMs) return false;
-    await delay(POLL_MS);
-  }
-  return true;
+  const polling = { clock: nodeClock, intervalMs: 50, timeoutMs: WAIT_TIMEOUT_MS, signal: interrupted };
+  return (await pollUntil(condition, polling)) !== null;
 }

@@ -1,6 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { readMetrics } from "../../../client/metrics.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import { belongs } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
@@ -18,7 +20,6 @@ const SYNC_MS = 100;
 const REFILL_EVERY_MS = 500;
 const REVIVE_LIMIT_MS = 10_000;
 const SERVES_LIMIT_MS = 1000;
-const POLL_MS = 50;
 
 const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
 
@@ -126,17 +127,16 @@ const full: Trouble = async (members, whose, { cluster, undo, metric: figure }) 
 
 /** One that has met the full disk may still be about to end: it is watched until it serves, or for a while. */
 async function revive(cluster: FaultContext["cluster"], member: string): Promise<void> {
-  const untilMs = performance.now() + REVIVE_LIMIT_MS;
-  do {
+  const isDone = async (): Promise<boolean> => {
     if (isDown(cluster, member)) {
       // Another fault starts it, when its own time is over.
-      if (isHeld(cluster, member, "down")) return;
+      if (isHeld(cluster, member, "down")) return true;
       const start = await keepDown(cluster, [member]);
       await start();
     }
-    if (!belongs(cluster, member) || (await cluster.servesLinearizable(member, SERVES_LIMIT_MS))) return;
-    await delay(POLL_MS);
-  } while (performance.now() < untilMs);
+    return !belongs(cluster, member) || (await cluster.servesLinearizable(member, SERVES_LIMIT_MS));
+  };
+  await pollUntil(isDone, { clock: nodeClock, intervalMs: 50, timeoutMs: REVIVE_LIMIT_MS });
 }
 
 const slow: Trouble = async (members, whose, { cluster, undo, metric: figure }, syncMs) => {

@@ -1,13 +1,12 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../../../client/client.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { nodeStreams } from "../../../env/node/streams.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import { DowngradeAction } from "../../../proto/gen/etcdserverpb.ts";
 import type { FaultContext } from "../fault.ts";
 
 /** etcd looks at its members' versions every 5 s: once for the cluster to take on the newer one, once for its way back. */
 const READY_LIMIT_MS = 60_000;
-const POLL_MS = 250;
 
 /**
  * Tells a cluster that members of an older release follow, and waits until each member has rewritten its data for them, as etcd's own guide
@@ -28,12 +27,13 @@ export async function announceDowngrade(
   const untilMs = performance.now() + READY_LIMIT_MS;
   /** Null when it is so, otherwise what is in the way. */
   const until = async (step: () => Promise<string | null>): Promise<void> => {
-    for (;;) {
-      const missing = await step().catch((error: Error) => error.message);
-      if (missing === null || interrupted.aborted) return;
-      if (performance.now() > untilMs) throw new Error(`the members do not get ready for etcd ${version}: ${missing}`);
-      await delay(POLL_MS);
-    }
+    let missing: string | null = null;
+    const isReady = async (): Promise<boolean> => {
+      missing = await step().catch((error: Error) => error.message);
+      return missing === null || interrupted.aborted;
+    };
+    if (!(await pollUntil(isReady, { clock: nodeClock, intervalMs: 250, timeoutMs: untilMs - performance.now() })))
+      throw new Error(`the members do not get ready for etcd ${version}: ${missing}`);
   };
   try {
     await until(async () => {

@@ -1,8 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
 
-const POLL_MS = 100;
+const LEADER_INTERVAL_MS = 100;
 /** An election that has no winner at first takes a few times its timeout, which is a second by itself. */
 const ELECTION_MAX_MS = 5000;
 
@@ -25,7 +27,7 @@ export async function watchLeaders({ cluster, nowNs, record, signal }: LeaderWat
       knownTerm = leader.term;
       record({ atNs: nowNs(), kind: "leader", ...leader });
     }
-    await delay(POLL_MS, undefined, { signal }).catch(() => undefined);
+    await delay(LEADER_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
   }
 }
 
@@ -34,10 +36,6 @@ export async function soonLeader(
   cluster: Pick<Cluster, "leader">,
   signal: AbortSignal,
 ): Promise<Awaited<ReturnType<Cluster["leader"]>>> {
-  const limitMs = performance.now() + ELECTION_MAX_MS;
-  for (;;) {
-    const leader = await cluster.leader();
-    if (leader !== null || signal.aborted || performance.now() > limitMs) return leader;
-    await delay(POLL_MS, undefined, { signal }).catch(() => undefined);
-  }
+  const polling = { clock: nodeClock, intervalMs: LEADER_INTERVAL_MS, timeoutMs: ELECTION_MAX_MS, signal };
+  return await pollUntil(() => cluster.leader(), polling);
 }

@@ -1,5 +1,6 @@
-import { setTimeout as delay } from "node:timers/promises";
 import type { EtcdClient } from "../../../client/client.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
 import { belongs, mayHaveQuorum, type Spare } from "../../cluster/cluster.ts";
 import type { FaultContext } from "../fault.ts";
@@ -11,7 +12,6 @@ import { takeTurn } from "./turns.ts";
 
 /** Go etcd refuses changes until its members have been connected for 5 s; a learner gets the whole store first. */
 const CHANGE_LIMIT_MS = 60_000;
-const POLL_MS = 250;
 const IN_VAIN = ` within ${CHANGE_LIMIT_MS / 1000} s`;
 
 /** The place of a member that is to join. */
@@ -148,21 +148,23 @@ export class Membership {
   /** Asks one of the others that are in, another each time, until `step` has been done. `done` is for people: "removed". */
   async #until<T>(member: string, done: string, step: (client: EtcdClient) => Promise<T>): Promise<T> {
     const { cluster, interrupted } = this.#context;
-    const untilMs = performance.now() + CHANGE_LIMIT_MS;
-    for (let turn = 0; ; turn++) {
+    let turn = 0;
+    let reason = "";
+    const attempt = async (): Promise<{ readonly result: T } | null> => {
       const able = cluster.members.filter(({ name, pid }) => pid !== null && name !== member && !this.#out.has(name));
       try {
-        const { name } = able[turn % able.length] ?? {};
+        const { name } = able[turn++ % able.length] ?? {};
         if (name === undefined) throw new Error("nobody runs");
-        return await step(this.#operator.at(name));
+        return { result: await step(this.#operator.at(name)) };
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
-        const isLate = performance.now() > untilMs;
-        if (isLate || !mayHaveQuorum(cluster.members) || interrupted.aborted)
-          throw new Error(`${member} could not be ${done}${isLate ? IN_VAIN : ""}: ${reason}`);
+        reason = error instanceof Error ? error.message : String(error);
+        if (mayHaveQuorum(cluster.members) && !interrupted.aborted) return null;
+        throw new Error(`${member} could not be ${done}: ${reason}`);
       }
-      await delay(POLL_MS);
-    }
+    };
+    const succeeded = await pollUntil(attempt, { clock: nodeClock, intervalMs: 250, timeoutMs: CHANGE_LIMIT_MS });
+    if (succeeded === null) throw new Error(`${member} could not be ${done}${IN_VAIN}: ${reason}`);
+    return succeeded.result;
   }
 }
 

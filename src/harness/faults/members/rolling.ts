@@ -1,4 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import { belongs } from "../../cluster/cluster.ts";
 import type { FaultContext } from "../fault.ts";
 import { isHeld } from "../holds.ts";
@@ -7,7 +9,6 @@ import { keepDown } from "./down.ts";
 /** For a member to come back after a restart and confirm a read: it may have a large store to open. */
 const BACK_LIMIT_MS = 60_000;
 const SERVES_LIMIT_MS = 1000;
-const POLL_MS = 50;
 const NOT_BACK = `does not serve ${BACK_LIMIT_MS / 1000} s after its restart`;
 
 /** One member's restart. */
@@ -58,15 +59,17 @@ export async function comeBack(
 ): Promise<void> {
   const beganMs = performance.now();
   let startedMs = beganMs;
-  while (!(await cluster.servesLinearizable(member, SERVES_LIMIT_MS))) {
-    if (interrupted.aborted || !belongs(cluster, member)) return;
+  const isBack = async (): Promise<boolean> => {
+    if (await cluster.servesLinearizable(member, SERVES_LIMIT_MS)) return true;
+    if (interrupted.aborted || !belongs(cluster, member)) return true;
     if (isHeld(cluster, member, "down")) startedMs = performance.now();
     else if (cluster.members.some(({ name, hasCrashed }) => name === member && hasCrashed))
       throw new Error(`${member} ended when it was started again`);
     if (startedMs > beganMs + BACK_LIMIT_MS) throw new Error(`another fault keeps ${member} down`);
     if (performance.now() > startedMs + BACK_LIMIT_MS) throw new Error(`${member} ${NOT_BACK}`);
-    await delay(POLL_MS);
-  }
+    return false;
+  };
+  await pollUntil(isBack, { clock: nodeClock, intervalMs: 50 });
 }
 
 /** Whether a fault is unproven because `comeBack` waited in vain for a member that runs. */

@@ -4,7 +4,7 @@ import { everyName, type OwnCluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
 
 /** Sending a small store takes some milliseconds, and somebody waits for the first of them. */
-const POLL_MS = 2;
+const READ_INTERVAL_MS = 2;
 const PIECE_BYTES = 64 * 1024;
 /** As etcd 3.4 has it, later releases, and etcd-ts. Go etcd tells of a client's backup in nearly the same words. */
 const SENDS = /\b(?:start to send|sending) database snapshot\b(?! to client)/;
@@ -26,7 +26,7 @@ export async function watchSnapshots({ cluster, nowNs, record, signal }: Snapsho
       for (const { name, log } of logs)
         for (const line of log.newLines())
           if (SENDS.test(line)) record({ atNs: nowNs(), kind: "snapshot-sent", member: name });
-      await delay(POLL_MS, undefined, { signal }).catch(() => undefined);
+      await delay(READ_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
     }
   } finally {
     for (const { log } of logs) log.close();
