@@ -56,6 +56,7 @@ const ROOMS = [
   "src/harness/metrics",
   "src/harness/report",
   "src/harness/registry.ts",
+  "src/harness/plugins",
   "src/harness/run",
   "src/harness/series",
   "src/sim",
@@ -274,7 +275,18 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   ],
   // The stages of a run: everything that a plan can ask for meets here.
   "src/harness/registry.ts": ["src/harness/cluster", "src/harness/faults", "src/harness/load", "src/harness/checks"],
+  "src/harness/plugins": [
+    "src/base",
+    "src/harness/model",
+    "src/harness/plan",
+    "src/harness/cluster",
+    "src/harness/faults",
+    "src/harness/load",
+    "src/harness/checks",
+    "src/harness/registry.ts",
+  ],
   "src/harness/run": [
+    "src/harness/plugins",
     "src/harness/registry.ts",
     "src/harness/host",
     "src/toxiproxy",
@@ -294,6 +306,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   ],
   // Whatever runs a plan more than once.
   "src/harness/series": [
+    "src/harness/plugins",
     "src/harness/registry.ts",
     "src/harness/host",
     "src/harness/stats",

@@ -1,11 +1,8 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { stringify } from "yaml";
-import { RUN_FILES, readPlan } from "../harness/history/run-files.ts";
-import { planText } from "../harness/plan/plan.ts";
-import { BUILT_IN } from "../harness/registry.ts";
-import { readEvidence } from "../harness/report/evidence.ts";
+import { RUN_FILES } from "../harness/history/run-files.ts";
+import { packRun } from "../harness/run/pack.ts";
 import { CommandError } from "./shared/exit.ts";
 import { print } from "./shared/print.ts";
 
@@ -20,7 +17,7 @@ export function addPack(program: Command): void {
         throw new CommandError(
           `${folder} has no ${RUN_FILES.verdict}: name the folder of a run that wrote its verdict`,
         );
-      const text = await packed(folder);
+      const text = await packRun(folder);
       if (out === undefined) return await print(text.trimEnd());
       try {
         writeFileSync(out, text);
@@ -28,12 +25,4 @@ export function addPack(program: Command): void {
         throw new CommandError(`${out} cannot be written: ${(error as Error).message}`);
       }
     });
-}
-
-/** The plan, and what happened under a key that a plan's reader passes over. */
-async function packed(folder: string): Promise<string> {
-  const evidence = await readEvidence(folder);
-  const comment = `${evidence.headline}\n\`faultline run FILE\` runs this plan again; what it did is below.`;
-  const plan = planText(readPlan(folder), BUILT_IN, { comment, seeded: true });
-  return `${plan}\n${stringify({ "x-evidence": evidence }, { lineWidth: 0 })}`;
 }

@@ -47,6 +47,11 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./plans.ts")).addPlans,
   },
   {
+    form: "kinds [options]",
+    about: "list the targets, faults, workloads and checks that a plan can name",
+    load: async () => (await import("./kinds.ts")).addKinds,
+  },
+  {
     form: "check [options] <path>",
     about: "judge a run's folder or a history.jsonl.gz again; the exit code is the verdict's",
     load: async () => (await import("./check.ts")).addCheck,
@@ -77,7 +82,7 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./pack.ts")).addPack,
   },
   {
-    form: "schema <what>",
+    form: "schema [options] <what>",
     about: "print the JSON schema of a file people write",
     load: async () => (await import("./schema.ts")).addSchema,
   },

@@ -1,23 +1,23 @@
 import type { Command } from "commander";
 import { planJsonSchema } from "../harness/plan/plan.ts";
-import { BUILT_IN } from "../harness/registry.ts";
+import type { Registry } from "../harness/registry.ts";
 import { suiteJsonSchema } from "../harness/series/suite/schema.ts";
+import { addPluginOption, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
 
-const SCHEMAS: ReadonlyMap<string, () => object> = new Map([
-  ["plan", () => planJsonSchema(BUILT_IN)],
+const SCHEMAS: ReadonlyMap<string, (registry: Registry) => object> = new Map([
+  ["plan", planJsonSchema],
   ["suite", suiteJsonSchema],
 ]);
 
 /** `faultline schema plan`: for editors that complete and check YAML. */
 export function addSchema(program: Command): void {
   const known = [...SCHEMAS.keys()].join(", ");
-  program
-    .command("schema")
+  addPluginOption(program.command("schema"))
     .argument("<what>", known)
-    .action(async (what: string, _options: unknown, command: Command) => {
+    .action(async (what: string, options: PluginOptions, command: Command) => {
       const schema = SCHEMAS.get(what);
-      if (schema === undefined) return command.error(`error: unknown schema "${what}"; there is: ${known}`);
-      await print(JSON.stringify(schema(), null, 2));
+      if (schema === undefined) return command.error(`error: unknown schema "${what}"; expected one of: ${known}`);
+      await print(JSON.stringify(schema(await registryOf(options)), null, 2));
     });
 }

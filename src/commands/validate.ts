@@ -16,10 +16,11 @@ import { LISTS } from "../harness/series/suite/schema.ts";
 import { accessOf } from "./run/endpoints.ts";
 import { CommandError } from "./shared/exit.ts";
 import { checkTarget } from "./shared/option-values.ts";
+import { addPluginOptions, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
 import { loadSuite } from "./suite/file.ts";
 
-export interface Options {
+export interface Options extends PluginOptions {
   readonly target?: string;
   readonly thresholds?: string;
   readonly json?: true;
@@ -45,8 +46,7 @@ interface ValidatedPlan {
 const SUITE_KEYS = ["budget", "targets", ...LISTS];
 
 export function addValidate(program: Command): void {
-  program
-    .command("validate")
+  addPluginOptions(program.command("validate"))
     .argument("<file>", "a plan or a suite: a file, - for standard input, or the name of one that ships")
     .option("--target <target>", `${TARGET_FORMS}: overrides the file's`, checkTarget)
     .option("--thresholds <file>", "check these thresholds against its metrics, too")
@@ -73,9 +73,15 @@ export async function validate(argument: string, options: Options): Promise<Vali
   return isSuite ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
 }
 
-async function validatePlan(file: string, text: string, { target, thresholds }: Options): Promise<Validated> {
+async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
+  const { target, thresholds, trust } = options;
   const overrides = { target: target === undefined ? null : parseTarget(target), seed: 0, thresholdFile: thresholds };
-  const { plan, registry } = await loadPlanFile(file, { ...overrides, text });
+  const { plan, registry } = await loadPlanFile(file, {
+    ...overrides,
+    registry: await registryOf(options),
+    trust,
+    text,
+  });
   // Nothing is sent, so endpoints on other machines need no consent here.
   if (plan.target.kind === "endpoints") accessOf({ plan, registry }, { yes: true });
   else refuseTargets(plan, registry, plan.target);

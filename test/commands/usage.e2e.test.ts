@@ -52,7 +52,7 @@ test("an unknown flag, command or seed is one clear line and exit code 64", asyn
       ["fixed", place.plan, "--old", "ts", "--new", "endpoints=a"],
       /^faultline: .*--new.*each run starts a new cluster/,
     ],
-    [["schema", "verdict"], /^faultline: unknown schema "verdict"; there is: plan, suite/],
+    [["schema", "verdict"], /^faultline: unknown schema "verdict"; expected one of: plan, suite/],
   ] as const) {
     const { code, stdout, stderr } = await faultline(...args);
     assert.equal(code, 64, stderr);
@@ -92,7 +92,10 @@ test("a plan comes from standard input, and what is wrong there is said", () => 
 
 test("check and report say what they miss", async () => {
   const check = await faultline("check", "nowhere");
-  assert.deepEqual([check.code, check.stderr], [64, "nowhere does not exist: name a run's folder or a history file\n"]);
+  assert.deepEqual(
+    [check.code, check.stderr],
+    [64, "nowhere does not exist: expected a run folder or a history file\n"],
+  );
   const garbage = join(place.folder, "garbage.jsonl");
   writeFileSync(garbage, '{"type":"history"');
   const parsed = await faultline("check", garbage);

@@ -13,6 +13,7 @@ import { type RunResult, runPlan } from "../../harness/run/run.ts";
 import { Interrupt } from "../shared/interrupt.ts";
 import { addTo, checkTarget, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
 import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
 import { commandText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
@@ -22,7 +23,7 @@ import { type RepeatableRun, repeatRuns } from "./repeat.ts";
 import { addScaleOptions, type ScaleOptions, scaleArguments, scaleOf } from "./scale-options.ts";
 import { summaryText } from "./summary.ts";
 
-interface RunOptions extends AccessOptions, OutputOptions, ScaleOptions {
+interface RunOptions extends AccessOptions, OutputOptions, PluginOptions, ScaleOptions {
   readonly target?: string;
   readonly upgradeTo?: string;
   readonly runtime?: Runtime;
@@ -41,7 +42,7 @@ const REPEAT_MAX = 1000;
 
 /** `faultline run <plan>`: cluster, load, faults, checks, report; the exit code is the verdict's. */
 export function addRun(program: Command, exit: (code: number) => void): void {
-  addOutputOptions(addScaleOptions(program.command("run")))
+  addPluginOptions(addOutputOptions(addScaleOptions(program.command("run"))))
     .argument("[plan]", "a file, - for standard input, a run's folder, or the name of a plan that ships: quickstart")
     .option("--target <target>", `${TARGET_FORMS}: wins over the plan's`, checkTarget)
     .option("--upgrade-to <target>", "the build that the plan's upgrade leads to: wins over the plan's", checkTarget)
@@ -70,6 +71,8 @@ export function addRun(program: Command, exit: (code: number) => void): void {
 async function run(planArgument: string, options: RunOptions): Promise<number> {
   const target = options.target === undefined ? null : targetOf(options.target, options);
   const { plan, registry } = await loadPlanFile(planArgument, {
+    registry: await registryOf(options),
+    trust: options.trust,
     target,
     upgradeTo: options.upgradeTo,
     runtime: options.runtime,
@@ -150,5 +153,6 @@ function commandLine(planArgument: string, options: RunOptions, seed: number): s
     ...(options.out === DEFAULT_OUT ? [] : ["--out", options.out]),
     ...(options.keep === true ? ["--keep"] : []),
     ...accessArguments(options),
+    ...pluginArguments(options),
   ]);
 }

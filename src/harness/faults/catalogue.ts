@@ -11,7 +11,7 @@ import { GROW } from "./kinds/grow.ts";
 import { KILL } from "./kinds/kill.ts";
 import { LATENCY } from "./kinds/latency.ts";
 import { MOVE_LEADER } from "./kinds/move-leader.ts";
-import { nemesisOf } from "./kinds/nemesis.ts";
+import { NEMESIS, nemesisOf } from "./kinds/nemesis.ts";
 import { PARTITION } from "./kinds/partition.ts";
 import { PAUSE } from "./kinds/pause.ts";
 import { POWER_LOSS } from "./kinds/power-loss.ts";
@@ -51,4 +51,10 @@ const KINDS: readonly FaultKind[] = [
 ];
 
 /** Every trouble that a plan can ask for. */
-export const FAULT_KINDS: readonly FaultKind[] = [...KINDS, nemesisOf(KINDS)];
+export const FAULT_KINDS: readonly FaultKind[] = [...KINDS, nemesisOf(KINDS, KINDS)];
+
+/** Adds a plugin's faults, which a nemesis then injects only if its `kinds` names them. */
+export function withFaults(kinds: readonly FaultKind[], added: readonly FaultKind[]): readonly FaultKind[] {
+  const all = [...kinds.filter(({ name }) => name !== NEMESIS), ...added];
+  return [...all, nemesisOf(all, KINDS)];
+}

@@ -26,6 +26,8 @@ export interface Plan {
   readonly logLevel: LogLevel;
   /** Extra command-line flags for the members. */
   readonly flags?: PlanFlags;
+  /** Absolute paths of the plugin files that the plan was loaded with. Absent if there are none. */
+  readonly plugins?: readonly string[] | undefined;
   readonly seed: number;
   readonly keys: KeySpace;
   readonly clients: ClientPlan;

@@ -104,6 +104,8 @@ const resourcesSchema = z
   })
   .default({ cpus: null, memoryMegabytes: null, dataMegabytes: null });
 
+const pluginPaths = z.array(z.string().min(1).max(4096)).max(20);
+
 const planFields = {
   name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "lower-case letters, digits and dashes, at most 40"),
   description: z.string().max(500).default(""),
@@ -123,6 +125,9 @@ const planFields = {
     )
     .default({})
     .describe("What each member is started with beside what faultline sets: snapshot-count: 100."),
+  plugins: pluginPaths
+    .describe("Plugin files, relative to the plan. They run only with `--trust`, or if `--plugin` names them too.")
+    .optional(),
   seed: z.int().nonnegative().optional(),
   keys: z
     .strictObject({
@@ -200,6 +205,22 @@ export interface PlanKinds {
   /** Beside the operations. */
   readonly workloads: readonly WorkloadSpec[];
   readonly checks: readonly CheckSpec[];
+  /** The plugin files that the kinds come from. A parsed plan names these, so that its run can be repeated. */
+  readonly pluginFiles?: readonly string[];
+}
+
+function loadedPlugins({ pluginFiles = [] }: PlanKinds): Pick<Plan, "plugins"> {
+  return pluginFiles.length === 0 ? {} : { plugins: pluginFiles };
+}
+
+/** The plan's `plugins` as written: they must be loaded before the rest can be parsed. Throws `PlanError`. */
+export function pluginsNamedIn(text: string, file: string): readonly string[] {
+  const written = readPlanText(text, file);
+  const schema = z.object({ plugins: pluginPaths.optional() });
+  const { plugins } = (written.value ?? {}) as { readonly plugins?: unknown };
+  const parsed = parseAsWanted(schema, { plugins }, written.source);
+  if (parsed.success) return parsed.data.plugins ?? [];
+  throw written.refusal([{ path: ["plugins"], message: "expected a list of at most 20 file paths" }]);
 }
 
 /**
@@ -211,8 +232,14 @@ export function parsePlan(text: string, file: string, drawSeed: () => number, ki
   const settings = withoutExtensions(wordsOfRecord(written.value));
   const parsed = parseAsWanted(planSchema(kinds), settings, written.source);
   if (!parsed.success) throw written.refusal(mistakesOf(parsed.error.issues, planJsonSchema(kinds)));
-  const { seed, faults, checks, ...rest } = parsed.data;
-  const unjudged = { ...rest, faults: plannedFaults(faults, rest.phases), seed: seed ?? drawSeed(), checks: [] };
+  const { seed, faults, checks, plugins: _named, ...rest } = parsed.data;
+  const unjudged = {
+    ...rest,
+    ...loadedPlugins(kinds),
+    faults: plannedFaults(faults, rest.phases),
+    seed: seed ?? drawSeed(),
+    checks: [],
+  };
   const plan: Plan = { ...unjudged, checks: checks ?? checksByDefault(unjudged, kinds.checks) };
   const mistakes = validatePlan(plan, kinds);
   if (mistakes.length > 0) throw written.refusal(mistakes);

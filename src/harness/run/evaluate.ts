@@ -120,8 +120,3 @@ export async function checkHistory(file: string, registry: Registry, bytesMax?: 
     nowMs: () => performance.now(),
   });
 }
-
-/** Whether `path` is the folder of a run rather than a file. */
-export function isRunFolder(path: string): boolean {
-  return existsSync(historyOf(path));
-}

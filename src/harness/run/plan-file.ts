@@ -1,16 +1,18 @@
 /** Finds and reads plan and threshold files, and assembles the plan that a run executes. */
+
 import { randomInt } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import type { Plan } from "../model/plan.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
-import { parsePlan } from "../plan/plan.ts";
+import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
 import { noSuchPlan, shippedFile } from "../plan/shipped.ts";
 import { PLAN_MAX_BYTES, PlanError, readPlanText } from "../plan/text.ts";
+import { loadNamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 
 /** Random seeds have at most six digits, so that they are easy to copy. */
@@ -44,9 +46,12 @@ export function randomSeed(): number {
 export async function loadPlanFile(argument: string, options: LoadPlanOptions = {}): Promise<LoadedPlan> {
   const file = findPlan(argument);
   if (file === null) throw new PlanError(noSuchPlan(argument));
-  const { registry = BUILT_IN, thresholdFile } = options;
+  const { trust = false, thresholdFile } = options;
   const name = displayName(file);
-  const parsed = parsePlan(options.text ?? (await readInputFile(file)), name, randomSeed, registry);
+  const text = options.text ?? (await readInputFile(file));
+  const named = { paths: pluginsNamedIn(text, name), folder: dirname(file), source: name, trust };
+  const registry = await loadNamedPlugins(options.registry ?? BUILT_IN, named);
+  const parsed = parsePlan(text, name, randomSeed, registry);
   const plan = withOverrides(parsed, options, registry, name);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };

@@ -72,7 +72,10 @@ export async function settle(context: Settling, driver: LoadDriver, shared: bool
     record({ atNs: nowNs(), kind: "watchers-waited", caughtUp, ...(progressing ? { progressing } : {}) });
   for (const { name: check, observe } of context.registry.checks)
     if (checks.includes(check) && observe !== undefined && !signal.aborted)
-      record({ atNs: nowNs(), kind: "observed", check, ...(await observe(cluster)) });
+      await observe(cluster).then(
+        (observation) => record({ atNs: nowNs(), kind: "observed", check, ...observation }),
+        (error: Error) => record({ atNs: nowNs(), kind: "harness-broke", reason: `check ${check}: ${error?.message}` }),
+      );
   const areNeeded = context.registry.checks.some(
     ({ name, needsFinalReads }) => needsFinalReads && checks.includes(name),
   );

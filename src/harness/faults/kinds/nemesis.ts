@@ -8,6 +8,7 @@ import type { FaultKind } from "../fault.ts";
 import { allNeeds, leastOf } from "../members/requirements.ts";
 import { drawSettings } from "../random-settings.ts";
 
+export const NEMESIS = "nemesis";
 const TRIES = 100;
 const DEFAULT_WEIGHTS =
   "By default all kinds are equally likely, except those that change how members are started (`quota`, `disk`, `power-loss`, `corrupt`, `fall-behind`, `grow`): these are drawn only when named.";
@@ -20,8 +21,11 @@ interface Nemesis {
 }
 
 /** Draws faults of these kinds from the run's seed. Those that start members with other programs need a plan's own words. */
-export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
+export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind[]): FaultKind<Nemesis> {
   const drawn = all.filter(({ programs }) => programs === undefined);
+  // Loading a plugin must not change which faults a seed gives.
+  const among = (kinds: Nemesis["kinds"]): readonly FaultKind[] =>
+    drawn.filter((kind) => kinds !== undefined || builtIn.includes(kind));
   const settings: z.ZodType<Nemesis> = z
     .strictObject({
       kinds: z
@@ -41,7 +45,7 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
       restMs: rest,
     }));
   return {
-    name: "nemesis",
+    name: NEMESIS,
     description:
       "Draws one fault after the other from the seed, with its settings, among the kinds that the cluster is large enough for.",
     settings,
@@ -54,7 +58,7 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
     spares: ({ kinds }) =>
       Math.max(0, ...drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ spares }) => spares?.({}) ?? 0)),
     refuse({ kinds }, builds) {
-      const fault = draw(drawn, kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
+      const fault = draw(among(kinds), kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
       return typeof fault === "string" ? fault : null;
     },
     async inject({ kinds, eachMs, restMs }, { cluster, prng: chance, name, injectNested: also }) {
@@ -64,7 +68,7 @@ export function nemesisOf(all: readonly FaultKind[]): FaultKind<Nemesis> {
         description: `faults drawn from the seed, ${eachMs} ms each`,
         async sustain(ended) {
           for (let number = 1; !ended.aborted; number++) {
-            const fault = draw(drawn, kinds, { members: members.length, builds: cluster.builds }, chance);
+            const fault = draw(among(kinds), kinds, { members: members.length, builds: cluster.builds }, chance);
             if (typeof fault === "string") throw new Error(fault);
             await also({ name: `${name}-${number}-${fault.kind}`, fault, durationMs: eachMs }, ended);
             await delay(restMs, undefined, { signal: ended }).catch(() => undefined);

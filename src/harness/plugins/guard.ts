@@ -1,0 +1,148 @@
+/**
+ * Wraps a plugin's kinds so that a bug in them (an exception, a wrong return value, a promise that never settles) is
+ * attributed to the plugin, and ends in a usage error or an inconclusive run: never in a pass or a hang.
+ */
+import { z } from "zod";
+import type { CheckKind } from "../checks/kind.ts";
+import type { ActiveFault, FaultKind } from "../faults/fault.ts";
+import { LoadError, type Workload, type WorkloadKind } from "../load/kind.ts";
+import { messageOf, PluginError } from "./error.ts";
+
+/** For each asynchronous method. For those that take an `ended` signal, it counts from the signal. */
+export const PLUGIN_TIMEOUT_MS = 60_000;
+
+const activeFault = z.object({ members: z.array(z.string()), description: z.string() });
+const verification = z.string().nullable();
+const count = z.int().nonnegative();
+const finding = z.object({
+  text: z.string(),
+  operations: z.array(z.int()).default([]),
+  atNs: z.number().nullable().default(null),
+});
+const checkReport = z.object({ checked: count, findings: z.array(finding), summary: z.string().exactOptional() });
+const checkResult = z.object({
+  verdict: z.enum(["valid", "invalid", "unknown"]),
+  summary: z.string(),
+  findings: z.array(finding),
+  findingsTotal: count,
+  rules: z.array(z.string()).exactOptional(),
+  judged: count.exactOptional(),
+});
+const observation = z.object({ members: z.record(z.string(), z.string().nullable()), text: z.string() });
+
+export function guardFault(kind: FaultKind): FaultKind {
+  const hooks = ["minMembers", "programs", "memberFlags", "diskNeeds", "spares", "refuse"] as const;
+  return {
+    ...withHooks(kind, `fault ${kind.name}`, hooks),
+    async inject(settings, context) {
+      const undo = (step: () => Promise<void>): void => context.undo(() => settle("undo", step));
+      const active = await settle("inject", () => kind.inject(settings, { ...context, undo }));
+      const note = (error: unknown): void => context.log(`${context.name}: afterHeal failed: ${messageOf(error)}`);
+      return { ...returned("inject", activeFault, active), ...guardActive(active, note) };
+    },
+  };
+}
+
+function guardActive(active: ActiveFault, note: (error: unknown) => void): Partial<ActiveFault> {
+  const guarded: Partial<ActiveFault> = {};
+  if (active.verify)
+    guarded.verify = async (ended) =>
+      returned("verify", verification, await settle("verify", () => active.verify?.(ended), ended));
+  if (active.verifyAtEnd)
+    guarded.verifyAtEnd = async () =>
+      returned("verifyAtEnd", verification.optional(), await settle("verifyAtEnd", () => active.verifyAtEnd?.()));
+  if (active.sustain) guarded.sustain = (ended) => settle("sustain", () => active.sustain?.(ended), ended);
+  if (active.afterHeal) guarded.afterHeal = () => settle("afterHeal", () => active.afterHeal?.()).catch(note);
+  return guarded;
+}
+
+export function guardWorkload(kind: WorkloadKind): WorkloadKind {
+  const what = `workload ${kind.name}`;
+  return {
+    ...withHooks(kind, what, ["validate"]),
+    async open(settings, context) {
+      const workload = await settle("open", async (): Promise<Workload> => {
+        const opened = await kind.open(settings, context);
+        if (typeof (opened?.during ?? opened?.finish) === "function") return opened;
+        throw new Error("open must return an object with `during` or `finish`");
+      }).catch((error: unknown) => {
+        throw new LoadError(`${what} could not start: ${messageOf(error)}`);
+      });
+      const broke = (error: unknown): void =>
+        context.onEvent({
+          atNs: context.nowNs(),
+          kind: "harness-broke",
+          reason: `${what} failed: ${messageOf(error)}`,
+        });
+      return {
+        during: (phase, ended) => settle("during", () => workload.during?.(phase, ended), ended).catch(broke),
+        finish: () => settle("finish", () => workload.finish?.()).catch(broke),
+        cleanUp: () => settle("cleanUp", () => workload.cleanUp?.()).catch(broke),
+        close: () => void settle("close", () => workload.close?.()).catch(broke),
+      };
+    },
+  };
+}
+
+export function guardCheck(kind: CheckKind): CheckKind {
+  const guarded: CheckKind = {
+    ...withHooks(kind, `check ${kind.name}`, ["whyNotApplicable", "isIdle"]),
+    check(history, options) {
+      const result: unknown = kind.check(history, options);
+      if (result instanceof Promise) {
+        result.catch(() => undefined);
+        throw new Error("check must be synchronous");
+      }
+      if (typeof result !== "object" || result === null || !("verdict" in result))
+        return returned("check", checkReport, result);
+      return { ...returned("check", checkResult, result), check: kind.name, tookMs: 0 };
+    },
+  };
+  if (kind.observe)
+    guarded.observe = async (members) =>
+      returned("observe", observation, await settle("observe", () => kind.observe?.(members)));
+  return guarded;
+}
+
+/** A copy of `kind` in which the synchronous `hooks`, which run while a plan is validated, throw `PluginError`. */
+function withHooks<Kind extends object>(kind: Kind, what: string, hooks: readonly (keyof Kind & string)[]): Kind {
+  const guarded = hooks.flatMap((name) => {
+    if (kind[name] === undefined) return [];
+    const hook = (...given: unknown[]): unknown => {
+      try {
+        return Reflect.apply(kind[name] as () => unknown, kind, given);
+      } catch (error) {
+        throw new PluginError(`${what}: ${name} failed: ${messageOf(error)}`);
+      }
+    };
+    return [[name, hook]];
+  });
+  return { ...kind, ...Object.fromEntries(guarded) };
+}
+
+function returned<Value>(method: string, schema: z.ZodType<Value>, value: unknown): Value {
+  const parsed = schema.safeParse(value);
+  if (parsed.success) return parsed.data;
+  const { path, message } = parsed.error.issues[0] as z.core.$ZodIssue;
+  throw new Error(`${method} returned an invalid value: ${path.length > 0 ? `${path.join(".")}: ` : ""}${message}`);
+}
+
+/** Calls a method that may be synchronous, and rejects if it has not settled in time. */
+async function settle<Value>(method: string, call: () => Value | Promise<Value>, ended?: AbortSignal): Promise<Value> {
+  let timer: NodeJS.Timeout | undefined;
+  let start = (): void => undefined;
+  const timeout = new Promise<never>((_, reject) => {
+    const late = `${method} timed out after ${PLUGIN_TIMEOUT_MS / 1000}s`;
+    start = () => {
+      timer = setTimeout(() => reject(new Error(late)), PLUGIN_TIMEOUT_MS);
+    };
+  });
+  if (ended === undefined || ended.aborted) start();
+  else ended.addEventListener("abort", start, { once: true });
+  try {
+    return await Promise.race([call(), timeout]);
+  } finally {
+    ended?.removeEventListener("abort", start);
+    clearTimeout(timer);
+  }
+}

@@ -1,0 +1,83 @@
+/** What a plugin exports, and how it is validated and added to a registry. */
+import { z } from "zod";
+import type { CheckKind } from "../checks/kind.ts";
+import { withFaults } from "../faults/catalogue.ts";
+import type { FaultKind } from "../faults/fault.ts";
+import type { WorkloadKind } from "../load/kind.ts";
+import { planJsonSchema } from "../plan/plan.ts";
+import type { Registry } from "../registry.ts";
+import { PluginError } from "./error.ts";
+import { guardCheck, guardFault, guardWorkload } from "./guard.ts";
+
+/** The default export of a plugin module. Its kinds implement the same interfaces as the built-in ones. */
+export interface Plugin {
+  readonly faults?: readonly FaultKind[];
+  readonly workloads?: readonly WorkloadKind[];
+  readonly checks?: readonly CheckKind[];
+}
+
+const method = z.custom((value) => typeof value === "function", "expected a function");
+const named = {
+  name: z
+    .string()
+    .regex(/^(?!x-|constructor$)[a-z][a-z0-9-]{0,29}$/, "expected lower-case letters, digits and dashes, at most 30"),
+  description: z.string().min(1),
+};
+const settings = z.custom(
+  (value) => value instanceof z.ZodType && jsonTypeOf(value) === "object",
+  'expected an object schema such as z.strictObject({}), with `z` imported from "faultline"',
+);
+const pluginSchema = z.strictObject({
+  faults: z.array(z.object({ ...named, settings, inject: method })).optional(),
+  workloads: z.array(z.object({ ...named, settings, open: method })).optional(),
+  checks: z.array(z.object({ ...named, label: z.string().min(1), check: method })).optional(),
+});
+
+/** Returns `registry` with the plugin's kinds added. `source` names the plugin in errors. Throws `PluginError`. */
+export function withPlugin(registry: Registry, exported: unknown, source: string): Registry {
+  const { faults = [], workloads = [], checks = [] } = validated(exported, source);
+  const keys = planJsonSchema(registry) as PlanKeys;
+  requireFree(source, "fault", faults, Object.keys(keys.properties.faults.items.properties));
+  requireFree(source, "workload", workloads, Object.keys(keys.properties));
+  requireFree(source, "check", checks, ["liveness", ...registry.checks.map(({ name }) => name)]);
+  return {
+    ...registry,
+    faults: withFaults(registry.faults, faults.map(guardFault)),
+    workloads: [...registry.workloads, ...workloads.map(guardWorkload)],
+    checks: [...registry.checks, ...checks.map(guardCheck)],
+  };
+}
+
+/** The part of the plan's JSON schema that lists the keys in use. */
+interface PlanKeys {
+  readonly properties: { readonly faults: { readonly items: { readonly properties: object } } };
+}
+
+function validated(exported: unknown, source: string): Plugin {
+  const shape = `expected a default export with some of ${Object.keys(pluginSchema.shape).join(", ")}`;
+  if (typeof exported !== "object" || exported === null) throw new PluginError(`plugin ${source}: ${shape}`);
+  const [issue] = pluginSchema.safeParse(exported).error?.issues ?? [];
+  if (issue !== undefined) {
+    const problem = issue.path.length > 0 ? `${issue.path.join(".")}: ${issue.message}` : `${issue.message}; ${shape}`;
+    throw new PluginError(`plugin ${source}: ${problem}`);
+  }
+  if (Object.values(exported).every((kinds) => !kinds?.length)) throw new PluginError(`plugin ${source}: ${shape}`);
+  return exported;
+}
+
+function requireFree(source: string, what: string, kinds: readonly { name: string }[], used: readonly string[]): void {
+  const taken = new Set(used);
+  for (const { name } of kinds) {
+    if (taken.has(name)) throw new PluginError(`plugin ${source}: ${what} ${name}: the name is already in use`);
+    taken.add(name);
+  }
+}
+
+/** Settings need a JSON schema: editors, validation messages and `hunt` work from it. */
+function jsonTypeOf(schema: z.ZodType): unknown {
+  try {
+    return z.toJSONSchema(schema, { io: "input" }).type;
+  } catch {
+    return undefined;
+  }
+}

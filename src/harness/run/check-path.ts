@@ -1,0 +1,41 @@
+/** Checks a run folder or a history file again, with the plugins that its run had. */
+import { existsSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { HistoryError } from "../history/reader.ts";
+import { historyOf, RUN_FILES, readPlan } from "../history/run-files.ts";
+import type { Verdict } from "../model/verdict.ts";
+import { loadNamedPlugins } from "../plugins/load.ts";
+import type { Registry } from "../registry.ts";
+import { RunError } from "./error.ts";
+import { checkHistory, checkRunFolder } from "./evaluate.ts";
+
+/**
+ * `path` is a run folder, whose verdict.json is rewritten, a history file, or "-" for standard input. `trust` allows the
+ * plugins that the folder's plan names. Rejects with `RunError` or `PluginError` for input that cannot be checked.
+ */
+export async function checkPath(path: string, registry: Registry, trust: boolean): Promise<Verdict> {
+  if (path !== STANDARD_INPUT && !existsSync(path))
+    throw new RunError(`${path} does not exist: expected a run folder or a history file`, "usage");
+  try {
+    if (existsSync(historyOf(path))) return await checkRunFolder(path, await registryOfRun(path, registry, trust));
+    if (path !== STANDARD_INPUT && statSync(path).isDirectory())
+      throw new HistoryError(`${path} has no ${RUN_FILES.history}: expected the folder of a run whose load started`);
+    return await checkHistory(path, registry);
+  } catch (error) {
+    if (error instanceof HistoryError) throw new RunError(error.message, "usage");
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== undefined) throw new RunError(`${path} cannot be read: ${message}`, "usage");
+    throw error;
+  }
+}
+
+/** Refuses a run with an unknown check, since its stored verdict would be replaced by an inconclusive one. */
+async function registryOfRun(folder: string, given: Registry, trust: boolean): Promise<Registry> {
+  if (!existsSync(join(folder, RUN_FILES.plan))) return given;
+  const { plugins: paths = [], checks } = readPlan(folder);
+  const registry = await loadNamedPlugins(given, { paths, folder, source: folder, trust });
+  const unknown = checks.find((check) => !registry.checks.some(({ name }) => name === check));
+  if (unknown === undefined) return registry;
+  throw new RunError(`${folder}: unknown check ${unknown}; pass the plugin that defines it with --plugin`, "usage");
+}
