@@ -1,3 +1,4 @@
+/** `client.auth`: etcd's Auth service. */
 import type {
   AuthDisableResponse,
   AuthEnableResponse,
@@ -23,7 +24,9 @@ import { Auth } from "../proto/gen/rpc.ts";
 import type { Input } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 
-/** Users, roles and what they may do. Every method rejects with GrpcError, or with TypeError for a wrong argument. */
+/**
+ * Manages users, roles and permissions. Every method rejects with GrpcError, or with TypeError for an invalid argument.
+ */
 export class AuthClient {
   readonly #caller: Caller;
 
@@ -32,7 +35,7 @@ export class AuthClient {
     this.#caller = caller;
   }
 
-  /** There must be a user `root` with the role `root`. */
+  /** Turns authentication on. Requires a user `root` that has the role `root`. */
   enable(options?: CallOptions): Promise<AuthEnableResponse> {
     return this.#caller.call(Auth.AuthEnable, {}, "write", options);
   }
@@ -41,6 +44,7 @@ export class AuthClient {
     return this.#caller.call(Auth.AuthDisable, {}, "write", options);
   }
 
+  /** Whether authentication is enabled, and the auth store's revision. */
   status(options?: CallOptions): Promise<AuthStatusResponse> {
     return this.#caller.call(Auth.AuthStatus, {}, "read", options);
   }
@@ -53,10 +57,12 @@ export class AuthClient {
     return this.#caller.call(Auth.UserDelete, { name }, "write", options);
   }
 
+  /** Gets the roles of a user. */
   user(name: string, options?: CallOptions): Promise<AuthUserGetResponse> {
     return this.#caller.call(Auth.UserGet, { name }, "read", options);
   }
 
+  /** Lists the names of all users. */
   users(options?: CallOptions): Promise<AuthUserListResponse> {
     return this.#caller.call(Auth.UserList, {}, "read", options);
   }
@@ -81,14 +87,17 @@ export class AuthClient {
     return this.#caller.call(Auth.RoleDelete, { role }, "write", options);
   }
 
+  /** Gets the permissions of a role. */
   role(role: string, options?: CallOptions): Promise<AuthRoleGetResponse> {
     return this.#caller.call(Auth.RoleGet, { role }, "read", options);
   }
 
+  /** Lists the names of all roles. */
   roles(options?: CallOptions): Promise<AuthRoleListResponse> {
     return this.#caller.call(Auth.RoleList, {}, "read", options);
   }
 
+  /** Grants the role `name` access to a key, or to the range [`perm.key`, `perm.rangeEnd`). */
   grantPermission(
     request: Input<AuthRoleGrantPermissionRequest>,
     options?: CallOptions,
@@ -96,6 +105,7 @@ export class AuthClient {
     return this.#caller.call(Auth.RoleGrantPermission, request, "write", options);
   }
 
+  /** Revokes the role's permission for exactly this `key` and `rangeEnd`. */
   revokePermission(
     request: Input<AuthRoleRevokePermissionRequest>,
     options?: CallOptions,

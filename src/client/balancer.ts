@@ -1,3 +1,4 @@
+/** Round-robin load balancing over a client's endpoints. */
 import { assert } from "../base/assert.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
@@ -11,35 +12,35 @@ export interface BalancerOptions {
   readonly networkOf: (endpoint: Endpoint) => StreamNetwork;
   readonly clock: Clock;
   readonly prng: Prng;
-  /** How long a member may take to answer a new connection. */
+  /** Timeout for establishing a connection. */
   readonly dialTimeoutMs: number;
-  /** Null: the client does not say who it is. */
+  /** Null for a client without credentials. */
   readonly login: Login | null;
 }
 
-/** One member the client can call, and whether to leave it alone for a while. */
+/** An endpoint and the channel to it. */
 export interface Route {
   readonly endpoint: Endpoint;
   readonly channel: Calls;
 }
 
-/** How long a member that could not be reached is passed over while another is there. */
-const REST_MS = 1000;
+/** How long a failed endpoint is skipped, as long as another one is available. */
+const BACKOFF_MS = 1000;
 
-/** Spreads calls over the endpoints in turn and passes over those that failed lately. Owns their channels. */
+/** Picks endpoints in turn and skips those that failed recently. Owns their channels. */
 export class Balancer {
   readonly #routes: readonly Route[];
-  readonly #restUntilMs: number[];
+  readonly #backoffUntilMs: number[];
   readonly #clock: Clock;
-  /** Otherwise calls are made by nobody, or by the user whom the client's certificate names. */
-  readonly logsIn: boolean;
+  /** If false, calls are anonymous or authenticated by the client certificate. */
+  readonly hasCredentials: boolean;
   #next: number;
   #closed = false;
 
   constructor({ endpoints, networkOf, clock, prng, dialTimeoutMs, login }: BalancerOptions) {
     assert(endpoints.length > 0, "a client has an endpoint");
     this.#clock = clock;
-    this.logsIn = login !== null;
+    this.hasCredentials = login !== null;
     this.#routes = endpoints.map((endpoint) => {
       const channel = new GrpcChannel({
         network: networkOf(endpoint),
@@ -51,8 +52,8 @@ export class Balancer {
       });
       return { endpoint, channel: login === null ? channel : new LoggedInChannel(channel, login, clock) };
     });
-    this.#restUntilMs = endpoints.map(() => 0);
-    // Many clients with the same list must not all begin with its first member.
+    this.#backoffUntilMs = endpoints.map(() => 0);
+    // Start at a random endpoint, so that clients with the same list do not all hit its first member.
     this.#next = prng.below(endpoints.length);
   }
 
@@ -64,7 +65,7 @@ export class Balancer {
     return this.#closed;
   }
 
-  /** The next member in turn that is not resting, or the next in turn when all rest. */
+  /** The next endpoint that is not backing off, or simply the next one if all are. */
   pick(): Route {
     const count = this.#routes.length;
     if (count === 1) return this.#routes[0] as Route;
@@ -72,7 +73,7 @@ export class Balancer {
     let chosen = this.#next % count;
     for (let i = 0; i < count; i++) {
       const candidate = (this.#next + i) % count;
-      if ((this.#restUntilMs[candidate] as number) > nowMs) continue;
+      if ((this.#backoffUntilMs[candidate] as number) > nowMs) continue;
       chosen = candidate;
       break;
     }
@@ -80,12 +81,12 @@ export class Balancer {
     return this.#routes[chosen] as Route;
   }
 
-  /** The member could not serve a call: the next ones go elsewhere. */
+  /** Marks an endpoint as failed, so that `pick` skips it for a while. */
   failed(route: Route): void {
-    this.#restUntilMs[this.#routes.indexOf(route)] = this.#clock.monotonicMs() + REST_MS;
+    this.#backoffUntilMs[this.#routes.indexOf(route)] = this.#clock.monotonicMs() + BACKOFF_MS;
   }
 
-  /** Ends all connections; calls in flight end with an error. */
+  /** Closes all connections; calls in flight fail. */
   close(): void {
     this.#closed = true;
     for (const route of this.#routes) route.channel.close();

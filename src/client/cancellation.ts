@@ -43,7 +43,9 @@ export class Cancellation {
     if (this.#reason !== null) throw this.#reason;
   }
 
-  /** Settles as `work` does, or rejects on cancellation. Unlike `Promise.race`, it keeps nothing of a settled race. */
+  /**
+   * Settles as `work` does, or rejects on cancellation. Unlike `Promise.race`, it does not leak a reaction per call.
+   */
   race<Result>(work: Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#reason !== null) reject(this.#reason);

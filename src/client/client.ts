@@ -1,3 +1,4 @@
+/** The etcd client, with its network, clock and PRNG injected. node.ts supplies the real ones. */
 import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
 import type { StreamNetwork } from "../env/streams.ts";
@@ -16,24 +17,26 @@ import { ATTEMPTS_MAX, Caller } from "./retry.ts";
 import { WatchClient } from "./watch.ts";
 
 export interface ClientOptions {
-  /** `host:port` or URL, at least one. */
+  /** The members' client addresses, as `host:port` or URLs. At least one is required. */
   readonly endpoints: readonly string[];
+  /** Dials http endpoints. */
   readonly network: StreamNetwork;
-  /** Dials https endpoints; without it they are refused. */
+  /** Dials https endpoints. Without it, they are rejected. */
   readonly secureNetwork?: StreamNetwork;
   readonly clock: Clock;
+  /** Chooses the first endpoint and the retry jitter. */
   readonly prng: Prng;
-  /** Deadline of a unary call, all its attempts included. Default 5000. */
+  /** Timeout for a unary call, including retries, in milliseconds. Default: 5000. */
   readonly timeoutMs?: number;
-  /** How long a member may take to answer a new connection. Default 2000. */
+  /** Timeout for establishing a connection, in milliseconds. Default: 2000. */
   readonly dialTimeoutMs?: number;
-  /** One endpoint, one attempt a call: what a call did is then known exactly. Default false. */
+  /** Use exactly one endpoint and never retry, so that each outcome belongs to one attempt. Default: false. */
   readonly pinned?: boolean;
-  /** The user that logs in, or has, where the store asks who calls. Default: none; a certificate may name one. */
+  /** The credentials to authenticate with. Default: none, in which case a client certificate may identify the user. */
   readonly user?: Credentials | SharedLogin | undefined;
 }
 
-/** An etcd v3 client. Dials on first use; `close` ends its connections, watchers and calls in flight. */
+/** An etcd v3 client. It connects on first use; call `close` when done. */
 export class EtcdClient {
   readonly kv: KvClient;
   readonly watch: WatchClient;
@@ -72,6 +75,7 @@ export class EtcdClient {
     this.elections = new ElectionClient(queues);
   }
 
+  /** Closes all connections. Watches end, keepalives stop (leases are not revoked), and calls in flight reject. */
   close(): void {
     this.watch.close();
     this.lease.close();

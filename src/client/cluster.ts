@@ -1,3 +1,4 @@
+/** `client.cluster`: etcd's Cluster service. */
 import type {
   MemberAddRequest,
   MemberAddResponse,
@@ -11,7 +12,7 @@ import { Cluster } from "../proto/gen/rpc.ts";
 import type { Input } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 
-/** Membership. Every method rejects with GrpcError, or with TypeError for a wrong argument. */
+/** Manages cluster membership. Every method rejects with GrpcError, or with TypeError for an invalid argument. */
 export class ClusterClient {
   readonly #caller: Caller;
 
@@ -20,11 +21,12 @@ export class ClusterClient {
     this.#caller = caller;
   }
 
-  /** Linearizable unless the request says otherwise, as etcd's own client asks. */
+  /** Lists the members. Linearizable by default, as in etcd's clientv3. */
   memberList(request: Input<MemberListRequest> = {}, options?: CallOptions): Promise<MemberListResponse> {
     return this.#caller.call(Cluster.MemberList, { linearizable: true, ...request }, "read", options);
   }
 
+  /** Adds a member by its peer URLs; with `isLearner`, as a non-voting learner. */
   memberAdd(request: Input<MemberAddRequest>, options?: CallOptions): Promise<MemberAddResponse> {
     return this.#caller.call(Cluster.MemberAdd, request, "write", options);
   }
@@ -33,10 +35,12 @@ export class ClusterClient {
     return this.#caller.call(Cluster.MemberRemove, { id }, "write", options);
   }
 
+  /** Replaces a member's peer URLs. */
   memberUpdate(id: bigint, peerUrls: readonly string[], options?: CallOptions): Promise<MemberUpdateResponse> {
     return this.#caller.call(Cluster.MemberUpdate, { id, peerUrls }, "write", options);
   }
 
+  /** Promotes a learner to a voting member. Rejects until the learner has caught up with the leader. */
   memberPromote(id: bigint, options?: CallOptions): Promise<MemberPromoteResponse> {
     return this.#caller.call(Cluster.MemberPromote, { id }, "write", options);
   }

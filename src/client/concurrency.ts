@@ -1,4 +1,7 @@
-/** Locks and elections. They take and return the messages of etcd's Lock and Election services, but run in the client (wait-queue.ts). */
+/**
+ * `client.locks` and `client.elections`. They use the messages of etcd's Lock and Election services, but are
+ * implemented in the client (wait-queue.ts).
+ */
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import type { ResponseHeader } from "../proto/gen/etcdserverpb.ts";
 import { EventType } from "../proto/gen/mvccpb.ts";
@@ -18,10 +21,13 @@ import type { CallOptions } from "./retry.ts";
 import { compare, op } from "./txn.ts";
 import { type QueueOptions, release, WaitQueue } from "./wait-queue.ts";
 
-/** Of the lease that a caller without one is granted, as by etcd's Lock RPC. It is not renewed. */
+/** TTL of the lease granted to a caller that passes none, as in etcd's Lock RPC. That lease is not renewed. */
 const DEFAULT_TTL_SECONDS = 60;
 
-/** Distributed locks, each held by a lease. Every method rejects with GrpcError, or with TypeError for a wrong argument. */
+/**
+ * Distributed locks, each held by a lease. Every method rejects with GrpcError, or with TypeError for an invalid
+ * argument.
+ */
 export class LockClient {
   readonly #options: QueueOptions;
 
@@ -31,8 +37,9 @@ export class LockClient {
   }
 
   /**
-   * Resolves when `lease` holds the lock: until `unlock` of the returned key, or the end of the lease. Calls with the same lease
-   * share the lock. A call that times out or is aborted leaves the queue before it rejects, or resolves if it got the lock first.
+   * Resolves when `lease` holds the lock. It is held until `unlock` of the returned key, or until the lease expires.
+   * Calls with the same lease share the lock. A call that times out or is aborted leaves the wait queue before it
+   * rejects, or resolves if it got the lock first.
    */
   async lock(name: Bytes, lease: bigint, options?: WaitOptions): Promise<LockResponse> {
     const request = toMessage(CampaignRequest, { name, lease }, "lock");
@@ -40,19 +47,23 @@ export class LockClient {
     return { header, key: leader.key };
   }
 
+  /** Releases a lock, given the key that `lock` returned. */
   async unlock(key: Bytes, options?: CallOptions): Promise<UnlockResponse> {
     return { header: await release(this.#options.caller, toBytes(key, "unlock", "key"), null, options) };
   }
 }
 
 export interface LeaderHandler {
-  /** The leader's key and value; called again whenever either changes. */
+  /** Called with the leader's key and value, and again whenever either changes. */
   leader(response: LeaderResponse): void;
-  /** Exactly once, last; null after `cancel`. */
+  /** The last callback, called exactly once. `error` is null after `cancel`. */
   closed(error: GrpcError | null): void;
 }
 
-/** Leader elections. Every method that returns a promise rejects with GrpcError, or with TypeError for a wrong argument. */
+/**
+ * Leader elections. Every method that returns a promise rejects with GrpcError, or with TypeError for an invalid
+ * argument.
+ */
 export class ElectionClient {
   readonly #options: QueueOptions;
 
@@ -61,7 +72,10 @@ export class ElectionClient {
     this.#options = options;
   }
 
-  /** Resolves when `lease` leads: until `resign`, or the end of the lease. Waits and gives up as `lock` does. */
+  /**
+   * Resolves when `lease` is the leader, which lasts until `resign` or until the lease expires. Timeouts and aborts
+   * work as in `lock`.
+   */
   async campaign(name: Bytes, lease: bigint, value: Bytes, options?: WaitOptions): Promise<CampaignResponse> {
     return acquire(this.#options, toMessage(CampaignRequest, { name, lease, value }, "campaign"), options);
   }
@@ -75,19 +89,20 @@ export class ElectionClient {
     return { header };
   }
 
+  /** Gives up leadership, given the `leader` that `campaign` returned. */
   async resign(leader: Input<LeaderKey>, options?: CallOptions): Promise<ResignResponse> {
     const { key, rev } = leaderKeyOf(leader, "resign");
     return { header: await release(this.#options.caller, key, rev, options) };
   }
 
-  /** Rejects with "election: no leader" if there is none. */
+  /** The current leader's key and value. Rejects with "election: no leader" if there is none. */
   async leader(name: Bytes, options?: CallOptions): Promise<LeaderResponse> {
     const first = await new WaitQueue(this.#options, toBytes(name, "leader", "name")).first(options);
     if (first.kv === null) throw new GrpcError(StatusCode.UNKNOWN, "election: no leader");
     return first;
   }
 
-  /** Follows an election, across member failures and compactions, until `cancel` or an error. Throws TypeError. */
+  /** Watches an election, across member failures and compactions, until `cancel` or an error. Throws TypeError. */
   observe(name: Bytes, handler: LeaderHandler): { cancel(): void } {
     const queue = new WaitQueue(this.#options, toBytes(name, "observe", "name"));
     const cancellation = new Cancellation(this.#options.clock);

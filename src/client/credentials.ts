@@ -1,4 +1,4 @@
-/** Who a client says it is. */
+/** The credentials that a client can authenticate with. */
 export type Credentials = Password | SignedToken;
 
 export interface Password {
@@ -6,12 +6,15 @@ export interface Password {
   readonly password: string;
 }
 
-/** A `Login` (login.ts) that several clients have in common, by a type that needs nothing of Node's. */
+/** A `Login` (login.ts) shared by several clients. This opaque type keeps Node's types out of the public API. */
 export interface SharedLogin {
   readonly isShared: true;
 }
 
-/** A JSON Web Token that somebody else got or signed, for a store with `--auth-token=jwt`. The client uses it as long as it is good. */
+/**
+ * A JSON Web Token obtained elsewhere, for a server with `--auth-token=jwt`. The client cannot renew it when it
+ * expires.
+ */
 export interface SignedToken {
   readonly token: string;
 }

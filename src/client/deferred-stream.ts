@@ -1,42 +1,43 @@
+/** A gRPC stream that can be used before it is open, such as while a login is pending. */
 import type { ClientStream, ClientStreamHandler } from "../grpc/connection.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 
-type Act<Request> = (stream: ClientStream<Request>) => void;
+type Operation<Request> = (stream: ClientStream<Request>) => void;
 
-/** A stream that opens later than its user thinks, and perhaps again: until it is settled, what he did with it is done anew each time. */
-export class LateStream<Request> implements ClientStream<Request> {
+/** Records the caller's operations and replays them each time the underlying stream is opened, until `commit`. */
+export class DeferredStream<Request> implements ClientStream<Request> {
   readonly #handler: Pick<ClientStreamHandler<never>, "closed">;
   #stream: ClientStream<Request> | null = null;
-  /** Null: it will not be opened again. */
-  #done: Act<Request>[] | null = [];
-  #isOver = false;
+  /** The operations to replay; null after `commit`. */
+  #replay: Operation<Request>[] | null = [];
+  #isClosed = false;
 
   constructor(handler: Pick<ClientStreamHandler<never>, "closed">) {
     this.#handler = handler;
   }
 
-  /** `start` is not called when the stream was cancelled. */
+  /** Opens the underlying stream and replays the operations. Does nothing if the stream was cancelled. */
   open(start: () => ClientStream<Request>): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     const stream = start();
     this.#stream = stream;
-    for (const act of this.#done ?? []) act(stream);
+    for (const operation of this.#replay ?? []) operation(stream);
   }
 
-  /** It has ended, and will be opened anew. */
-  lost(): void {
+  /** Forgets the underlying stream, which has ended and is about to be reopened. */
+  detach(): void {
     this.#stream = null;
   }
 
-  /** It will not. */
-  settled(): void {
-    this.#done = null;
+  /** Stops recording, because the stream will not be reopened. */
+  commit(): void {
+    this.#replay = null;
   }
 
-  /** It never opens. */
+  /** Ends the stream with `error` without opening it. */
   fail(error: GrpcError): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#handler.closed(error);
   }
 
@@ -45,25 +46,25 @@ export class LateStream<Request> implements ClientStream<Request> {
   }
 
   send(request: Request): boolean {
-    this.#done?.push((stream) => stream.send(request));
+    this.#replay?.push((stream) => stream.send(request));
     return this.#stream?.send(request) ?? true;
   }
 
   sendEncoded(request: Uint8Array): boolean {
-    this.#done?.push((stream) => stream.sendEncoded(request));
+    this.#replay?.push((stream) => stream.sendEncoded(request));
     return this.#stream?.sendEncoded(request) ?? true;
   }
 
   end(): void {
-    this.#act((stream) => stream.end());
+    this.#apply((stream) => stream.end());
   }
 
   pause(): void {
-    this.#act((stream) => stream.pause());
+    this.#apply((stream) => stream.pause());
   }
 
   resume(): void {
-    this.#act((stream) => stream.resume());
+    this.#apply((stream) => stream.resume());
   }
 
   cancel(): void {
@@ -71,8 +72,8 @@ export class LateStream<Request> implements ClientStream<Request> {
     else this.fail(new GrpcError(StatusCode.CANCELLED, "cancelled by the caller", false));
   }
 
-  #act(act: Act<Request>): void {
-    this.#done?.push(act);
-    if (this.#stream !== null) act(this.#stream);
+  #apply(operation: Operation<Request>): void {
+    this.#replay?.push(operation);
+    if (this.#stream !== null) operation(this.#stream);
   }
 }

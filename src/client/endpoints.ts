@@ -1,12 +1,12 @@
-/** Client endpoints as users write them. */
+/** Parses client endpoints. */
 import type { StreamAddress } from "../env/streams.ts";
 
 /** One member's client address. */
 export interface Endpoint {
-  /** As the user wrote it: what messages show. */
+  /** The endpoint as the user wrote it, for messages. */
   readonly text: string;
   readonly address: StreamAddress;
-  /** https: the connection is wrapped in TLS. */
+  /** True for https. */
   readonly secure: boolean;
 }
 
@@ -17,15 +17,18 @@ export class EndpointError extends Error {
 const DEFAULT_PORT = 2379;
 
 /**
- * The endpoint with `scheme` if it names none. A client with TLS settings passes "https", so that `host:port` is never dialled in
- * plain text; an explicit `http://` stays plain, as in Go's clientv3.
+ * The endpoint with `scheme` if it names none. A client with TLS settings passes "https", so that `host:port` is never
+ * dialled in plain text; an explicit `http://` stays plain, as in Go's clientv3.
  */
 export function withDefaultScheme(text: string, scheme: "http" | "https"): string {
   const trimmed = text.trim();
   return trimmed === "" || /^[a-z]+:\/\//i.test(trimmed) ? trimmed : `${scheme}://${trimmed}`;
 }
 
-/** Reads `host:port`, `:port` (this machine), `http://host:port` or `https://host:port` (2379 when no port is given); throws EndpointError. */
+/**
+ * Parses `host:port`, `:port` (127.0.0.1), `http://host:port` or `https://host:port`. The port defaults to 2379. Throws
+ * EndpointError.
+ */
 export function parseEndpoint(text: string): Endpoint {
   const trimmed = text.trim();
   const withScheme = withDefaultScheme(trimmed, "http").replace("://:", "://127.0.0.1:");
@@ -33,13 +36,13 @@ export function parseEndpoint(text: string): Endpoint {
   const url = new URL(withScheme);
   const secure = url.protocol === "https:";
   if (!secure && url.protocol !== "http:") throw new EndpointError(`"${text}": an endpoint is http or https`);
-  // URL hides a scheme's default port and wraps IPv6 addresses in brackets.
+  // `URL` drops a scheme's default port (80, 443) and keeps the brackets around IPv6 addresses.
   const explicitPort = /:(\d+)\/?$/.exec(withScheme)?.[1];
   const port = explicitPort === undefined ? DEFAULT_PORT : Number(explicitPort);
   return { text: trimmed, address: { host: url.hostname.replace(/^\[(.*)\]$/, "$1"), port }, secure };
 }
 
-/** Endpoints separated by commas, as command lines give them; empty parts are dropped. */
+/** Splits a comma-separated list of endpoints, dropping empty entries. */
 export function splitEndpoints(text: string): string[] {
   return text
     .split(",")

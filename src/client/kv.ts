@@ -1,3 +1,4 @@
+/** `client.kv`: etcd's KV service. */
 import type {
   CompactionRequest,
   CompactionResponse,
@@ -14,7 +15,10 @@ import { KV } from "../proto/gen/rpc.ts";
 import type { Input } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 
-/** Keys and values. Every method rejects with GrpcError, or with TypeError for a wrong argument. */
+/**
+ * Reads and writes keys. Every method rejects with GrpcError, or with TypeError for an invalid argument. Reads are
+ * retried on other members; a write is retried only if it cannot have been applied.
+ */
 export class KvClient {
   readonly #caller: Caller;
 
@@ -23,6 +27,7 @@ export class KvClient {
     this.#caller = caller;
   }
 
+  /** Gets `key`, or all keys in [`key`, `rangeEnd`). Linearizable unless `serializable` is set. */
   range(request: Input<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
     return this.#caller.call(KV.Range, request, "read", options);
   }
@@ -31,15 +36,20 @@ export class KvClient {
     return this.#caller.call(KV.Put, request, "write", options);
   }
 
+  /** Deletes `key`, or all keys in [`key`, `rangeEnd`). */
   deleteRange(request: Input<DeleteRangeRequest>, options?: CallOptions): Promise<DeleteRangeResponse> {
     return this.#caller.call(KV.DeleteRange, request, "write", options);
   }
 
-  /** Retried as a read when it can only read. */
+  /**
+   * Atomically runs `success` if all of `compare` hold, and otherwise `failure`. Build them with
+   * `faultline/client/txn`. A read-only transaction is retried like a read.
+   */
   txn(request: Input<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
     return this.#caller.call(KV.Txn, request, (txn) => (readsOnly(txn) ? "read" : "write"), options);
   }
 
+  /** Discards the history before `revision`. */
   compact(request: Input<CompactionRequest>, options?: CallOptions): Promise<CompactionResponse> {
     return this.#caller.call(KV.Compact, request, "write", options);
   }

@@ -1,36 +1,43 @@
 /**
- * Keeps leases alive: one stream for all of them, a keepalive for each whenever a third of its time has passed, another member when
- * one does not answer. A lease's time counts from when the keepalive was sent that the store acknowledged, so that nobody relies on a
- * lease here that the store may have ended.
+ * Keeps leases alive over one shared stream: renews each after a third of its TTL, and switches to another member when
+ * one stops responding. A TTL counts from when the acknowledged keepalive was sent, so the client never relies on a
+ * lease that the server may already have expired.
  */
 import type { Clock, Timer } from "../env/clock.ts";
 import { type GrpcError, StatusCode } from "../grpc/status.ts";
 import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from "../proto/gen/etcdserverpb.ts";
 
-/** A stream of keepalives to some member. */
+/** A LeaseKeepAlive stream to one member. */
 export interface KeepAliveStream {
-  /** False: wait for `drained`. */
+  /** Returns false if the caller should wait for `drained`. */
   send(request: LeaseKeepAliveRequest): boolean;
-  /** Nothing comes of it any more; `isFault`: leave the member alone for a while. */
+  /** Closes the stream. `isFault` marks the member as failed in the balancer. */
   close(isFault: boolean): void;
 }
 
 export interface KeepAliveStreamHandler {
   message(response: LeaseKeepAliveResponse): void;
   drained(): void;
-  /** Unless closed first. */
+  /** The stream has ended. Ignored after `close`. */
   closed(error: GrpcError | null): void;
 }
 
 export interface LeaseHandler {
+  /** Called for each acknowledged keepalive. */
   renewed?(response: LeaseKeepAliveResponse): void;
-  /** At most once, last; not after `stop`. From now on count on the lease for nothing. */
+  /** Called at most once, and not after `stop`. From then on, assume that the lease has expired. */
   lost(reason: LeaseLost): void;
 }
 
+/** The reason why a lease is no longer kept alive. */
 export class LeaseLost extends Error {
   override readonly name = "LeaseLost";
-  /** `gone`: the store does not know it; `late`: nobody answered in its time; `refused`: the store takes no keepalives of this client. */
+  /**
+   * - `gone`: the server does not know the lease; it expired or was revoked.
+   * - `late`: no keepalive was acknowledged within the TTL.
+   * - `refused`: the server rejects this client's keepalives, for example as unauthenticated.
+   * - `closed`: the client was closed.
+   */
   readonly kind: "gone" | "late" | "refused" | "closed";
 
   constructor(kind: LeaseLost["kind"], message: string) {
@@ -40,45 +47,46 @@ export class LeaseLost extends Error {
 }
 
 export interface Keeping {
-  /** Keeps it alive no longer; the lease itself stays until its time is up. */
+  /** Stops sending keepalives. The lease is not revoked; it expires after its TTL. */
   stop(): void;
 }
 
-interface Kept {
+interface KeptLease {
   readonly id: bigint;
   readonly handlers: Set<LeaseHandler>;
   ttlMs: number;
-  /** When the next keepalive is due, and when the lease is given up. */
+  /** When the next keepalive is due. */
   dueMs: number;
+  /** When the lease counts as lost. */
   deadlineMs: number;
-  /** Of the keepalive in flight; null: none is. */
+  /** When the keepalive in flight was sent; null if there is none. */
   sentMs: number | null;
 }
 
 const TICK_MS = 50;
-/** How long a lease whose time is not known may take to its first answer. */
-const FIRST_MS = 5_000;
-/** A member that does not answer for a third of a lease's time, and so long at least, is given up. */
-const PATIENCE_MIN_MS = 1_000;
+/** The TTL to assume until the first response, if the caller gave none. */
+const ASSUMED_TTL_MS = 5_000;
+/** A stream is abandoned when a keepalive has had no response for a third of the TTL, but at least this long. */
+const STALL_TIMEOUT_MIN_MS = 1_000;
 const REOPEN_MS = 100;
-const FINAL: ReadonlySet<number> = new Set([
+const PERMANENT_ERRORS: ReadonlySet<number> = new Set([
   StatusCode.UNIMPLEMENTED,
   StatusCode.PERMISSION_DENIED,
   StatusCode.UNAUTHENTICATED,
   StatusCode.INVALID_ARGUMENT,
 ]);
-/** etcd's words. */
+/** etcd's error text. */
 const NOT_FOUND = "etcdserver: requested lease not found";
 
 export interface LeaseKeeperOptions {
   readonly clock: Clock;
-  /** Opens a stream to the next member in turn. */
+  /** Opens a stream to the next member. */
   readonly open: (handler: KeepAliveStreamHandler) => KeepAliveStream;
 }
 
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
-  readonly #kept = new Map<bigint, Kept>();
+  readonly #kept = new Map<bigint, KeptLease>();
   #stream: KeepAliveStream | null = null;
   #isBlocked = false;
   #reopenAtMs = Number.NEGATIVE_INFINITY;
@@ -89,7 +97,9 @@ export class LeaseKeeper {
     this.#options = options;
   }
 
-  /** Begins at once. `ttlSeconds`, where it is known, says how long the lease lives without an answer, from now. */
+  /**
+   * Starts keeping a lease alive. `ttlSeconds`, if known, is the time from now until the lease expires without renewal.
+   */
   keep(id: bigint, handler: LeaseHandler, ttlSeconds?: number): Keeping {
     const nowMs = this.#options.clock.monotonicMs();
     if (this.#isClosed) {
@@ -98,7 +108,7 @@ export class LeaseKeeper {
     }
     let kept = this.#kept.get(id);
     if (kept === undefined) {
-      const ttlMs = ttlSeconds === undefined ? FIRST_MS : ttlSeconds * 1_000;
+      const ttlMs = ttlSeconds === undefined ? ASSUMED_TTL_MS : ttlSeconds * 1_000;
       kept = { id, handlers: new Set(), ttlMs, dueMs: nowMs, deadlineMs: nowMs + ttlMs, sentMs: null };
       this.#kept.set(id, kept);
     }
@@ -121,7 +131,7 @@ export class LeaseKeeper {
     for (const kept of [...this.#kept.values()]) this.#lose(kept, new LeaseLost("closed", "the client is closed"));
   }
 
-  /** While there is anything to keep. */
+  /** Runs every `TICK_MS` while there are leases to keep alive. */
   readonly #tick = (): void => {
     const nowMs = this.#options.clock.monotonicMs();
     for (const kept of [...this.#kept.values()])
@@ -140,7 +150,7 @@ export class LeaseKeeper {
 
   #isStuck(nowMs: number): boolean {
     for (const { sentMs, ttlMs } of this.#kept.values())
-      if (sentMs !== null && nowMs - sentMs >= Math.max(PATIENCE_MIN_MS, ttlMs / 3)) return true;
+      if (sentMs !== null && nowMs - sentMs >= Math.max(STALL_TIMEOUT_MIN_MS, ttlMs / 3)) return true;
     return false;
   }
 
@@ -157,21 +167,21 @@ export class LeaseKeeper {
     this.#isBlocked = false;
     const stream = this.#options.open({
       message: (response) => {
-        if (this.#stream === stream) this.#answered(response);
+        if (this.#stream === stream) this.#onResponse(response);
       },
       drained: () => {
         if (this.#stream === stream) this.#isBlocked = false;
       },
       closed: (error) => {
         if (this.#stream !== stream) return;
-        if (error !== null && FINAL.has(error.code)) this.#refused(error);
+        if (error !== null && PERMANENT_ERRORS.has(error.code)) this.#refused(error);
         else this.#broken(true);
       },
     });
     this.#stream = stream;
   }
 
-  #answered(response: LeaseKeepAliveResponse): void {
+  #onResponse(response: LeaseKeepAliveResponse): void {
     const kept = this.#kept.get(response.id);
     if (kept === undefined || kept.sentMs === null) return;
     if (response.ttl <= 0) {
@@ -185,7 +195,7 @@ export class LeaseKeeper {
     for (const handler of [...kept.handlers]) handler.renewed?.(response);
   }
 
-  /** What was in flight is sent again, to another member: a lease that is kept alive twice is no worse. */
+  /** Drops the stream and schedules the keepalives in flight to be resent. A duplicate keepalive is harmless. */
   #broken(isFault: boolean): void {
     this.#drop(isFault);
     const nowMs = this.#options.clock.monotonicMs();
@@ -203,11 +213,11 @@ export class LeaseKeeper {
 
   #drop(isFault: boolean): void {
     const stream = this.#stream;
-    this.#stream = null; // first: the stream may tell its end while it is closed
+    this.#stream = null; // Clear it first: `close` may call the handler synchronously.
     stream?.close(isFault);
   }
 
-  #lose(kept: Kept, reason: LeaseLost): void {
+  #lose(kept: KeptLease, reason: LeaseLost): void {
     this.#kept.delete(kept.id);
     const handlers = [...kept.handlers];
     kept.handlers.clear();

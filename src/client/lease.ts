@@ -1,3 +1,4 @@
+/** `client.lease`: etcd's Lease service. */
 import type { Clock } from "../env/clock.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import {
@@ -27,11 +28,14 @@ export interface LeaseClientOptions {
   readonly caller: Caller;
   readonly balancer: Balancer;
   readonly clock: Clock;
-  /** Of a single keepalive, all attempts included. */
+  /** Timeout for `keepAliveOnce`, including retries. */
   readonly timeoutMs: number;
 }
 
-/** Leases. Every method that gives a promise rejects with GrpcError, or with TypeError for a wrong argument. */
+/**
+ * Manages leases. Every method that returns a promise rejects with GrpcError, or with TypeError for an invalid
+ * argument.
+ */
 export class LeaseClient {
   readonly #options: LeaseClientOptions;
   readonly #keeper: LeaseKeeper;
@@ -43,17 +47,17 @@ export class LeaseClient {
     this.#keeper = new LeaseKeeper({ clock: options.clock, open });
   }
 
-  /** Without an id the store chooses one. It may grant more time than asked for, never less. */
+  /** Creates a lease with `ttl` in seconds. The server picks the ID if none is given, and may grant a longer TTL. */
   grant(request: Input<LeaseGrantRequest>, options?: CallOptions): Promise<LeaseGrantResponse> {
     return this.#options.caller.call(Lease.LeaseGrant, request, "write", options);
   }
 
-  /** Ends a lease at once and deletes its keys. */
+  /** Revokes a lease and deletes its keys. */
   revoke(id: bigint, options?: CallOptions): Promise<LeaseRevokeResponse> {
     return this.#options.caller.call(Lease.LeaseRevoke, { id }, "write", options);
   }
 
-  /** Of a lease that is gone the time to live is -1. */
+  /** The remaining TTL in seconds; -1 if the lease does not exist. */
   timeToLive(request: Input<LeaseTimeToLiveRequest>, options?: CallOptions): Promise<LeaseTimeToLiveResponse> {
     return this.#options.caller.call(Lease.LeaseTimeToLive, request, "read", options);
   }
@@ -62,13 +66,16 @@ export class LeaseClient {
     return this.#options.caller.call(Lease.LeaseLeases, {}, "read", options);
   }
 
-  /** Keeps a lease alive until `stop` or until it is lost; all leases of the client share one stream. Throws TypeError. */
+  /**
+   * Keeps a lease alive until `stop` or until it is lost. `ttlSeconds` is the granted TTL; without it, the first
+   * keepalive must be acknowledged within 5 s. All leases of a client share one stream. Throws TypeError.
+   */
   keepAlive(id: bigint, handler: LeaseHandler, ttlSeconds?: number): Keeping {
-    // Responses name the lease by its signed ID.
+    // Responses carry the ID as a signed integer.
     return this.#keeper.keep(BigInt.asIntN(64, toId(id, "keepAlive", "id")), handler, ttlSeconds);
   }
 
-  /** Renews a lease once. Of one that is gone the time to live is 0. */
+  /** Renews a lease once. The response's TTL is 0 if the lease does not exist. */
   async keepAliveOnce(lease: bigint): Promise<LeaseKeepAliveResponse> {
     const id = toId(lease, "keepAliveOnce", "id");
     const { balancer, clock, timeoutMs } = this.#options;
@@ -82,6 +89,7 @@ export class LeaseClient {
     }
   }
 
+  /** Stops all keepalives. `EtcdClient.close` calls this. */
   close(): void {
     this.#keeper.close();
   }
@@ -100,7 +108,7 @@ export class LeaseClient {
           },
           closed: (error) => {
             if (error?.code === StatusCode.UNAVAILABLE) balancer.failed(route);
-            settle(error ?? new GrpcError(StatusCode.UNAVAILABLE, "the member ended the stream of keepalives"));
+            settle(error ?? new GrpcError(StatusCode.UNAVAILABLE, "the member closed the keepalive stream"));
           },
         },
       );

@@ -1,6 +1,6 @@
 /**
- * A client that says who it is: logged in before its first call, and again when the store does not know the login any more (its time is
- * up, the member was started anew, the user's rights have changed), as etcd's client does.
+ * Token authentication. Like etcd's clientv3, the client logs in before its first call, and again when the server
+ * rejects the token (it expired, the member restarted, or permissions changed).
  */
 import { assert } from "../base/assert.ts";
 import type { Method } from "../base/codec.ts";
@@ -10,35 +10,35 @@ import type { CallOptions, ClientCall, ClientStream, ClientStreamHandler, UnaryD
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import { Auth } from "../proto/gen/rpc.ts";
 import type { Credentials, Password, SharedLogin } from "./credentials.ts";
-import { LateStream } from "./deferred-stream.ts";
+import { DeferredStream } from "./deferred-stream.ts";
 
-/** What calls are made through. */
+/** The part of a channel that the client makes calls through. */
 export type Calls = Pick<GrpcChannel, "unary" | "stream" | "close">;
 
-/** Sent along; null: the store asks nobody. */
+/** An auth token; null if the server has authentication disabled. */
 type Token = string | null;
 
-/** One call logs in again so often: whose rights change all the time would never end. */
+/** Maximum number of new logins for one call, which could otherwise loop while permissions keep changing. */
 const RENEWALS_MAX = 3;
-/** Who waits for another's login waits for no more than so many that fail. */
-const OTHERS_MAX = 2;
+/** How often a caller tries again after a login that it shared with another channel has failed. */
+const JOIN_RETRIES_MAX = 2;
 const LOGIN_TIMEOUT_MS = 5_000;
 const NOT_ENABLED = "etcdserver: authentication is not enabled";
-/** Somebody's rights were changed since the caller was looked up. Nothing was done. */
+/** The auth store changed between the check of the caller's identity and the apply. The request had no effect. */
 export const OLD_REVISION = "etcdserver: revision of auth store is old";
-/** The refusals of a login that was good once. */
+/** The errors that mean a token is no longer valid. */
 const STALE = ["etcdserver: user name is empty", "etcdserver: invalid auth token", OLD_REVISION] as const;
 
-/** One client's login, shared by its channels: every member knows its token. */
+/** A client's auth token. All its channels share it, since every member accepts the same token. */
 export class Login implements SharedLogin {
   readonly isShared = true;
-  /** Null: there is one token for ever. */
+  /** Null if the client was given a fixed token. */
   readonly #password: Password | null;
-  /** Undefined: there is none yet. */
+  /** Undefined until a login has succeeded. */
   #token: Token | undefined;
-  #coming: Promise<Token | GrpcError> | null = null;
+  #pending: Promise<Token | GrpcError> | null = null;
 
-  /** The login itself where it is shared, or a new one. */
+  /** Returns `user` if it is a shared login, and otherwise a new login for these credentials. */
   static of(user: Credentials | SharedLogin): Login {
     if (user instanceof Login) return user;
     assert(!("isShared" in user), "only a Login is shared");
@@ -54,39 +54,39 @@ export class Login implements SharedLogin {
     return this.#token;
   }
 
-  /** Whether who is refused with these words is to log in again. */
+  /** Whether logging in again can fix an error with this message. */
   isStale(reason: string): boolean {
     return this.#password !== null && STALE.some((text) => reason.includes(text));
   }
 
-  /** `stale`: the one that was refused. Another may have come in the meantime. */
+  /** Drops the token `stale`, unless a newer one has replaced it already. */
   forget(stale: Token | undefined): void {
     if (this.#token === stale) this.#token = undefined;
   }
 
   /**
-   * Logs in through `channel` unless that is under way through another. Where the other fails, that may be its member's trouble alone: then it
-   * is done anew. Never rejects.
+   * Logs in through `channel`, or joins a login in progress on another channel. If that one fails, tries again, since
+   * only its member may be at fault. Never rejects.
    */
   async begin(channel: Calls): Promise<Token | GrpcError> {
-    for (let others = 0; ; others++) {
-      const isOwn = this.#coming === null;
-      this.#coming ??= this.#ask(channel).finally(() => {
-        this.#coming = null;
+    for (let retries = 0; ; retries++) {
+      const isOwn = this.#pending === null;
+      this.#pending ??= this.#authenticate(channel).finally(() => {
+        this.#pending = null;
       });
-      const found = await this.#coming;
-      if (isOwn || others === OTHERS_MAX || !(found instanceof GrpcError)) return found;
+      const found = await this.#pending;
+      if (isOwn || retries === JOIN_RETRIES_MAX || !(found instanceof GrpcError)) return found;
     }
   }
 
-  #ask(channel: Calls): Promise<Token | GrpcError> {
-    assert(this.#password !== null, "a token for ever is never forgotten");
+  #authenticate(channel: Calls): Promise<Token | GrpcError> {
+    assert(this.#password !== null, "a fixed token is never renewed");
     const { username: name, password } = this.#password;
     return new Promise((settle) => {
       channel.unary(Auth.Authenticate, { name, password }, { timeoutMs: LOGIN_TIMEOUT_MS }, (error, response) => {
-        const isOpen = error?.message === NOT_ENABLED;
-        if (error !== null && !isOpen) {
-          // What was to be called has not been.
+        const isAuthDisabled = error?.message === NOT_ENABLED;
+        if (error !== null && !isAuthDisabled) {
+          // `reached` is false: the caller's own request was never sent.
           settle(new GrpcError(error.code, error.message, false));
           return;
         }
@@ -97,7 +97,7 @@ export class Login implements SharedLogin {
   }
 }
 
-/** A channel whose calls bring the login along. */
+/** A channel that attaches the token to every call, and logs in when necessary. */
 export class LoggedInChannel implements Calls {
   readonly #channel: Calls;
   readonly #login: Login;
@@ -151,33 +151,33 @@ export class LoggedInChannel implements Calls {
   }
 
   /**
-   * A stream that ends because its login is too old has an end that is worth another attempt. Where the client sends one request and
-   * has heard nothing yet, that is made here.
+   * A stream whose token is stale ends with UNAVAILABLE, which callers retry. A server-streaming call that has received
+   * nothing yet is retried here.
    */
   stream<Request, Response>(
     method: Method<Request, Response>,
     options: CallOptions,
     handler: ClientStreamHandler<Response>,
   ): ClientStream<Request> {
-    const late = new LateStream<Request>(handler);
+    const deferred = new DeferredStream<Request>(handler);
     const begin = (renewalsLeft: number): void => {
       const { token } = this.#login;
       if (token !== undefined) {
-        late.open(() => open(token, renewalsLeft));
+        deferred.open(() => open(token, renewalsLeft));
         return;
       }
       void this.#login.begin(this.#channel).then((found) => {
-        if (found instanceof GrpcError) late.fail(found);
-        else late.open(() => open(found, renewalsLeft));
+        if (found instanceof GrpcError) deferred.fail(found);
+        else deferred.open(() => open(found, renewalsLeft));
       });
     };
     const open = (token: Token, renewalsLeft: number): ClientStream<Request> => {
-      if (method.requestStream) queueMicrotask(() => late.settled());
+      if (method.requestStream) queueMicrotask(() => deferred.commit());
       let isSilent = true;
       return this.#channel.stream(method, withToken(options, token), {
         message: (response) => {
           isSilent = false;
-          late.settled();
+          deferred.commit();
           handler.message(response);
         },
         drained: () => handler.drained?.(),
@@ -185,28 +185,28 @@ export class LoggedInChannel implements Calls {
           const isStale = error !== null && this.#login.isStale(error.message);
           if (isStale) this.#login.forget(token);
           if (isStale && isSilent && !method.requestStream && renewalsLeft > 0) {
-            late.lost();
+            deferred.detach();
             begin(renewalsLeft - 1);
           } else handler.closed(isStale ? new GrpcError(StatusCode.UNAVAILABLE, error.message) : error);
         },
       });
     };
     begin(RENEWALS_MAX);
-    return late;
+    return deferred;
   }
 
   close(): void {
     this.#channel.close();
   }
 
-  /** A login takes a quorum, and a call no longer than its caller waits. */
+  /** Logs in, but waits no longer than the call's deadline: a login needs a quorum and may block. */
   #loggedInBy(deadlineMs: number): Promise<Token | GrpcError> {
-    const coming = this.#login.begin(this.#channel);
-    if (deadlineMs === Number.POSITIVE_INFINITY) return coming;
+    const pending = this.#login.begin(this.#channel);
+    if (deadlineMs === Number.POSITIVE_INFINITY) return pending;
     return new Promise((resolve) => {
-      const late = new GrpcError(StatusCode.DEADLINE_EXCEEDED, "no login by the deadline", false);
+      const late = new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded while logging in", false);
       const timer = this.#clock.after(Math.max(0, deadlineMs - this.#clock.monotonicMs()), () => resolve(late));
-      void coming.then((found) => {
+      void pending.then((found) => {
         timer.cancel();
         resolve(found);
       });

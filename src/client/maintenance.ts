@@ -1,3 +1,4 @@
+/** `client.maintenance`: etcd's Maintenance service. */
 import { StatusCode } from "../grpc/status.ts";
 import {
   type AlarmRequest,
@@ -17,7 +18,10 @@ import type { Balancer } from "./balancer.ts";
 import type { Input } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 
-/** What one member says of itself: for these a client pinned to that member makes sense. Every method rejects with GrpcError, or with TypeError for a wrong argument. */
+/**
+ * Most of these calls concern the one member that serves them, so use a `pinned` client. Every method rejects with
+ * GrpcError, or with TypeError for an invalid argument.
+ */
 export class MaintenanceClient {
   readonly #caller: Caller;
   readonly #balancer: Balancer;
@@ -28,41 +32,44 @@ export class MaintenanceClient {
     this.#balancer = balancer;
   }
 
+  /** The member's version, database size, leader, and Raft term and index. */
   status(options?: CallOptions): Promise<StatusResponse> {
     return this.#caller.call(Maintenance.Status, {}, "read", options);
   }
 
+  /** Hashes the member's key history up to `revision` (default: the latest), for comparison with other members. */
   hashKv(request: Input<HashKVRequest> = {}, options?: CallOptions): Promise<HashKVResponse> {
     return this.#caller.call(Maintenance.HashKV, request, "read", options);
   }
 
-  /** Of the whole store of one member; only of use to compare it with another at rest. */
+  /** Hashes the member's whole backend. Hashes of different members are comparable only while the cluster is idle. */
   hash(options?: CallOptions): Promise<HashResponse> {
     return this.#caller.call(Maintenance.Hash, {}, "read", options);
   }
 
-  /** Without an action: those that are raised. */
+  /** Activates or deactivates an alarm. Without an `action`, lists the active alarms. */
   alarm(request: Input<AlarmRequest>, options?: CallOptions): Promise<AlarmResponse> {
     return this.#caller.call(Maintenance.Alarm, request, "write", options);
   }
 
+  /** Rewrites the member's database file to release free space. */
   defragment(options?: CallOptions): Promise<DefragmentResponse> {
     return this.#caller.call(Maintenance.Defragment, {}, "write", options);
   }
 
-  /** Whether members of an older minor version may take over, and that they will. */
+  /** Validates, enables or cancels a downgrade to the previous minor version. */
   downgrade(request: Input<DowngradeRequest>, options?: CallOptions): Promise<DowngradeResponse> {
     return this.#caller.call(Maintenance.Downgrade, request, "write", options);
   }
 
-  /** Only the leader can. */
+  /** Transfers leadership to `targetId`. Must be sent to the leader. */
   moveLeader(targetId: bigint, options?: CallOptions): Promise<MoveLeaderResponse> {
     return this.#caller.call(Maintenance.MoveLeader, { targetId }, "write", options);
   }
 
   /**
-   * A copy of the store: its file, piece by piece, behind it the SHA-256 of that. The next piece comes when `take` has resolved;
-   * rejects as that does, too. No time limit, and no second attempt.
+   * Streams a backup: the database file in chunks, followed by its SHA-256. The next chunk is delivered once `take` has
+   * resolved; if `take` rejects, so does this call. There is no timeout and no retry.
    */
   snapshot(take: (bytes: Uint8Array) => Promise<void>): Promise<void> {
     const route = this.#balancer.pick();

@@ -1,4 +1,6 @@
-/** `faultline/client`: the client as programs on Node import it. It brings the clock, the streams and the chance that client.ts is handed. */
+/**
+ * `faultline/client`: the etcd client for Node programs. It supplies client.ts with the real clock, network and PRNG.
+ */
 
 import { nodeClock } from "../env/node/clock.ts";
 import { randomPrng } from "../env/node/random-prng.ts";
@@ -7,21 +9,24 @@ import { tlsStreams } from "../env/node/streams-tls.ts";
 import { EtcdClient as PureClient, type ClientOptions as PureOptions } from "./client.ts";
 import { withDefaultScheme } from "./endpoints.ts";
 
-/** Texts in PEM. */
+/** TLS settings. Each is PEM text, not a file name. */
 export interface ClientTls {
   /** The CA bundle: at least one certificate, root or intermediate. Default: Node's public CAs. */
   readonly ca?: string;
-  /** The client's own certificate and its key, for servers that ask for them. */
+  /** The client certificate, for servers that require one. */
   readonly cert?: string;
+  /** The private key of `cert`. */
   readonly key?: string;
 }
 
-/** Only `endpoints` is needed; with `tls`, an endpoint without a scheme is https. */
+/** Only `endpoints` is required. With `tls`, an endpoint without a scheme uses https. */
 export type ClientOptions = Pick<PureOptions, "endpoints"> & Partial<PureOptions> & { readonly tls?: ClientTls };
 
-/** An etcd v3 client. Dials on first use; `close` ends its connections, watchers and calls in flight. */
+/** An etcd v3 client. It connects on first use; call `close` when done. */
 export class EtcdClient extends PureClient {
-  /** Throws EndpointError, or an Error when `tls` holds a malformed key or certificate, or a `ca` without a certificate. */
+  /**
+   * Throws EndpointError, or an Error when `tls` holds a malformed key or certificate, or a `ca` without a certificate.
+   */
   constructor(options: ClientOptions) {
     const { network = nodeStreams, secureNetwork = tlsStreams(options.tls ?? {}), clock = nodeClock } = options;
     const { prng = randomPrng() } = options;

@@ -1,4 +1,7 @@
-/** Turns what a caller passes into a complete request message: strings become UTF-8, and wrong types never reach the encoder. */
+/**
+ * Turns what a caller passes into a complete request message: strings become UTF-8, and wrong types never reach the
+ * encoder.
+ */
 import type { FieldInfo, MessageCodec } from "../proto/wire.ts";
 
 /** A key, value or name. A string stands for its UTF-8 encoding. */
@@ -20,22 +23,22 @@ type InputValue<Value> = Value extends Uint8Array
 /** The fields of one message type, arranged for checking. */
 interface Schema {
   readonly properties: ReadonlySet<string>;
-  /** Without booleans, of which the encoder only tests the truth. */
+  /** Excludes booleans, since the encoder only tests whether they are truthy. */
   readonly fields: readonly FieldInfo[];
-  /** The members of each oneof, by the property that holds it. */
+  /** The members of each oneof, keyed by the property that holds it. */
   readonly oneofs: readonly (readonly [string, readonly FieldInfo[]])[];
-  /** Unknown fields that have been reported. */
+  /** The unknown fields that were already warned about. */
   readonly reported: Set<string>;
 }
 
-/** Per message type: a caller that passes data as field names must not fill memory and stderr. */
+/** Maximum number of warnings per message type, so that data passed as field names cannot fill memory and stderr. */
 const WARNINGS_MAX = 32;
 
 const ID_MIN = -(2n ** 63n);
 const ID_MAX = 2n ** 64n - 1n;
 
 /**
- * Timers overflow beyond this, about 25 days.
+ * The longest delay that `setTimeout` accepts, about 25 days.
  * @internal
  */
 export const TIMEOUT_MAX_MS: number = 2 ** 31 - 1;
@@ -44,8 +47,9 @@ const schemas = new Map<MessageCodec<unknown>, Schema>();
 const utf8 = new TextEncoder();
 
 /**
- * The complete message for `input`, nested messages included; `input` is not modified. Throws TypeError, naming `label` and the
- * field, for a value of the wrong type. An unknown field is ignored, with one process warning per message type and field.
+ * The complete message for `input`, nested messages included; `input` is not modified. Throws TypeError, naming `label`
+ * and the field, for a value of the wrong type. An unknown field is ignored, with one process warning per message type
+ * and field.
  * @internal
  */
 export function toMessage<Message>(codec: MessageCodec<Message>, input: unknown, label: string): Message {
@@ -91,7 +95,7 @@ export function toId(value: unknown, label: string, name: string): bigint {
   // JSON has no bigint, so IDs are often kept as strings.
   const id = typeof value === "string" && /^(?:-?\d+|0x[\da-f]+)$/i.test(value) ? BigInt(value) : value;
   if (typeof id !== "bigint") throw wrongType(`${label}: ${name}`, "a bigint", value);
-  // The encoder would keep the low 64 bits, which are another ID.
+  // The encoder would truncate it to 64 bits, which is a different ID.
   if (id < ID_MIN || id > ID_MAX) throw new TypeError(`${label}: ${name} must fit into 64 bits`);
   return id;
 }

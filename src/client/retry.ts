@@ -1,3 +1,4 @@
+/** Unary calls with retries across endpoints. */
 import type { Method } from "../base/codec.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
@@ -7,20 +8,20 @@ import type { Balancer } from "./balancer.ts";
 import { OLD_REVISION } from "./login.ts";
 import { type Input, toMessage, toTimeoutMs } from "./request.ts";
 
-/** A read may be repeated at will; a write only when it certainly was not executed. */
+/** A read is always safe to retry; a write only if it definitely was not applied. */
 export type Effect = "read" | "write";
 
 /**
- * etcd's client rule: reads are retried when a member is unavailable; writes only when the request never reached one. What a
- * server said about the request itself is final.
+ * etcd's retry policy: only UNAVAILABLE is retried, for reads always, and for writes only if the request never reached
+ * a member.
  */
 export function isRetriable(error: GrpcError, effect: Effect): boolean {
   return error.code === StatusCode.UNAVAILABLE && (effect === "read" || !error.reached);
 }
 
-/** Between rounds over all endpoints: as long as etcd's client waits, with a tenth of jitter. */
+/** The pause after trying every endpoint once. As in etcd's client, 10% jitter is applied to it. */
 export const ROUND_PAUSE_MS = 25;
-/** Attempts of one call, the first included. */
+/** Maximum number of attempts per call, including the first. */
 export const ATTEMPTS_MAX = 100;
 
 /** @internal */
@@ -28,19 +29,19 @@ export interface CallerOptions {
   readonly balancer: Balancer;
   readonly clock: Clock;
   readonly prng: Prng;
-  /** Deadline of a call, all its attempts included. */
+  /** Default timeout for a call, including retries. */
   readonly timeoutMs: number;
-  /** 1: never retry. */
+  /** 1 disables retries. */
   readonly attemptsMax: number;
 }
 
 export interface CallOptions {
-  /** Instead of the client's own. */
+  /** Timeout for this call, including retries, in milliseconds. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
 }
 
 /**
- * Makes unary calls through a balancer and repeats them where that is safe.
+ * Makes unary calls through a balancer and retries them where that is safe.
  * @internal
  */
 export class Caller {
@@ -51,8 +52,9 @@ export class Caller {
   }
 
   /**
-   * Resolves with the answer or rejects with the GrpcError of the last attempt; its `reached` false means that no attempt had an
-   * effect, because a write is only ever repeated when it had none. Rejects with TypeError if `input` has a value of the wrong type.
+   * Resolves with the response, or rejects with the last attempt's GrpcError. If its `reached` is false, no attempt had
+   * an effect, because only writes without effect are retried. Rejects with TypeError if `input` has a value of the
+   * wrong type.
    */
   async call<Q, S>(
     method: Method<Q, S>,
@@ -67,7 +69,7 @@ export class Caller {
     const deadlineMs = clock.monotonicMs() + totalMs;
     for (let attempt = 1; ; attempt++) {
       const route = balancer.pick();
-      // Always the same the first time: the request's header block is then encoded once and not for every call.
+      // A constant timeout on the first attempt lets the channel reuse its encoded header block.
       const timeoutMs = attempt === 1 ? totalMs : Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs()));
       const result = await new Promise<S | GrpcError>((settle) => {
         route.channel.unary(method, request, { timeoutMs }, (error, response) => settle(error ?? (response as S)));
@@ -76,9 +78,9 @@ export class Caller {
       if (result.code === StatusCode.UNAVAILABLE) balancer.failed(route);
       const pauseMs = attempt % balancer.size === 0 ? ROUND_PAUSE_MS * (0.9 + 0.2 * this.#options.prng.float()) : 0;
       const late = clock.monotonicMs() + pauseMs >= deadlineMs;
-      // Whoever logs in does so again instead.
-      const isOvertaken = !balancer.logsIn && result.message === OLD_REVISION;
-      if (attempt >= attemptsMax || late || balancer.closed || !(isOvertaken || isRetriable(result, effect)))
+      // With credentials, `LoggedInChannel` handles this error by logging in again.
+      const isAuthRevisionOld = !balancer.hasCredentials && result.message === OLD_REVISION;
+      if (attempt >= attemptsMax || late || balancer.closed || !(isAuthRevisionOld || isRetriable(result, effect)))
         throw result;
       if (pauseMs > 0) await new Promise<void>((resume) => clock.after(pauseMs, resume));
     }

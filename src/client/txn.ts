@@ -1,4 +1,4 @@
-/** `faultline/client/txn`: the parts of a transaction, each with only what differs from its message's defaults. */
+/** `faultline/client/txn`: builders for the comparisons and operations of a transaction. */
 import {
   type Compare,
   CompareResult,
@@ -11,7 +11,10 @@ import {
 } from "../proto/gen/etcdserverpb.ts";
 import { type Bytes, type Input, toBytes, toMessage } from "./request.ts";
 
-/** What a key is compared by. An absent key has version 0 and revisions 0, and no value that could be equal to anything. */
+/**
+ * The attribute of a key to compare, and its expected value. A missing key has version and revisions 0, and fails every
+ * comparison of `value`.
+ */
 export type Compared =
   | { readonly version: number }
   | { readonly createRevision: number }
@@ -38,15 +41,18 @@ const TARGETS: Readonly<Record<string, CompareTarget>> = {
   lease: CompareTarget.LEASE,
 };
 
-/** `compare(key, { version: 0 })`: the key is absent. With `rangeEnd` all keys from `key` up to there have to fit. Throws TypeError. */
+/**
+ * Builds a comparison. For example, `compare(key, { version: 0 })` holds if the key does not exist. With `rangeEnd`, it
+ * must hold for every key in [`key`, `rangeEnd`). Throws TypeError.
+ */
 export function compare(key: Bytes, compared: Compared, operator: Operator = "=", rangeEnd: Bytes = NO_END): Compare {
   const [[kind = "nothing", given] = [], ...others] = Object.entries(compared);
   const second = others.find(([, value]) => value !== undefined);
   if (second !== undefined) throw new TypeError(`a compare has one target, not ${kind} and ${second[0]}: use two`);
   const target = TARGETS[kind];
   const result = RESULTS[operator];
-  if (target === undefined) throw new TypeError(`keys are compared by ${Object.keys(TARGETS).join(", ")}, not ${kind}`);
-  if (result === undefined) throw new TypeError(`compared with ${Object.keys(RESULTS).join(" ")}, not ${operator}`);
+  if (target === undefined) throw new TypeError(`compare: the target must be one of ${Object.keys(TARGETS).join(", ")}, not ${kind}`);
+  if (result === undefined) throw new TypeError(`compare: the operator must be one of ${Object.keys(RESULTS).join(" ")}, not ${operator}`);
   const value = kind === "value" ? toBytes(given, "compare", "value") : given;
   return {
     key: toBytes(key, "compare", "key"),
@@ -64,7 +70,7 @@ interface Operations {
   txn(request: Input<TxnRequest>): RequestOp;
 }
 
-/** What a transaction does, in `success` and `failure`. Each throws TypeError for a value of the wrong type. */
+/** Builds the operations for `success` and `failure`. Each throws TypeError for a value of the wrong type. */
 export const op: Operations = {
   range: (request) => ({ request: { kind: "requestRange", value: toMessage(RangeRequest, request, "op.range") } }),
   put: (request) => ({ request: { kind: "requestPut", value: toMessage(PutRequest, request, "op.put") } }),

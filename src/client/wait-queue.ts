@@ -1,9 +1,10 @@
 /**
- * The wait queue behind a lock or an election, built from transactions and watches. The layout is that of etcd's `concurrency`
- * package and of the Lock and Election RPCs: one key `NAME/LEASE` (in hex) per lease, and the oldest key is the holder.
+ * The wait queue behind a lock or an election, built from transactions and watches. The layout is that of etcd's
+ * `concurrency` package and of the Lock and Election RPCs: one key `NAME/LEASE` (in hex) per lease, and the oldest key
+ * is the holder.
  *
- * A request that timed out may still be applied at any later time, so every delete carries a guard that keeps it from removing
- * the key of a later holder: see `#withdraw` and `release`.
+ * A request that timed out may still be applied at any later time, so every delete carries a guard that keeps it from
+ * removing the key of a later holder: see `#withdraw` and `release`.
  */
 import type { Clock } from "../env/clock.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
@@ -42,7 +43,10 @@ export interface Found {
   readonly kv: KeyValue | null;
 }
 
-/** The caller's key and the one it waits for, read at one revision. `kv` without `ahead` holds the lock. */
+/**
+ * The caller's key and its predecessor, read at one revision. If `kv` is set and `ahead` is null, the caller holds the
+ * lock.
+ */
 interface Position extends Found {
   readonly ahead: KeyValue | null;
 }
@@ -55,7 +59,7 @@ const RETRY_PAUSE_MS = 100;
 
 /** @internal */
 export class WaitQueue {
-  /** All keys of the queue. */
+  /** The key range of the queue. */
   readonly keys: KeyRange;
   readonly #options: QueueOptions;
 
@@ -66,8 +70,9 @@ export class WaitQueue {
   }
 
   /**
-   * Resolves when the key of `lease` is the oldest. After a cancellation or an error the key is withdrawn and the call rejects
-   * with that GrpcError, unless the key has become the oldest: then the caller holds the lock, and the call resolves.
+   * Resolves when the key of `lease` is the oldest. After a cancellation or an error the key is withdrawn and the call
+   * rejects with that GrpcError, unless the key has become the oldest: then the caller holds the lock, and the call
+   * resolves.
    */
   async acquire(lease: bigint, value: Uint8Array, cancellation: Cancellation): Promise<Found & { kv: KeyValue }> {
     cancellation.throwIfCancelled();
@@ -76,17 +81,18 @@ export class WaitQueue {
     let wasQueued = false;
     try {
       for (;;) {
-        // Not abandoned on cancellation: the withdrawal must come after it.
-        let position = await this.#persist(() => this.#enqueue(key, put), cancellation, wasQueued);
+        // Do not race this against the cancellation: the withdrawal must come after the enqueue.
+        let position = await this.#retrying(() => this.#enqueue(key, put), cancellation, wasQueued);
         wasQueued = true;
         while (position.kv !== null) {
           const { header, kv, ahead } = position;
           if (ahead === null) return { header, kv };
           const deletions = [ahead.key, key].map((each) => ({ key: each, filters: [FilterType.NOPUT] }));
           await this.follow(deletions, header, cancellation, () => true);
-          position = await this.#persist(() => cancellation.race(this.#locate(kv)), cancellation, true);
+          position = await this.#retrying(() => cancellation.race(this.#locate(kv)), cancellation, true);
         }
-        // The key is gone. Either its lease is too, and the put fails, or another caller on that lease has left the queue.
+        // The key was deleted. Either its lease expired and the next put fails, or another caller on that lease left
+        // the queue.
         cancellation.throwIfCancelled();
       }
     } catch (error) {
@@ -100,20 +106,20 @@ export class WaitQueue {
     }
   }
 
-  /** The holder's key. */
+  /** Reads the oldest key, which is the holder's. */
   async first(options?: CallOptions): Promise<Found> {
     const response = await this.#txn({ success: [this.#edge(SortOrder.ASCEND)] }, options);
     return { header: response.header, kv: keyAt(response, 0) };
   }
 
-  /** As `first`, but repeated through an outage once the cluster `wasReached`. */
+  /** Like `first`, but retries through an outage once the cluster has been reached. */
   awaitFirst(cancellation: Cancellation, wasReached: boolean): Promise<Found> {
-    return this.#persist(() => cancellation.race(this.first()), cancellation, wasReached);
+    return this.#retrying(() => cancellation.race(this.first()), cancellation, wasReached);
   }
 
   /**
-   * Watches from the revision after `header`. Resolves when the queue should be read again: `isDone` returned true, a watch
-   * ended (as after a compaction), or the recheck is due. Rejects on cancellation.
+   * Watches from the revision after `header`. Resolves when the queue should be read again: `isDone` returned true, a
+   * watch ended (as after a compaction), or the recheck is due. Rejects on cancellation.
    */
   async follow(
     watches: readonly Input<WatchCreateRequest>[],
@@ -184,8 +190,8 @@ export class WaitQueue {
   }
 
   /**
-   * Deletes the key only while an older one exists: then no caller holds the lock through it, however late the delete is applied.
-   * Resolves with the key if it is the oldest.
+   * Deletes the key only while an older one exists: then no caller holds the lock through it, however late the delete
+   * is applied. Resolves with the key if it is the oldest.
    */
   async #withdraw(key: Uint8Array): Promise<Found | null> {
     const own = keyAt(await this.#txn({ success: [op.range({ key })] }), 0);
@@ -202,13 +208,13 @@ export class WaitQueue {
     return response.succeeded ? { header: response.header, kv: keyAt(response, 1) } : null;
   }
 
-  /** Reads the oldest or the newest key, of those created up to `maxCreateRevision` (0: of all). */
+  /** An operation that reads the oldest or newest key created up to `maxCreateRevision` (0: no bound). */
   #edge(sortOrder: SortOrder, maxCreateRevision = 0): RequestOp {
     return op.range({ ...this.keys, limit: 1, sortOrder, sortTarget: SortTarget.CREATE, maxCreateRevision });
   }
 
-  /** Repeats a step through timeouts and outages. A cluster that was never reached fails the call at once. */
-  async #persist<Result>(
+  /** Retries a step through timeouts and outages, but fails at once if the cluster was never reached. */
+  async #retrying<Result>(
     step: () => Promise<Result>,
     cancellation: Cancellation,
     wasReached: boolean,

@@ -1,3 +1,4 @@
+/** `client.watch`: watches that resume transparently after a lost connection. */
 import type { Prng } from "../base/prng.ts";
 import type { Clock, Timer } from "../env/clock.ts";
 import type { ClientStream } from "../grpc/connection.ts";
@@ -10,21 +11,26 @@ import type { Login } from "./login.ts";
 import { type Input, toMessage } from "./request.ts";
 
 export interface WatchHandler {
-  /** The server has the watch; `revision` is the store's at that moment. Again after every resumption. */
+  /**
+   * Called when the server has created the watch, with the store's current revision, and again after each reconnect.
+   */
   created?(revision: number): void;
-  /** Events in revision order, a revision's events always together. Byte fields are views into the received message. */
+  /**
+   * Events in revision order; one revision is never split across calls. Byte fields are views into the received
+   * message.
+   */
   events(events: readonly Event[], response: WatchResponse): void;
-  /** Every matching event up to `revision` was delivered. */
+  /** A progress notification: every matching event up to `revision` has been delivered. */
   progress?(revision: number): void;
-  /** Exactly once, last: null after `cancel` or `close`. */
+  /** The last callback, called exactly once. `error` is null after `cancel` or `close`. */
   closed(error: WatchError | null): void;
 }
 
 export class WatchError extends Error {
   override readonly name = "WatchError";
-  /** Not 0: the watch fell behind a compaction; revisions from this one on are still there. */
+  /** Nonzero if the watch fell behind a compaction: the oldest revision that can still be watched. */
   readonly compactRevision: number;
-  /** What the server said when it was the server who ended the watch. */
+  /** The server's cancel response, if the server ended the watch. */
   readonly response: WatchResponse | null;
 
   constructor(message: string, response: WatchResponse | null = null) {
@@ -42,22 +48,22 @@ interface Watcher {
   readonly id: bigint;
   readonly request: WatchCreateRequest;
   readonly handler: WatchHandler;
-  /** Where to go on after a break; 0 while the server has not said where "now" is. */
+  /** The revision to resume from; 0 until the server has reported the current revision. */
   nextRevision: number;
-  /** The server has answered the creation on the present stream. */
+  /** Whether the server has confirmed the watch on the current stream. */
   live: boolean;
-  /** Parts of a response that arrives in fragments. */
+  /** The events received so far of a fragmented response. */
   fragments: Event[];
 }
 
-/** etcd's words; the server itself sends only the revision. */
+/** etcd's error text. The server itself sends only the compact revision. */
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 const RESUME_PAUSE_MS = 25;
 const RESUME_PAUSE_MAX_MS = 1000;
 
 /**
- * Watchers share one stream. When it breaks, all of them go on over a new one, each after the last revision it saw, so that
- * the caller notices nothing. Watch ids are chosen here (etcd 3.4 and later take them), which makes answers easy to assign.
+ * Watches keys. All watches share one stream; when it breaks, each resumes on a new one after the last revision it saw,
+ * so no event is lost or repeated. The client assigns the watch IDs, which needs etcd 3.4 or later.
  */
 export class WatchClient {
   readonly #balancer: Balancer;
@@ -65,11 +71,11 @@ export class WatchClient {
   readonly #prng: Prng;
   readonly #login: Login | null;
   readonly #watchers = new Map<bigint, Watcher>();
-  /** Creations the server has not answered, in the order sent: a refusal may come without an id. */
-  #unanswered: bigint[] = [];
+  /** IDs of the pending create requests, in order, because a rejection may arrive without an ID. */
+  #pendingCreates: bigint[] = [];
   #stream: ClientStream<WatchRequest> | null = null;
   #resumption: Timer | null = null;
-  #breaks = 0;
+  #failures = 0;
   #nextId = 1n;
   #closed = false;
 
@@ -86,7 +92,9 @@ export class WatchClient {
     this.#prng = options.prng;
   }
 
-  /** Starts a watch; `watchId` of the request is ignored. The handler is first called in a later turn. Throws TypeError. */
+  /**
+   * Starts a watch. The request's `watchId` is ignored. The handler is never called synchronously. Throws TypeError.
+   */
   watch(request: Input<WatchCreateRequest>, handler: WatchHandler): Watching {
     const id = this.#nextId++;
     const full = { ...toMessage(WatchCreateRequest, request, "watch"), watchId: id };
@@ -108,17 +116,18 @@ export class WatchClient {
     return { cancel: () => this.#cancel(watcher) };
   }
 
-  /** Asks for a progress notification for every watcher; needs etcd 3.4. */
+  /** Requests a progress notification for every watch. Needs etcd 3.4 or later. */
   requestProgress(): void {
     this.#stream?.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
   }
 
+  /** Ends all watches. `EtcdClient.close` calls this. */
   close(): void {
     this.#closed = true;
     this.#resumption?.cancel();
     this.#resumption = null;
     const stream = this.#stream;
-    this.#stream = null; // first: the stream tells its end while it is cancelled
+    this.#stream = null; // Clear it first: `cancel` may call the handler synchronously.
     stream?.cancel();
     this.#endAll(null);
   }
@@ -141,14 +150,14 @@ export class WatchClient {
       },
     );
     this.#stream = stream;
-    this.#unanswered = [];
+    this.#pendingCreates = [];
     for (const watcher of this.#watchers.values()) this.#create(stream, watcher);
   }
 
   #create(stream: ClientStream<WatchRequest>, watcher: Watcher): void {
     watcher.live = false;
     watcher.fragments = [];
-    this.#unanswered.push(watcher.id);
+    this.#pendingCreates.push(watcher.id);
     const value: WatchCreateRequest = { ...watcher.request, startRevision: watcher.nextRevision };
     stream.send(WatchRequest.create({ requestUnion: { kind: "createRequest", value } }));
   }
@@ -160,7 +169,7 @@ export class WatchClient {
     watcher.handler.closed(null);
   }
 
-  /** The stream still speaks for the login that it began with. */
+  /** A stream keeps the token it was opened with, so a new login needs a new stream. */
   #logInAgain(stream: ClientStream<WatchRequest>, login: Login): void {
     login.forget(login.token);
     this.#stream = null;
@@ -180,7 +189,7 @@ export class WatchClient {
   }
 
   #resume(): void {
-    const pauseMs = Math.min(RESUME_PAUSE_MAX_MS, RESUME_PAUSE_MS * 2 ** Math.min(this.#breaks++, 10));
+    const pauseMs = Math.min(RESUME_PAUSE_MAX_MS, RESUME_PAUSE_MS * 2 ** Math.min(this.#failures++, 10));
     this.#resumption = this.#clock.after(pauseMs * (0.5 + 0.5 * this.#prng.float()), () => {
       this.#resumption = null;
       if (this.#watchers.size > 0) this.#open();
@@ -188,21 +197,21 @@ export class WatchClient {
   }
 
   #receive(response: WatchResponse): void {
-    this.#breaks = 0;
+    this.#failures = 0;
     if (response.created) {
-      const id = this.#unanswered.shift();
+      const id = this.#pendingCreates.shift();
       if (response.canceled) {
         this.#refused(this.#watchers.get(id ?? response.watchId), response);
         return;
       }
     }
     if (response.watchId === -1n) {
-      // Whoever the server does not know yet has not been told of anything: for it this promises nothing.
+      // A stream-wide progress notification says nothing about watches that the server has not confirmed yet.
       for (const watcher of [...this.#watchers.values()]) if (watcher.live) this.#deliver(watcher, response);
       return;
     }
     const watcher = this.#watchers.get(response.watchId);
-    if (watcher === undefined) return; // cancelled here, and the server does not know yet
+    if (watcher === undefined) return; // Cancelled locally; the server has not seen that yet.
     if (response.canceled) this.#refused(watcher, response);
     else this.#deliver(watcher, response);
   }
@@ -216,7 +225,7 @@ export class WatchClient {
       return;
     }
     if (response.events.length === 0) {
-      if (watcher.fragments.length > 0) return; // the rest of a response must come first
+      if (watcher.fragments.length > 0) return; // The remaining fragments must be delivered first.
       watcher.nextRevision = Math.max(watcher.nextRevision, revision + 1);
       watcher.handler.progress?.(revision);
       return;

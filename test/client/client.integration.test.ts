@@ -1,3 +1,4 @@
+/** Endpoints, balancing and retries of the client, against fake members. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EndpointError, parseEndpoint, splitEndpoints } from "../../src/client/endpoints.ts";
@@ -19,14 +20,14 @@ import {
 import { Cluster, KV, Maintenance } from "../../src/proto/gen/rpc.ts";
 import { clientOf, startMember } from "./member.ts";
 
-test("endpoints are read with and without scheme and port", () => {
+test("endpoints are parsed with and without scheme and port", () => {
   const read = (text: string): unknown[] => {
     const { address, secure } = parseEndpoint(text);
     return [address.host, address.port, secure];
   };
   assert.deepEqual(read("127.0.0.1:23790"), ["127.0.0.1", 23790, false]);
   assert.deepEqual(read("http://localhost:80"), ["localhost", 80, false]);
-  // As etcd's own pages write them, and its client dials them.
+  // etcd's documentation uses these forms, and its client accepts them.
   assert.deepEqual(read(":2379"), ["127.0.0.1", 2379, false]);
   assert.deepEqual(read("http://:22379"), ["127.0.0.1", 22379, false]);
   assert.deepEqual(read("https://etcd.example:443/"), ["etcd.example", 443, true]);
@@ -42,7 +43,7 @@ test("a client needs an endpoint, and a pinned one exactly one", () => {
   assert.throws(() => clientOf(["a:1", "b:1"], { pinned: true }), EndpointError);
 });
 
-test("only an unavailable member is worth another attempt, and a write only when it reached nobody", () => {
+test("only UNAVAILABLE is retried, and a write only if it reached no member", () => {
   const unavailable = (reached: boolean): GrpcError => new GrpcError(StatusCode.UNAVAILABLE, "x", reached);
   assert.equal(isRetriable(unavailable(true), "read"), true);
   assert.equal(isRetriable(unavailable(false), "read"), true);
@@ -53,24 +54,24 @@ test("only an unavailable member is worth another attempt, and a write only when
       assert.equal(isRetriable(new GrpcError(code, "x", false), effect), false);
 });
 
-test("keys are compared as etcd's messages have it, and by nothing else", () => {
+test("compare builds etcd's Compare message, and rejects unknown targets and operators", () => {
   const key = Uint8Array.of(1);
   const end = Uint8Array.of(2);
   assert.deepEqual(
     compare(key, { lease: 7n }, "<", end),
     Compare.create({
-      ...{ key, rangeEnd: end, target: CompareTarget.LEASE, result: CompareResult.LESS },
+      key, rangeEnd: end, target: CompareTarget.LEASE, result: CompareResult.LESS,
       targetUnion: { kind: "lease", value: 7n },
     }),
   );
-  // In plain JavaScript nobody checks them before.
+  // Plain JavaScript callers have no type checker.
   const untyped = compare as (...parts: readonly unknown[]) => unknown;
-  assert.throws(() => untyped(key, { mod: 7 }), /^TypeError: keys are compared by version, .*, not mod$/);
+  assert.throws(() => untyped(key, { mod: 7 }), /^TypeError: compare: the target must be one of version, .*, not mod$/);
   assert.throws(() => untyped(key, {}), /not nothing$/);
-  assert.throws(() => untyped(key, { version: 0 }, "=="), /^TypeError: compared with = != > <, not ==$/);
+  assert.throws(() => untyped(key, { version: 0 }, "=="), /^TypeError: compare: the operator must be one of = != > <, not ==$/);
 });
 
-test("calls take turns over the members, and go round one that is gone", async () => {
+test("calls are spread round-robin, and skip a member that is down", async () => {
   const counts = [0, 0];
   const members = await Promise.all(
     counts.map((_, i) =>
@@ -95,7 +96,7 @@ test("calls take turns over the members, and go round one that is gone", async (
   }
 });
 
-test("a read is repeated elsewhere after a member failed it, a write is not", async () => {
+test("a failed read is retried on another member, a failed write is not", async () => {
   let calls = 0;
   const fail = (): never => {
     calls++;
@@ -114,7 +115,7 @@ test("a read is repeated elsewhere after a member failed it, a write is not", as
   try {
     const outcomes: string[] = [];
     for (const call of ["range", "put", "txn", "reading txn"]) {
-      // A fresh client remembers no failure; two calls reach both members.
+      // A new client has no failed endpoints, so its two calls reach both members.
       const client = clientOf([bad.endpoint, good.endpoint]);
       const read = [{ request: { kind: "requestRange" as const, value: RangeRequest.create() } }];
       const write = [{ request: { kind: "requestPut" as const, value: PutRequest.create() } }];
@@ -134,19 +135,19 @@ test("a read is repeated elsewhere after a member failed it, a write is not", as
   }
 });
 
-test("who is known by a certificate asks again when rights were changed in between", async () => {
-  let refusals = 2;
+test("an old auth revision is retried without credentials, but not with a fixed token", async () => {
+  let rejections = 2;
   const member = await startMember((server) =>
     server.unary(KV.Put, () => {
-      if (refusals-- > 0) throw new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: revision of auth store is old");
+      if (rejections-- > 0) throw new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: revision of auth store is old");
       return PutResponse.create();
     }),
   );
   const client = clientOf([member.endpoint]);
-  const signed = clientOf([member.endpoint], { user: { token: "of an old revision, for ever" } });
+  const signed = clientOf([member.endpoint], { user: { token: "a-stale-token" } });
   try {
     await client.kv.put({});
-    refusals = 1;
+    rejections = 1;
     await assert.rejects(signed.kv.put({}), /revision of auth store is old/);
   } finally {
     client.close();
@@ -155,7 +156,7 @@ test("who is known by a certificate asks again when rights were changed in betwe
   }
 });
 
-test("a pinned client makes one attempt and says whether it reached anybody", async () => {
+test("a pinned client makes one attempt and reports whether it reached the member", async () => {
   const member = await startMember((server) => server.unary(KV.Put, () => PutResponse.create()));
   const client = clientOf([member.endpoint], { pinned: true });
   try {
@@ -183,7 +184,7 @@ test("a member that comes back is used again", async () => {
     await client.kv.put({});
     await first.close();
     const second = await startMember(setUp, first.port);
-    await client.kv.range({}).catch(() => {}); // unimplemented there: final, and the connection is known to be new
+    await client.kv.range({}).catch(() => {}); // Range is unimplemented there, so once it fails we have reconnected.
     await client.kv.put({});
     await second.close();
   } finally {
@@ -191,7 +192,7 @@ test("a member that comes back is used again", async () => {
   }
 });
 
-test("a call that nobody answers ends at its deadline", async () => {
+test("a call without a response fails at its deadline", async () => {
   const member = await startMember((server) => server.unary(KV.Range, () => new Promise<never>(() => {})));
   const client = clientOf([member.endpoint], { timeoutMs: 60 });
   try {
@@ -204,7 +205,7 @@ test("a call that nobody answers ends at its deadline", async () => {
   }
 });
 
-test("members and status are asked for linearizably and plainly", async () => {
+test("memberList is linearizable by default, and status returns the member's response", async () => {
   let linearizable = false;
   const member = await startMember((server) => {
     server.unary(Cluster.MemberList, (request) => {
@@ -226,7 +227,7 @@ test("members and status are asked for linearizably and plainly", async () => {
   }
 });
 
-test("a closed client fails what is called and what is in flight", async () => {
+test("closing a client fails calls in flight and later calls", async () => {
   const member = await startMember((server) => server.unary(KV.Range, () => new Promise<never>(() => {})));
   const client = clientOf([member.endpoint]);
   const inFlight = client.kv.range({});

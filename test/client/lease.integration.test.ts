@@ -1,4 +1,4 @@
-/** The client's leases: the loop that keeps them alive in time that stands still, and the calls over real connections. */
+/** The client's leases: the keepalive loop on a manual clock, and the calls over real connections. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type KeepAliveStreamHandler, type LeaseHandler, LeaseKeeper } from "../../src/client/lease-keeper.ts";
@@ -17,15 +17,15 @@ import { clientOf, type FakeMember, startMember } from "./member.ts";
 interface Stream {
   readonly handler: KeepAliveStreamHandler;
   readonly sent: bigint[];
-  closed: "open" | "given up" | "left";
+  closed: "open" | "failed" | "released";
 }
 
-/** A keeper, its clock, and the streams it opened; the test answers itself. */
-class Desk {
+/** A `LeaseKeeper` with a manual clock and fake streams, on which the test sends the responses. */
+class Fixture {
   readonly clock = new ManualClock();
   readonly streams: Stream[] = [];
   readonly log: string[] = [];
-  takes = true;
+  isWritable = true;
   readonly keeper: LeaseKeeper = new LeaseKeeper({
     clock: this.clock,
     open: (handler) => {
@@ -34,10 +34,10 @@ class Desk {
       return {
         send: ({ id }) => {
           stream.sent.push(id);
-          return this.takes;
+          return this.isWritable;
         },
         close: (isFault) => {
-          stream.closed = isFault ? "given up" : "left";
+          stream.closed = isFault ? "failed" : "released";
         },
       };
     },
@@ -65,127 +65,127 @@ class Desk {
   }
 }
 
-test("a lease is renewed at once and then after each third of its time, all over one stream", () => {
-  const desk = new Desk();
-  desk.keeper.keep(1n, desk.handler("a"));
-  desk.keeper.keep(2n, desk.handler("b"), 60);
-  desk.pass(0);
-  assert.deepEqual(desk.stream.sent, [1n, 2n]);
-  desk.answer(1n, 3);
-  desk.answer(2n, 60);
-  desk.pass(900);
-  assert.deepEqual(desk.stream.sent, [1n, 2n]);
-  desk.pass(150);
-  assert.deepEqual(desk.stream.sent, [1n, 2n, 1n]);
-  desk.answer(1n, 3);
-  desk.pass(1_100);
-  assert.deepEqual(desk.stream.sent, [1n, 2n, 1n, 1n]);
-  assert.equal(desk.streams.length, 1);
-  assert.deepEqual(desk.log, ["a renewed for 3", "b renewed for 60", "a renewed for 3"]);
+test("a lease is renewed at once and then after each third of its TTL, all over one stream", () => {
+  const fixture = new Fixture();
+  fixture.keeper.keep(1n, fixture.handler("a"));
+  fixture.keeper.keep(2n, fixture.handler("b"), 60);
+  fixture.pass(0);
+  assert.deepEqual(fixture.stream.sent, [1n, 2n]);
+  fixture.answer(1n, 3);
+  fixture.answer(2n, 60);
+  fixture.pass(900);
+  assert.deepEqual(fixture.stream.sent, [1n, 2n]);
+  fixture.pass(150);
+  assert.deepEqual(fixture.stream.sent, [1n, 2n, 1n]);
+  fixture.answer(1n, 3);
+  fixture.pass(1_100);
+  assert.deepEqual(fixture.stream.sent, [1n, 2n, 1n, 1n]);
+  assert.equal(fixture.streams.length, 1);
+  assert.deepEqual(fixture.log, ["a renewed for 3", "b renewed for 60", "a renewed for 3"]);
 });
 
 test("a lease that the store does not know is lost, once, and the others are kept", () => {
-  const desk = new Desk();
-  desk.keeper.keep(1n, desk.handler("a"));
-  desk.keeper.keep(2n, desk.handler("b"));
-  desk.pass(0);
-  desk.answer(1n, 0);
-  desk.answer(1n, 0);
-  desk.answer(2n, 3);
-  desk.pass(1_100);
-  assert.deepEqual(desk.log, ["a gone", "b renewed for 3"]);
-  assert.deepEqual(desk.stream.sent, [1n, 2n, 2n]);
+  const fixture = new Fixture();
+  fixture.keeper.keep(1n, fixture.handler("a"));
+  fixture.keeper.keep(2n, fixture.handler("b"));
+  fixture.pass(0);
+  fixture.answer(1n, 0);
+  fixture.answer(1n, 0);
+  fixture.answer(2n, 3);
+  fixture.pass(1_100);
+  assert.deepEqual(fixture.log, ["a gone", "b renewed for 3"]);
+  assert.deepEqual(fixture.stream.sent, [1n, 2n, 2n]);
 });
 
-test("a member that does not answer is given up for another, and the lease lives on", () => {
-  const desk = new Desk();
-  desk.keeper.keep(1n, desk.handler("a"), 6);
-  desk.pass(2_050);
+test("an unresponsive member is replaced by another, and the lease survives", () => {
+  const fixture = new Fixture();
+  fixture.keeper.keep(1n, fixture.handler("a"), 6);
+  fixture.pass(2_050);
   assert.deepEqual(
-    desk.streams.map(({ closed }) => closed),
-    ["given up"],
+    fixture.streams.map(({ closed }) => closed),
+    ["failed"],
   );
-  desk.pass(100);
+  fixture.pass(100);
   assert.deepEqual(
-    desk.streams.map(({ closed, sent }) => [closed, sent]),
+    fixture.streams.map(({ closed, sent }) => [closed, sent]),
     [
-      ["given up", [1n]],
+      ["failed", [1n]],
       ["open", [1n]],
     ],
   );
-  desk.answer(1n, 6);
-  // An answer of the first, late: it is not listened to any more.
-  desk.streams[0]?.handler.message(LeaseKeepAliveResponse.create({ id: 1n, ttl: 0 }));
-  assert.deepEqual(desk.log, ["a renewed for 6"]);
+  fixture.answer(1n, 6);
+  // A late response on the abandoned stream is ignored.
+  fixture.streams[0]?.handler.message(LeaseKeepAliveResponse.create({ id: 1n, ttl: 0 }));
+  assert.deepEqual(fixture.log, ["a renewed for 6"]);
 });
 
-test("without any answer a lease is lost when its time is up, counted from the keepalive that was acknowledged", () => {
-  const desk = new Desk();
-  desk.keeper.keep(1n, desk.handler("a"));
-  desk.pass(0);
-  desk.pass(400);
-  desk.answer(1n, 3);
-  desk.pass(2_500);
-  assert.deepEqual(desk.log, ["a renewed for 3"]);
-  desk.pass(150);
-  assert.deepEqual(desk.log, ["a renewed for 3", "a late"], "3 s after it was sent, not after it was answered");
-  desk.pass(1_000);
-  assert.equal(desk.stream.closed, "left", "nothing is left to keep");
-  const count = desk.streams.length;
-  desk.pass(5_000);
-  assert.equal(desk.streams.length, count, "and no timer runs on");
+test("a lease is lost one TTL after the last acknowledged keepalive was sent", () => {
+  const fixture = new Fixture();
+  fixture.keeper.keep(1n, fixture.handler("a"));
+  fixture.pass(0);
+  fixture.pass(400);
+  fixture.answer(1n, 3);
+  fixture.pass(2_500);
+  assert.deepEqual(fixture.log, ["a renewed for 3"]);
+  fixture.pass(150);
+  assert.deepEqual(fixture.log, ["a renewed for 3", "a late"], "3 s after it was sent, not after it was answered");
+  fixture.pass(1_000);
+  assert.equal(fixture.stream.closed, "released", "nothing is left to keep");
+  const count = fixture.streams.length;
+  fixture.pass(5_000);
+  assert.equal(fixture.streams.length, count, "the timer has stopped");
 });
 
-test("a broken stream is opened again and sends what was in flight; a refusal for good loses all", () => {
-  const desk = new Desk();
-  desk.keeper.keep(1n, desk.handler("a"), 30);
-  desk.keeper.keep(2n, desk.handler("b"), 30);
-  desk.pass(0);
-  desk.answer(2n, 30);
-  desk.stream.handler.closed(new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: no leader"));
-  desk.pass(200);
+test("a broken stream is reopened and resends pending keepalives; a permanent error loses all leases", () => {
+  const fixture = new Fixture();
+  fixture.keeper.keep(1n, fixture.handler("a"), 30);
+  fixture.keeper.keep(2n, fixture.handler("b"), 30);
+  fixture.pass(0);
+  fixture.answer(2n, 30);
+  fixture.stream.handler.closed(new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: no leader"));
+  fixture.pass(200);
   assert.deepEqual(
-    desk.streams.map(({ sent }) => sent),
+    fixture.streams.map(({ sent }) => sent),
     [[1n, 2n], [1n]],
   );
-  desk.stream.handler.closed(new GrpcError(StatusCode.PERMISSION_DENIED, "etcdserver: permission denied"));
-  assert.deepEqual(desk.log, ["b renewed for 30", "a refused", "b refused"]);
+  fixture.stream.handler.closed(new GrpcError(StatusCode.PERMISSION_DENIED, "etcdserver: permission denied"));
+  assert.deepEqual(fixture.log, ["b renewed for 30", "a refused", "b refused"]);
 });
 
-test("a lease kept twice is sent once; who stopped hears nothing, and the last to stop ends it", () => {
-  const desk = new Desk();
-  const first = desk.keeper.keep(1n, desk.handler("a"));
-  const second = desk.keeper.keep(1n, desk.handler("b"));
-  desk.pass(0);
-  assert.deepEqual(desk.stream.sent, [1n]);
+test("two handlers of one lease share its keepalives, which end when both have stopped", () => {
+  const fixture = new Fixture();
+  const first = fixture.keeper.keep(1n, fixture.handler("a"));
+  const second = fixture.keeper.keep(1n, fixture.handler("b"));
+  fixture.pass(0);
+  assert.deepEqual(fixture.stream.sent, [1n]);
   first.stop();
-  desk.answer(1n, 3);
+  fixture.answer(1n, 3);
   second.stop();
-  desk.pass(5_000);
-  assert.deepEqual(desk.log, ["b renewed for 3"]);
-  assert.deepEqual(desk.stream.sent, [1n]);
-  // Stopped for good: a lease kept anew is not ended by it.
-  desk.keeper.keep(1n, desk.handler("c"));
+  fixture.pass(5_000);
+  assert.deepEqual(fixture.log, ["b renewed for 3"]);
+  assert.deepEqual(fixture.stream.sent, [1n]);
+  // A second `stop` on an old handle must not affect a new keepalive of the same lease.
+  fixture.keeper.keep(1n, fixture.handler("c"));
   second.stop();
-  desk.pass(0);
-  desk.answer(1n, 3);
-  desk.keeper.close();
-  assert.deepEqual(desk.log, ["b renewed for 3", "c renewed for 3", "c closed"]);
-  desk.keeper.keep(1n, desk.handler("d"));
-  desk.pass(0);
-  assert.equal(desk.log.at(-1), "d closed");
+  fixture.pass(0);
+  fixture.answer(1n, 3);
+  fixture.keeper.close();
+  assert.deepEqual(fixture.log, ["b renewed for 3", "c renewed for 3", "c closed"]);
+  fixture.keeper.keep(1n, fixture.handler("d"));
+  fixture.pass(0);
+  assert.equal(fixture.log.at(-1), "d closed");
 });
 
-test("a stream that takes no more is left alone until it has drained", () => {
-  const desk = new Desk();
-  desk.takes = false;
-  for (const id of [1n, 2n, 3n]) desk.keeper.keep(id, desk.handler(String(id)), 600);
-  desk.pass(500);
-  assert.deepEqual(desk.stream.sent, [1n]);
-  desk.takes = true;
-  desk.stream.handler.drained();
-  desk.pass(100);
-  assert.deepEqual(desk.stream.sent, [1n, 2n, 3n]);
+test("nothing is sent on a full stream until it has drained", () => {
+  const fixture = new Fixture();
+  fixture.isWritable = false;
+  for (const id of [1n, 2n, 3n]) fixture.keeper.keep(id, fixture.handler(String(id)), 600);
+  fixture.pass(500);
+  assert.deepEqual(fixture.stream.sent, [1n]);
+  fixture.isWritable = true;
+  fixture.stream.handler.drained();
+  fixture.pass(100);
+  assert.deepEqual(fixture.stream.sent, [1n, 2n, 3n]);
 });
 
 // ----------------------------------------------------------------------------------------------- over real connections
@@ -217,7 +217,7 @@ const alive = (stream: ServedStream, id: bigint): void => {
   stream.send(LeaseKeepAliveResponse.create({ id, ttl: 60 }));
 };
 
-test("a lease is granted, kept alive over a member that refuses by one that does not, and revoked", async (context) => {
+test("a lease is granted, kept alive despite one failing member, and revoked", async (context) => {
   const refusing = await memberWith(context, (stream) =>
     stream.end(new GrpcError(StatusCode.UNAVAILABLE, "no leader")),
   );
@@ -234,7 +234,7 @@ test("a lease is granted, kept alive over a member that refuses by one that does
   await client.lease.revoke(id);
 });
 
-test("a single keepalive rejects with what the members say when none of them can answer in time", async (context) => {
+test("keepAliveOnce rejects with the last error when no member succeeds in time", async (context) => {
   const member = await memberWith(context, (stream) =>
     stream.end(new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: no leader")),
   );
@@ -243,7 +243,7 @@ test("a single keepalive rejects with what the members say when none of them can
   await assert.rejects(client.lease.keepAliveOnce(1n), /etcdserver: no leader/);
 });
 
-test("keepAlive takes an ID in every form that requests take, and refuses others at once", async (context) => {
+test("keepAlive takes an ID in every form that requests take, and rejects others at once", async (context) => {
   const member = await startMember((server) =>
     server.streaming(Lease.LeaseKeepAlive, (stream) =>
       stream.receive({

@@ -6,43 +6,43 @@ import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { KV } from "../../src/proto/gen/rpc.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
-/** A member that answers every login with this, once `go` is called. */
+/** A fake member that holds each login until `go` is called, and then responds with `answer`. */
 function member(answer: { readonly token: string } | GrpcError) {
   const waiting: (() => void)[] = [];
-  const asked = { times: 0 };
+  const logins = { count: 0 };
   const go = () => {
     for (const one of waiting.splice(0)) one();
   };
   const unary = (_: unknown, __: unknown, ___: unknown, done: (error: unknown, response: unknown) => void) => {
-    asked.times++;
+    logins.count++;
     waiting.push(() => (answer instanceof GrpcError ? done(answer, null) : done(null, answer)));
     return { cancel: () => {} };
   };
-  return { go, asked, channel: { unary, stream: assert.fail, close: () => {} } as unknown as Calls };
+  return { go, logins, channel: { unary, stream: assert.fail, close: () => {} } as unknown as Calls };
 }
 
-test("a login is asked for once, and anew through another member when the first one is gone", async () => {
+test("concurrent callers share one login, and retry through another member if it fails", async () => {
   const gone = new GrpcError(StatusCode.UNAVAILABLE, "the connection was closed", false);
   const [dead, alive] = [member(gone), member({ token: "t1" })];
   const login = new Login({ username: "u", password: "p" });
   const first = login.begin(dead.channel);
   const others = [login.begin(alive.channel), login.begin(alive.channel)];
-  assert.equal(alive.asked.times, 0);
+  assert.equal(alive.logins.count, 0);
   dead.go();
   assert.equal(((await first) as GrpcError).message, gone.message);
   alive.go();
   assert.deepEqual(await Promise.all(others), ["t1", "t1"]);
-  assert.deepEqual([dead.asked.times, alive.asked.times, login.token], [1, 1, "t1"]);
+  assert.deepEqual([dead.logins.count, alive.logins.count, login.token], [1, 1, "t1"]);
 });
 
-test("a call waits for its login no longer than for its answer", async () => {
+test("a call's timeout also covers its login", async () => {
   const clock = new ManualClock();
-  const { channel, asked } = member({ token: "t1" });
+  const { channel, logins } = member({ token: "t1" });
   const loggedIn = new LoggedInChannel(channel, new Login({ username: "u", password: "p" }), clock);
   const ended = new Promise<GrpcError | null>((resolve) => {
     loggedIn.unary(KV.Range, KV.Range.request.decode(new Uint8Array()), { timeoutMs: 1000 }, resolve);
   });
-  assert.equal(asked.times, 1);
+  assert.equal(logins.count, 1);
   clock.advance(1000);
   const error = await ended;
   assert.deepEqual([error?.code, error?.reached], [StatusCode.DEADLINE_EXCEEDED, false]);

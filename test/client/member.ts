@@ -1,3 +1,4 @@
+/** Fake members and a client factory for the client's tests. */
 import { Prng } from "../../src/base/prng.ts";
 import { type ClientOptions, EtcdClient } from "../../src/client/client.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
@@ -11,7 +12,7 @@ export interface FakeMember {
   readonly endpoint: string;
   readonly port: number;
   readonly server: GrpcServer;
-  /** Breaks every connection and takes no more until `restart`. */
+  /** Closes the listener and destroys every connection. */
   stop(): Promise<void>;
   close(): Promise<void>;
 }

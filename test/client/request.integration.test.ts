@@ -1,4 +1,4 @@
-/** What callers pass becomes the request that they meant, or a TypeError: never other bytes. */
+/** Argument validation: a request is either sent as the caller meant it or rejected with a TypeError. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { runInNewContext } from "node:vm";
@@ -62,16 +62,16 @@ test("a string is sent as its UTF-8 bytes, in every request and at every depth",
   assert.equal(Buffer.from((fromStrings[6] as WatchCreateRequest).key).toString("hex"), "d0bad0bbd18ed187");
 });
 
-test("a value of another type is refused before anything is sent", async (context) => {
+test("a value of another type is rejected before anything is sent", async (context) => {
   const { client, received } = await record(context);
   for (const wrong of [7, true, {}, [1], new ArrayBuffer(1), new Uint16Array(1), 7n] as never[]) {
-    const refused = { name: "TypeError", message: /rangeEnd must be a string or a Uint8Array/ };
-    await assert.rejects(client.kv.deleteRange({ key: "a", rangeEnd: wrong }), refused);
+    const typeError = { name: "TypeError", message: /rangeEnd must be a string or a Uint8Array/ };
+    await assert.rejects(client.kv.deleteRange({ key: "a", rangeEnd: wrong }), typeError);
     const nested = { request: { kind: "requestRange", value: { rangeEnd: wrong } } } as const;
-    await assert.rejects(client.kv.txn({ success: [nested] }), refused);
-    assert.throws(() => op.deleteRange({ rangeEnd: wrong }), refused);
-    assert.throws(() => compare("a", { version: 0 }, "=", wrong), refused);
-    assert.throws(() => client.watch.watch({ rangeEnd: wrong }, IGNORE), refused);
+    await assert.rejects(client.kv.txn({ success: [nested] }), typeError);
+    assert.throws(() => op.deleteRange({ rangeEnd: wrong }), typeError);
+    assert.throws(() => compare("a", { version: 0 }, "=", wrong), typeError);
+    assert.throws(() => client.watch.watch({ rangeEnd: wrong }, IGNORE), typeError);
     await assert.rejects(client.locks.lock(wrong, 1n), /lock: name must be/);
   }
   await assert.rejects(client.kv.range("key" as never), /must be an object \(got String\)/);
@@ -102,12 +102,12 @@ test("an unknown field is reported once", async (context) => {
   assert.equal(warn.mock.callCount(), 2 + 32, "warnings are limited per message type");
 });
 
-test("a compare with two targets is refused: the second would not be checked", () => {
+test("a compare with two targets is rejected: the second would not be checked", () => {
   assert.throws(() => compare("k", { version: 1, modRevision: 9 }), /one target, not version and modRevision/);
   assert.deepEqual(compare("k", { version: 1, value: undefined as never }), compare("k", { version: 1 }));
 });
 
-test("an ID beyond 64 bits is refused, not truncated to another", async (context) => {
+test("an ID beyond 64 bits is rejected, not truncated to another", async (context) => {
   const { client, received } = await record(context);
   for (const lease of [2n ** 64n, -(2n ** 63n) - 1n])
     await assert.rejects(client.kv.put({ key: "k", lease }), /lease must fit into 64 bits/);
@@ -119,10 +119,10 @@ test("a timeout may be Infinity, and must be a number", async (context) => {
   const { client, received } = await record(context);
   await client.kv.range({ key: "k" }, { timeoutMs: Number.POSITIVE_INFINITY });
   for (const timeoutMs of [Number.NaN, "5000" as never]) {
-    const refused = { name: "TypeError", message: /^timeoutMs must be a number/ };
-    await assert.rejects(client.kv.range({ key: "k" }, { timeoutMs }), refused);
-    await assert.rejects(client.locks.lock("l", 1n, { timeoutMs }), refused);
-    assert.throws(() => clientOf(["127.0.0.1:1"], { timeoutMs }), refused);
+    const typeError = { name: "TypeError", message: /^timeoutMs must be a number/ };
+    await assert.rejects(client.kv.range({ key: "k" }, { timeoutMs }), typeError);
+    await assert.rejects(client.locks.lock("l", 1n, { timeoutMs }), typeError);
+    assert.throws(() => clientOf(["127.0.0.1:1"], { timeoutMs }), typeError);
   }
   assert.equal(received.length, 1);
 });

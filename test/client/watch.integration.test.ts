@@ -1,3 +1,4 @@
+/** The watch client against a scripted server: multiplexing, resumption, fragments and errors. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdClient } from "../../src/client/client.ts";
@@ -16,7 +17,7 @@ import { clientOf, type FakeMember, startMember } from "./member.ts";
 
 type Stream = ServerStream<WatchRequest, WatchResponse>;
 
-/** A watch service whose every message the test sends itself. */
+/** A Watch service whose responses the test sends. */
 class Script {
   readonly streams: Stream[] = [];
   readonly requests: WatchRequest[] = [];
@@ -46,7 +47,7 @@ class Script {
     while (!condition()) await new Promise<void>((wake) => this.#waiting.push(wake));
   }
 
-  /** The n-th request, once it has come, as a creation. */
+  /** Waits for the request at `index`, which must be a create request. */
   async creation(index: number): Promise<WatchCreateRequest> {
     await this.until(() => this.requests.length > index);
     const union = this.requests[index]?.requestUnion;
@@ -121,7 +122,7 @@ test("watchers share one stream and each gets its own events", () =>
     assert.deepEqual(second.log, ["created 7", "events 8", "progress 9"]);
   }));
 
-test("after a break every watcher goes on behind the last revision it knows of", () =>
+test("after a broken stream, every watch resumes after the last revision it saw", () =>
   withMember(async (script, client) => {
     const seen = [observer(script), observer(script), observer(script), observer(script)];
     for (const [i, startRevision] of [5, 0, 0, 0].entries())
@@ -130,9 +131,9 @@ test("after a break every watcher goes on behind the last revision it knows of",
     for (let i = 0; i < 4; i++) ids.push((await script.creation(i)).watchId);
     const stream = script.streams[0] as Stream;
     for (const id of ids.slice(0, 3)) stream.send(response(id, 7, { created: true }));
-    stream.send(response(ids[0] as bigint, 9, { events: events(6, 9) })); // goes on at 10
-    stream.send(response(ids[1] as bigint, 12)); // progress: goes on at 13
-    // The third has seen nothing since "now" was 7; the fourth has never been created: its now is still to come.
+    stream.send(response(ids[0] as bigint, 9, { events: events(6, 9) })); // Resumes at 10.
+    stream.send(response(ids[1] as bigint, 12)); // A progress notification: resumes at 13.
+    // The third was created at revision 7 and saw nothing since. The fourth was never confirmed.
     await script.until(() => seen[1]?.log.length === 2);
     stream.end(new GrpcError(StatusCode.UNAVAILABLE, "going down"));
     const resumed = [];
@@ -141,7 +142,7 @@ test("after a break every watcher goes on behind the last revision it knows of",
     assert.equal(script.streams.length, 2);
   }));
 
-test("progress promises nothing to a watcher the server has not answered yet", () =>
+test("a progress notification does not advance an unconfirmed watch", () =>
   withMember(async (script, client) => {
     const [early, late] = [observer(script), observer(script)];
     client.watch.watch({ startRevision: 5 }, early.handler);
@@ -157,7 +158,7 @@ test("progress promises nothing to a watcher the server has not answered yet", (
     assert.deepEqual(late.log, []);
   }));
 
-test("a broken connection is survived as well", () =>
+test("a watch resumes after a broken connection", () =>
   withMember(async (script, client, member) => {
     const seen = observer(script);
     client.watch.watch({ startRevision: 3 }, seen.handler);
@@ -194,7 +195,7 @@ test("the parts of a fragmented response are delivered as one, and a break betwe
     assert.deepEqual(seen.log, ["created 4", "events 1 2 2 3", "created 5", "events 4 5"]);
   }));
 
-test("a watch below the compaction ends with the revision to go on from, the others stay", () =>
+test("a compacted watch ends with the compact revision, and other watches continue", () =>
   withMember(async (script, client) => {
     const [old, other] = [observer(script), observer(script)];
     client.watch.watch({ startRevision: 2 }, old.handler);
@@ -211,7 +212,7 @@ test("a watch below the compaction ends with the revision to go on from, the oth
     assert.equal(other.error, undefined);
   }));
 
-test("a creation refused without an id is the oldest unanswered one", () =>
+test("a rejection without a watch ID applies to the oldest pending create request", () =>
   withMember(async (script, client) => {
     const [first, second] = [observer(script), observer(script)];
     client.watch.watch({}, first.handler);
@@ -226,7 +227,7 @@ test("a creation refused without an id is the oldest unanswered one", () =>
     assert.equal(first.error, undefined);
   }));
 
-test("cancel tells the server and ends the handler once", () =>
+test("cancel notifies the server and ends the handler once", () =>
   withMember(async (script, client) => {
     const seen = observer(script);
     const watching: Watching = client.watch.watch({}, seen.handler);
@@ -241,7 +242,7 @@ test("cancel tells the server and ends the handler once", () =>
     assert.equal(script.requests[2]?.requestUnion?.kind, "progressRequest");
   }));
 
-test("an error that another member would repeat ends the watchers", () =>
+test("a permanent error ends the watches", () =>
   withMember(async (script, client) => {
     const seen = observer(script);
     client.watch.watch({}, seen.handler);
@@ -251,7 +252,7 @@ test("an error that another member would repeat ends the watchers", () =>
     assert.equal(seen.error?.message, "etcdserver: permission denied");
   }));
 
-test("a closed client ends its watchers and takes no more", () =>
+test("a closed client ends its watches and rejects new ones", () =>
   withMember(async (script, client) => {
     const [seen, late] = [observer(script), observer(script)];
     client.watch.watch({}, seen.handler);
