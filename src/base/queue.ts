@@ -1,4 +1,7 @@
-/** A FIFO queue in amortized constant time. `Array.shift` moves all other items once an array is large, which is quadratic. */
+/**
+ * A FIFO queue in amortized constant time. `Array.shift` moves all other items once an array is large, which is
+ * quadratic.
+ */
 
 const COMPACT_FROM = 64;
 

@@ -51,8 +51,10 @@ export function compare(key: Bytes, compared: Compared, operator: Operator = "="
   if (second !== undefined) throw new TypeError(`a compare has one target, not ${kind} and ${second[0]}: use two`);
   const target = TARGETS[kind];
   const result = RESULTS[operator];
-  if (target === undefined) throw new TypeError(`compare: the target must be one of ${Object.keys(TARGETS).join(", ")}, not ${kind}`);
-  if (result === undefined) throw new TypeError(`compare: the operator must be one of ${Object.keys(RESULTS).join(" ")}, not ${operator}`);
+  if (target === undefined)
+    throw new TypeError(`compare: the target must be one of ${Object.keys(TARGETS).join(", ")}, not ${kind}`);
+  if (result === undefined)
+    throw new TypeError(`compare: the operator must be one of ${Object.keys(RESULTS).join(" ")}, not ${operator}`);
   const value = kind === "value" ? toBytes(given, "compare", "value") : given;
   return {
     key: toBytes(key, "compare", "key"),

@@ -2,7 +2,10 @@
 import type { Clock } from "./clock.ts";
 import type { Trace } from "./trace.ts";
 
-/** Passes on at most `lines` warnings per `intervalMs`. The next one that passes says how many were dropped, as "left out before". */
+/**
+ * Passes on at most `lines` warnings per `intervalMs`. The next one that passes says how many were dropped, as "left
+ * out before".
+ */
 export function rateLimited(trace: Trace, clock: Clock, lines: number, intervalMs: number): Pick<Trace, "warn"> {
   let untilMs = Number.NEGATIVE_INFINITY;
   let written = 0;

@@ -1,25 +1,25 @@
 /**
- * What is taken away from a seed's scenario: how a failure is shrunk, and how the short story is told again. As text, for one
- * line of a shell: "faults=2,5 heal=12000 clients=1 calm steady unwatched leaseless uncompacted".
+ * An edit removes parts of a seed's scenario. Shrinking produces one, and `--schedule` replays it from its text form,
+ * such as "faults=2,5 heal=12000 clients=1 calm steady unwatched leaseless uncompacted".
  */
 import type { PlannedFault, Scenario } from "./model.ts";
 
 export interface Edit {
-  /** Numbers of the faults that stay; null: all. */
+  /** The numbers of the faults to keep; null keeps all. */
   readonly faults: readonly number[] | null;
-  /** The healing comes earlier; null: when the seed says. */
+  /** An earlier time for healing; null keeps the scenario's. */
   readonly healMs: number | null;
-  /** So many clients only; null: all. */
+  /** A smaller number of clients; null keeps all. */
   readonly clients: number | null;
-  /** The network does not drop, double, split or delay out of order. */
+  /** No background message loss, duplication, splitting or reordering. */
   readonly calm: boolean;
-  /** Clocks run alike. */
+  /** No clock drift. */
   readonly steady: boolean;
-  /** Nobody watches. */
+  /** No watchers. */
   readonly unwatched: boolean;
-  /** Nobody asks for leases. */
+  /** No lease clients. */
   readonly leaseless: boolean;
-  /** Nobody compacts the store or reads its past. */
+  /** No store compactions and no historical reads. */
   readonly uncompacted: boolean;
 }
 
@@ -34,8 +34,8 @@ export const NO_EDIT: Edit = {
   uncompacted: false,
 };
 
-/** What is there or not. */
-export const EDIT_WORDS: readonly ("calm" | "steady" | "unwatched" | "leaseless" | "uncompacted")[] = [
+/** The boolean parts of an edit. */
+export const EDIT_FLAGS: readonly ("calm" | "steady" | "unwatched" | "leaseless" | "uncompacted")[] = [
   "calm",
   "steady",
   "unwatched",
@@ -55,7 +55,14 @@ export function applyEdit(scenario: Scenario, edit: Edit): Scenario {
       .map((fault): PlannedFault => ({ ...fault, durationMs: Math.min(fault.durationMs, healMs - fault.atMs) })),
     clockRates: edit.steady ? scenario.clockRates.map(() => 1) : scenario.clockRates,
     network: edit.calm
-      ? { ...scenario.network, lateChance: 0, dropChance: 0, duplicateChance: 0, splitChance: 0, breakChance: 0 }
+      ? {
+          ...scenario.network,
+          lateProbability: 0,
+          dropProbability: 0,
+          duplicateProbability: 0,
+          splitProbability: 0,
+          breakProbability: 0,
+        }
       : scenario.network,
     load: {
       ...scenario.load,
@@ -67,17 +74,17 @@ export function applyEdit(scenario: Scenario, edit: Edit): Scenario {
   };
 }
 
-/** Empty for the scenario as the seed makes it. */
+/** The text form of an edit; empty for `NO_EDIT`. */
 export function formatEdit(edit: Edit): string {
   const parts: string[] = [];
   if (edit.faults !== null) parts.push(`faults=${edit.faults.join(",")}`);
   if (edit.healMs !== null) parts.push(`heal=${edit.healMs}`);
   if (edit.clients !== null) parts.push(`clients=${edit.clients}`);
-  for (const word of EDIT_WORDS) if (edit[word]) parts.push(word);
+  for (const word of EDIT_FLAGS) if (edit[word]) parts.push(word);
   return parts.join(" ");
 }
 
-/** Null when the text is not an edit. */
+/** Returns null if the text is malformed. */
 export function parseEdit(text: string): Edit | null {
   let edit = NO_EDIT;
   for (const part of text.split(" ").filter((each) => each !== "")) {
@@ -87,7 +94,7 @@ export function parseEdit(text: string): Edit | null {
     if (name === "faults") edit = { ...edit, faults: numbers };
     else if (name === "heal" && numbers.length === 1) edit = { ...edit, healMs: numbers[0] as number };
     else if (name === "clients" && numbers.length === 1) edit = { ...edit, clients: numbers[0] as number };
-    else if (EDIT_WORDS.some((word) => word === part)) edit = { ...edit, [part]: true };
+    else if (EDIT_FLAGS.some((word) => word === part)) edit = { ...edit, [part]: true };
     else return null;
   }
   return edit;

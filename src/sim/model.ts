@@ -1,14 +1,15 @@
 /**
- * READ FIRST. The words of the simulator. One seed makes one Scenario; running it makes one SeedResult, always the same:
+ * The types of the deterministic simulator; start reading here. A seed determines a Scenario, and running that always
+ * gives the same SeedResult:
  *
- *   seed -> Scenario        pure data: what is simulated, which faults, when              scenario.ts, edit.ts
- *        -> Simulation      machines, network, disks, clients on one scheduler            simulation.ts
- *        -> World           what all parts share: time, chance, story, the first failure  world/
- *        -> clients         who writes, reads, watches, holds leases, compacts, operates  clients/
- *        -> judges          what must hold after every event, and what answers must say   judges/
- *        -> SeedResult      figures, coverage, and the failure if there is one
+ *   seed -> Scenario     plain data: cluster, load and fault schedule            scenario.ts, edit.ts
+ *        -> Simulation   machines, network, disks and clients on one scheduler   simulation.ts
+ *        -> World        shared state: time, PRNGs, trace, first failure         world/
+ *        -> clients      writes, reads, watches, leases, compaction, membership  clients/
+ *        -> checkers     invariants after every event, checks of responses       checkers/
+ *        -> SeedResult   counts, coverage, and the failure if there is one
  *
- * Machines are numbered from 0 and called n1, n2, ... Simulated time is in whole microseconds since the beginning.
+ * Machines are numbered from 0 and named n1, n2, ... Simulated time is in whole microseconds since the start.
  */
 
 import type { Change, Message, Retention } from "../etcd/model.ts";
@@ -16,55 +17,60 @@ import type { KvService } from "../etcd/service/kv.ts";
 import type { LeaseService } from "../etcd/service/lease.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 
-// ------------------------------------------------------------------------------------------------------------- scenario
+// -------------------------------------------------------------------------------------------------------------
+// scenario
 
-/** Who is meant is resolved when the fault begins; "leader" is nobody while there is none. */
+/** A machine number, or the leader at the time the fault begins. Without a leader, the fault is skipped. */
 export type Target = number | "leader";
 
 export type SimFault =
-  /** Messages on these directed links (from, to) are lost, or held back until the link is whole again. */
+  /** A partition: messages on the directed `links` (from, to) are dropped, or with `holds` delayed until it ends. */
   | {
       readonly kind: "cut";
       readonly shape: "symmetric" | "one-way" | "bridge" | "ring" | "flapping";
       readonly links: readonly (readonly [number, number])[];
-      /** On and off for so long each; 0: on all the time. */
+      /** For a flapping partition, the length of each on and off period; otherwise 0. */
       readonly flapMs: number;
       readonly holds: boolean;
     }
-  /** The leader of the moment is asked to hand over to this one. */
+  /** Transfers leadership from the current leader to `target`. */
   | { readonly kind: "transfer"; readonly target: number }
-  /** The operator asks for a change of the membership; `leader`: about the leader of the moment. */
+  /** Requests a membership change. With `leader`, a remove or update concerns the current leader. */
   | { readonly kind: "membership"; readonly change: Change["kind"]; readonly leader: boolean }
-  /** The leader of the moment is cut off: in both directions, or it is only not heard, or hears nothing. */
+  /** Partitions the current leader from its peers, in one direction or both. */
   | { readonly kind: "isolate-leader"; readonly direction: "both" | "in" | "out"; readonly holds: boolean }
-  /** Whoever comes to lead loses its peers or its process soon after: logs that disagree, terms that fly by. */
+  /**
+   * Isolates, pauses or kills every new leader soon after its election, which produces divergent logs and many terms.
+   */
   | { readonly kind: "hunt-leaders" }
   /**
-   * `kill`: what was written stays. `power`: any subset of what was not synced is lost. `mid-sync`: power goes while the disk is at
-   * work. `stop`: in good order.
+   * `kill` keeps unsynced writes. `power` loses a random subset of them. `mid-sync` is a power loss during a sync.
+   * `stop` is a graceful shutdown.
    */
   | { readonly kind: "crash"; readonly target: Target; readonly how: "kill" | "power" | "mid-sync" | "stop" }
-  /** Power goes everywhere at once; each machine comes back at a moment of its own. */
+  /** All machines lose power at once. */
   | { readonly kind: "blackout" }
   | { readonly kind: "pause"; readonly target: Target }
   | { readonly kind: "slow-disk"; readonly target: Target; readonly factor: number }
   | { readonly kind: "full-disk"; readonly target: Target }
-  /** The next sync fails; what it should have saved may be lost. */
+  /** The next sync fails, and the data it covered may be lost. */
   | { readonly kind: "failed-sync"; readonly target: Target }
-  /** Null: back to where it stood when the process started, as on a machine whose clock has no battery. */
+  /**
+   * Moves the wall clock. A null `byMs` resets it to its value at process start, like a machine without an RTC battery.
+   */
   | { readonly kind: "wall-jump"; readonly target: Target; readonly byMs: number | null }
-  /** Messages of one kind are lost, others pass: of appends those with entries, or those without. */
-  | { readonly kind: "picky-loss"; readonly lost: LostKind; readonly chance: number }
-  /** More of the network's noise than usual. */
-  | { readonly kind: "storm"; readonly dropChance: number }
-  /** The log is cut whenever it can be, and so many entries stay for those that lag. */
+  /** Drops messages of one kind only. Appends with and without entries count as different kinds. */
+  | { readonly kind: "picky-loss"; readonly lost: LostKind; readonly probability: number }
+  /** Raises the packet loss on all links. */
+  | { readonly kind: "storm"; readonly dropProbability: number }
+  /** Compacts the Raft log as often as possible, keeping `catchUpEntries` entries for slow followers. */
   | { readonly kind: "compact-log"; readonly target: Target; readonly catchUpEntries: number };
 
 export type LostKind = Exclude<Message["kind"], "append"> | "entries" | "empty-append";
 
 export type FaultKind = SimFault["kind"];
 
-/** Those that a seed's main stream of chance chooses from. */
+/** The fault kinds that are chosen from the seed's main random stream. */
 export type ShuffledKind = Exclude<FaultKind, "compact-log">;
 
 export const SHUFFLED_KINDS: readonly ShuffledKind[] = [
@@ -85,38 +91,38 @@ export const SHUFFLED_KINDS: readonly ShuffledKind[] = [
 ];
 
 export interface PlannedFault {
-  /** Position in the seed's full list: stays the same when a shorter schedule leaves others out. */
+  /** Position in the seed's full fault list. It does not change when shrinking removes other faults. */
   readonly number: number;
   readonly atMs: number;
   readonly durationMs: number;
   readonly fault: SimFault;
 }
 
-/** Chances are between 0 and 1 and for each packet. */
+/** Probabilities are per packet, between 0 and 1. */
 export interface NetworkPlan {
   readonly delayMs: number;
-  /** Some packets take much longer: that is what reorders them. */
-  readonly lateChance: number;
+  /** Probability of a much longer delay (mean `lateMs`), which reorders packets. */
+  readonly lateProbability: number;
   readonly lateMs: number;
-  readonly dropChance: number;
-  readonly duplicateChance: number;
-  /** A batch of messages arrives one by one, each with a delay of its own. */
-  readonly splitChance: number;
-  /** A connection breaks under a piece of a snapshot, or a question. */
-  readonly breakChance: number;
+  readonly dropProbability: number;
+  readonly duplicateProbability: number;
+  /** Probability that a batch is split into single messages, each with its own delay. */
+  readonly splitProbability: number;
+  /** Probability that the connection breaks, per snapshot chunk or peer request. */
+  readonly breakProbability: number;
 }
 
-/** Of the raft core: small ones split what would travel together. */
+/** Raft's flow control limits. Small values split appends that would otherwise be sent together. */
 export interface LimitsPlan {
   readonly appendBytes: number;
   readonly windowAppends: number;
 }
 
-/** When a log is cut without a fault, and what stays for those that lag: little, so that snapshots are needed all the time. */
-export interface CutsPlan {
+/** Raft log compaction outside of faults. The values are usually small, so that followers often need snapshots. */
+export interface LogCompactionPlan {
   readonly snapshotCount: number;
   readonly catchUpEntries: number;
-  /** How often what was applied goes into the store: the later, the more is applied again after a restart. */
+  /** Interval between backend commits. The longer it is, the more entries are replayed after a restart. */
   readonly commitMs: number;
 }
 
@@ -126,15 +132,15 @@ export interface DiskPlan {
   readonly segmentMaxBytes: number;
 }
 
-/** How often each operation is chosen; 0: never. */
+/** Relative weights of the operations; 0 disables one. */
 export interface OperationMix {
   readonly put: number;
   readonly delete: number;
   readonly linearizable: number;
   readonly serializable: number;
-  /** Puts if the key is as the client saw it last, otherwise reads it. */
+  /** Compare-and-swap: puts if the key is unchanged since the client last saw it, and otherwise reads it. */
   readonly cas: number;
-  /** Several keys at once, of a key space of their own: judged by the slow twin alone. */
+  /** A multi-key transaction on separate keys, checked by the reference model only. */
   readonly multi: number;
 }
 
@@ -142,7 +148,7 @@ export type OperationKind = keyof OperationMix;
 
 export interface LoadPlan {
   readonly clients: number;
-  /** Mean pause between an answer and the next request. */
+  /** Mean pause between a response and the client's next request. */
   readonly thinkMs: number;
   readonly deadlineMs: number;
   readonly keys: number;
@@ -151,90 +157,93 @@ export interface LoadPlan {
   readonly watchersPerMember: number;
 }
 
-/** How often each of them is chosen; 0: never. */
+/** Relative weights of the lease operations; 0 disables one. */
 export interface LeaseMix {
   readonly grant: number;
   readonly keepAlive: number;
   readonly timeToLive: number;
   readonly revoke: number;
-  /** Puts of keys that hang on a lease, some of two keys at once; and of some that cease to. */
+  /** Writes that attach one or two keys to a lease, detach them, or delete them. */
   readonly put: number;
 }
 
 export interface LeasePlan {
-  /** Mean pause between two requests, whatever became of the first. */
+  /** Mean interval between requests (open loop). */
   readonly everyMs: number;
-  /** One of them is asked for; the server may give more. */
+  /** The TTLs that clients choose from. The server may grant more. */
   readonly ttlSeconds: readonly number[];
-  /** Mean of how long a lease is kept alive. */
+  /** Mean time for which a lease is kept alive. */
   readonly keptMs: number;
-  /** How often what is left of a lease is recorded. */
+  /** Interval between lease checkpoints. */
   readonly checkpointSeconds: number;
   readonly mix: LeaseMix;
 }
 
-/** How often each of them is chosen; 0: never. */
+/** Relative weights of the operations on past revisions; 0 disables one. */
 export interface HistoryMix {
   readonly compact: number;
   /** Reads at a revision, linearizable and serializable. */
   readonly read: number;
-  /** Transactions that write, and read at a revision. */
+  /** Transactions with a put and a read at a revision. */
   readonly txn: number;
   readonly hash: number;
 }
 
-/** Compactions, and whoever meets them. */
+/** Store compactions, and the reads and watches that run into them. */
 export interface HistoryPlan {
   readonly everyMs: number;
   readonly mix: HistoryMix;
-  /** How often, of 1, a watcher that begins again does so somewhere else; and how long it stays at most, on average. */
-  readonly rewindChance: number;
+  /** Probability that a reopened watch starts at a different revision. */
+  readonly rewindProbability: number;
+  /** Mean lifetime of a watch, if watchers rewind. */
   readonly watchMs: number;
-  /** What the cluster keeps when it compacts by itself; null: it does not. */
+  /** The auto-compaction retention; null disables auto-compaction. */
   readonly retention: Retention | null;
 }
 
 export interface Scenario {
   readonly seed: number;
-  /** At the beginning. */
+  /** Number of initial members. */
   readonly members: number;
-  /** Machines that may join later. */
+  /** Number of machines that may join later. */
   readonly spares: number;
   readonly heartbeatMs: number;
   readonly electionMs: number;
-  /** How fast each machine's monotonic clock runs; 1 is true time. */
+  /** The rate of each machine's monotonic clock; 1 is true time. */
   readonly clockRates: readonly number[];
   readonly network: NetworkPlan;
   readonly disk: DiskPlan;
   readonly limits: LimitsPlan;
-  readonly cuts: CutsPlan;
-  /** In so many pieces a snapshot travels. */
+  readonly logCompaction: LogCompactionPlan;
+  /** Number of chunks in which a snapshot is sent. */
   readonly snapshotPieces: number;
   readonly load: LoadPlan;
-  /** Null: nobody grants any. */
+  /** Null: no lease clients. */
   readonly leases: LeasePlan | null;
-  /** Null: nobody compacts. */
+  /** Null: no store compactions and no historical reads. */
   readonly history: HistoryPlan | null;
   readonly faults: readonly PlannedFault[];
-  /** All faults end here, and the network is quiet from here on. */
+  /** When all faults end and the network becomes reliable. */
   readonly healMs: number;
-  /** At the latest so long after the healing every member serves and all agree. */
+  /** Liveness bound: within this time after healing, every member must serve and every voter acknowledge a write. */
   readonly liveWithinMs: number;
-  /** It goes on at least to here. */
+  /** The simulation runs at least until this time. */
   readonly endMs: number;
 }
 
-/** All that a member answers. */
-export interface Door {
+/** The services that clients call on a member. */
+export interface MemberApi {
   readonly kv: ClientRequests;
   readonly leases: Pick<LeaseService, "grant" | "revoke" | "keepAlive" | "timeToLive">;
   readonly maintenance: Pick<KvService, "hashKv">;
 }
 
-// -------------------------------------------------------------------------------------------------------------- results
+// --------------------------------------------------------------------------------------------------------------
+// results
 
+/** These values appear in `--json` output and must not change. `failureLabel` gives the text to display. */
 export type FailureKind =
-  /** The server's own assertion, or an error nobody expected. */
+  /** A failed assertion or an unexpected error in the server. */
   | "assertion"
   | "two leaders"
   | "not elected"
@@ -254,6 +263,24 @@ export type FailureKind =
   | "members disagree"
   | "check";
 
+const FAILURE_LABELS: Partial<Record<FailureKind, string>> = {
+  "not elected": "leader without a quorum of votes",
+  "not on a quorum": "not durable on a quorum",
+  "went back": "monotonicity violation",
+  "changes overlap": "overlapping configuration changes",
+  "stale transfer": "leadership transfer to a stale follower",
+  restart: "incorrect recovery",
+  "state differs from the twin": "state differs from the reference model",
+  "answer differs from the twin": "response differs from the reference model",
+  "lease promise": "lease guarantee violated",
+  "not live": "liveness failure",
+  check: "history check failed",
+};
+
+export function failureLabel(kind: FailureKind): string {
+  return FAILURE_LABELS[kind] ?? kind;
+}
+
 export interface Failure {
   readonly kind: FailureKind;
   readonly text: string;
@@ -263,13 +290,13 @@ export interface Failure {
 export interface SeedResult {
   readonly seed: number;
   readonly failure: Failure | null;
-  /** Checks that could not decide. */
+  /** The checks that were inconclusive. */
   readonly undecided: readonly string[];
   readonly simulatedMs: number;
   readonly events: number;
   readonly operations: { readonly ok: number; readonly failed: number; readonly unknown: number };
   readonly faults: Readonly<Record<string, number>>;
   readonly coverage: Readonly<Record<string, number>>;
-  /** Of everything that happened, in order: equal for two runs of one seed. */
+  /** A hash of everything that happened, in order. Two runs of one seed have the same digest. */
   readonly digest: number;
 }

@@ -1,4 +1,7 @@
-/** One seed -> one scenario. Swarm testing: each seed switches a random part of everything off, so that the rest meets more of itself. */
+/**
+ * Generates a scenario from a seed. It uses swarm testing: each seed disables a random subset of faults and features,
+ * so that the remaining ones interact more often.
+ */
 
 import { namedPrng } from "../base/named-prng.ts";
 import { Prng } from "../base/prng.ts";
@@ -24,10 +27,10 @@ const HEAL_MS = 42_000;
 const LIVE_WITHIN_MS = 15_000;
 const END_MS = 60_000;
 const FAULTS_MAX = 24;
-/** Faults that need time to show. */
+/** Faults that need a longer duration to have an effect. */
 const LASTING: ReadonlySet<FaultKind> = new Set(["hunt-leaders", "picky-loss"]);
 const LASTING_MEAN_MS = 8_000;
-/** What hurts most comes twice. */
+/** The max disruptive kinds are listed twice, to be picked more often. */
 const LOST_KINDS: readonly LostKind[] = [
   "entries",
   "entries",
@@ -41,20 +44,20 @@ const LOST_KINDS: readonly LostKind[] = [
   "read-index-response",
   "propose",
 ];
-const STANDSTILL_MAX_MS = 5_000;
-const LOG_CUTS_MAX = 8;
-/** What is written so long before a fault may be cut off in the middle of it. */
+const LEADER_PAUSE_MAX_MS = 5_000;
+const LOG_COMPACTIONS_MAX = 8;
+/** A log compaction may start this long before the fault that it is meant to overlap. */
 const LEAD_MS = 100;
 const SPARES_MAX = 3;
-/** Who was added may be promoted or removed; so these come oftener. */
+/** Weighted by repetition: adds and promotions are the max frequent, since the other changes build on them. */
 const CHANGES: readonly Change["kind"][] = [
   ...(["add-voter", "add-voter", "add-learner", "add-learner"] as const),
   ...(["promote", "promote", "promote", "remove", "remove", "update"] as const),
 ];
-/** Machines whose clocks drift more are broken, not slow. */
+/** Maximum clock drift. A clock that drifts more counts as broken. */
 const DRIFT_MAX = 0.1;
 
-/** With everything up; what is cut off or down takes from it. */
+/** Target rates for a healthy cluster; outages lower the actual rate. */
 const OPERATIONS_PER_SECOND: readonly number[] = [11, 14, 18];
 
 const MEMBERS: readonly number[] = [3, 3, 3, 3, 3, 3, 5, 5, 5, 1];
@@ -66,175 +69,175 @@ const TIMES: readonly { readonly heartbeatMs: number; readonly electionMs: numbe
 ];
 
 export function scenarioOf(seed: number): Scenario {
-  const chance = new Prng(seed);
-  const members = chance.pick(MEMBERS);
-  const isOn = (): boolean => chance.float() < 0.5;
+  const rng = new Prng(seed);
+  const members = rng.pick(MEMBERS);
+  const isOn = (): boolean => rng.float() < 0.5;
   const drifts = isOn();
-  const kinds = kindsOf(chance);
-  const spares = kinds.includes("membership") ? 1 + chance.below(SPARES_MAX) : 0;
+  const kinds = kindsOf(rng);
+  const spares = kinds.includes("membership") ? 1 + rng.below(SPARES_MAX) : 0;
   const machines = members + spares;
   const scenario: Scenario = {
     seed,
     members,
     spares,
-    ...chance.pick(TIMES),
+    ...rng.pick(TIMES),
     clockRates: Array.from({ length: machines }, () => {
-      const rate = 1 + (2 * chance.float() - 1) * DRIFT_MAX;
+      const rate = 1 + (2 * rng.float() - 1) * DRIFT_MAX;
       return drifts ? rate : 1;
     }),
-    network: networkOf(chance, isOn),
-    disk: diskOf(chance),
+    network: networkOf(rng, isOn),
+    disk: diskOf(rng),
     limits: {
-      appendBytes: chance.pick([1, 200, 4 * 1024, 512 * 1024]),
-      windowAppends: chance.pick([1, 4, 64]),
+      appendBytes: rng.pick([1, 200, 4 * 1024, 512 * 1024]),
+      windowAppends: rng.pick([1, 4, 64]),
     },
-    cuts: {
-      snapshotCount: chance.pick([3, 20, 100, 100_000]),
-      catchUpEntries: chance.pick([0, 0, 5, 50]),
-      commitMs: chance.pick([100, 1_000, 3_000]),
+    logCompaction: {
+      snapshotCount: rng.pick([3, 20, 100, 100_000]),
+      catchUpEntries: rng.pick([0, 0, 5, 50]),
+      commitMs: rng.pick([100, 1_000, 3_000]),
     },
-    snapshotPieces: chance.pick([1, 3, 20]),
-    load: loadOf(chance, members),
-    faults: faultsOf(chance, kinds, machines),
-    leases: leasesOf(chance, namedPrng(seed, "checkpoints")),
-    history: historyOf(chance, namedPrng(seed, "retention")),
+    snapshotPieces: rng.pick([1, 3, 20]),
+    load: loadOf(rng, members),
+    faults: faultsOf(rng, kinds, machines),
+    leases: leasesOf(rng, namedPrng(seed, "checkpoints")),
+    history: historyOf(rng, namedPrng(seed, "retention")),
     healMs: HEAL_MS,
     liveWithinMs: LIVE_WITHIN_MS,
     endMs: END_MS,
   };
-  const faults = scenario.leases === null || !isOn() ? scenario.faults : withStandstill(scenario.faults, chance);
-  return { ...scenario, faults: withLogCuts(faults, namedPrng(seed, "log cuts"), machines) };
+  const faults = scenario.leases === null || !isOn() ? scenario.faults : withLeaderPause(scenario.faults, rng);
+  return { ...scenario, faults: withLogCompactions(faults, namedPrng(seed, "log cuts"), machines) };
 }
 
-/** Leases are in danger from a leader that stands still for longer than they last. */
-function withStandstill(faults: readonly PlannedFault[], chance: Prng): readonly PlannedFault[] {
-  const atMs = FIRST_FAULT_MS + chance.below(HEAL_MS - FIRST_FAULT_MS - STANDSTILL_MAX_MS);
-  const durationMs = STANDSTILL_MAX_MS / 2 + chance.below(STANDSTILL_MAX_MS / 2);
-  const standstill: PlannedFault = { number: 0, atMs, durationMs, fault: { kind: "pause", target: "leader" } };
-  return [...faults, standstill].sort((a, b) => a.atMs - b.atMs).map((fault, number) => ({ ...fault, number }));
+/** Adds a pause of the leader that is longer than short leases last, the classic hazard for lease expiry. */
+function withLeaderPause(faults: readonly PlannedFault[], rng: Prng): readonly PlannedFault[] {
+  const atMs = FIRST_FAULT_MS + rng.below(HEAL_MS - FIRST_FAULT_MS - LEADER_PAUSE_MAX_MS);
+  const durationMs = LEADER_PAUSE_MAX_MS / 2 + rng.below(LEADER_PAUSE_MAX_MS / 2);
+  const pause: PlannedFault = { number: 0, atMs, durationMs, fault: { kind: "pause", target: "leader" } };
+  return [...faults, pause].sort((a, b) => a.atMs - b.atMs).map((fault, number) => ({ ...fault, number }));
 }
 
 /**
- * Most of them shortly before another fault or in the middle of it. They come behind the others, which keep their numbers, and have
- * a stream of their own: seeds that were named before there were any are as they were but for them.
+ * Adds log compaction faults, mostly just before or during another fault. They are numbered after the others and use a
+ * separate random stream, so they leave the rest of a seed's scenario unchanged.
  */
-function withLogCuts(faults: readonly PlannedFault[], chance: Prng, machines: number): readonly PlannedFault[] {
-  if (chance.float() < 0.5) return faults;
-  const cuts = Array.from({ length: 1 + chance.below(LOG_CUTS_MAX) }, (_, i): PlannedFault => {
-    const target: Target = chance.float() < 0.6 ? "leader" : chance.below(machines);
-    const fault: SimFault = { kind: "compact-log", target, catchUpEntries: chance.pick([0, 0, 1, 5]) };
-    const anyMs = FIRST_FAULT_MS + chance.below(HEAL_MS - FIRST_FAULT_MS - 1_000);
-    const other = chance.pick(faults);
-    const insideMs = other.atMs - LEAD_MS + Math.round(chance.float() * (LEAD_MS + other.durationMs));
-    const atMs = chance.float() < 0.4 ? anyMs : Math.min(insideMs, HEAL_MS - 1_000);
-    const meanMs = chance.pick([300, 3_000, 3_000]);
-    const durationMs = Math.round(Math.min(50 + chance.exponential(meanMs), HEAL_MS - atMs));
+function withLogCompactions(faults: readonly PlannedFault[], rng: Prng, machines: number): readonly PlannedFault[] {
+  if (rng.float() < 0.5) return faults;
+  const compactions = Array.from({ length: 1 + rng.below(LOG_COMPACTIONS_MAX) }, (_, i): PlannedFault => {
+    const target: Target = rng.float() < 0.6 ? "leader" : rng.below(machines);
+    const fault: SimFault = { kind: "compact-log", target, catchUpEntries: rng.pick([0, 0, 1, 5]) };
+    const anyMs = FIRST_FAULT_MS + rng.below(HEAL_MS - FIRST_FAULT_MS - 1_000);
+    const other = rng.pick(faults);
+    const insideMs = other.atMs - LEAD_MS + Math.round(rng.float() * (LEAD_MS + other.durationMs));
+    const atMs = rng.float() < 0.4 ? anyMs : Math.min(insideMs, HEAL_MS - 1_000);
+    const meanMs = rng.pick([300, 3_000, 3_000]);
+    const durationMs = Math.round(Math.min(50 + rng.exponential(meanMs), HEAL_MS - atMs));
     return { number: faults.length + i, atMs, durationMs, fault };
   });
-  return [...faults, ...cuts];
+  return [...faults, ...compactions];
 }
 
-function networkOf(chance: Prng, isOn: () => boolean): NetworkPlan {
-  const some = (max: number): number => (isOn() ? chance.float() * max : 0);
+function networkOf(rng: Prng, isOn: () => boolean): NetworkPlan {
+  const some = (max: number): number => (isOn() ? rng.float() * max : 0);
   return {
-    delayMs: chance.pick([0.2, 1, 5, 20]),
-    lateChance: some(0.1),
-    lateMs: chance.pick([20, 200, 1000]),
-    dropChance: some(0.1),
-    duplicateChance: some(0.1),
-    splitChance: some(1),
-    breakChance: some(0.1),
+    delayMs: rng.pick([0.2, 1, 5, 20]),
+    lateProbability: some(0.1),
+    lateMs: rng.pick([20, 200, 1000]),
+    dropProbability: some(0.1),
+    duplicateProbability: some(0.1),
+    splitProbability: some(1),
+    breakProbability: some(0.1),
   };
 }
 
-function diskOf(chance: Prng): DiskPlan {
+function diskOf(rng: Prng): DiskPlan {
   return {
-    writeMs: chance.pick([0.02, 0.2]),
-    syncMs: chance.pick([0.3, 2, 10]),
-    segmentMaxBytes: chance.pick([4 * 1024, 32 * 1024, 64 * 1024 * 1024]),
+    writeMs: rng.pick([0.02, 0.2]),
+    syncMs: rng.pick([0.3, 2, 10]),
+    segmentMaxBytes: rng.pick([4 * 1024, 32 * 1024, 64 * 1024 * 1024]),
   };
 }
 
-function loadOf(chance: Prng, members: number): LoadPlan {
-  const weight = (): number => (chance.float() < 0.7 ? 1 + chance.below(4) : 0);
-  const clients = members * chance.pick(members === 1 ? [4, 6] : members === 5 ? [1, 2] : [2, 3]);
+function loadOf(rng: Prng, members: number): LoadPlan {
+  const weight = (): number => (rng.float() < 0.7 ? 1 + rng.below(4) : 0);
+  const clients = members * rng.pick(members === 1 ? [4, 6] : members === 5 ? [1, 2] : [2, 3]);
   return {
     clients,
-    thinkMs: (clients * 1000) / chance.pick(OPERATIONS_PER_SECOND),
-    deadlineMs: chance.pick([1_000, 3_000, 8_000]),
-    keys: chance.pick([1, 2, 5, 10]),
+    thinkMs: (clients * 1000) / rng.pick(OPERATIONS_PER_SECOND),
+    deadlineMs: rng.pick([1_000, 3_000, 8_000]),
+    keys: rng.pick([1, 2, 5, 10]),
     mix: {
-      put: 1 + chance.below(4),
+      put: 1 + rng.below(4),
       delete: weight(),
       linearizable: weight(),
       serializable: weight(),
       cas: weight(),
-      multi: chance.float() < 0.3 ? 1 : 0,
+      multi: rng.float() < 0.3 ? 1 : 0,
     },
-    valueMaxBytes: chance.pick([16, 200, 3_000]),
-    watchersPerMember: chance.pick([0, 1, 1, 2]),
+    valueMaxBytes: rng.pick([16, 200, 3_000]),
+    watchersPerMember: rng.pick([0, 1, 1, 2]),
   };
 }
 
-/** `own`: came later, and does not shift the others' chance. */
-function leasesOf(chance: Prng, own: Prng): LeasePlan | null {
-  const weight = (most: number): number => (chance.float() < 0.7 ? 1 + chance.below(most) : 0);
+/** `separate` is an independent stream, so that the checkpoint interval does not shift the seed's other choices. */
+function leasesOf(rng: Prng, separate: Prng): LeasePlan | null {
+  const weight = (max: number): number => (rng.float() < 0.7 ? 1 + rng.below(max) : 0);
   const plan: LeasePlan = {
-    everyMs: chance.pick([250, 400, 800]),
-    ttlSeconds: chance.pick([[1, 2, 3, 5], [2], [1, 600]]),
-    keptMs: chance.pick([2_000, 8_000, 20_000]),
-    checkpointSeconds: own.pick([300, 300, 1, 1, 2]),
-    mix: { grant: 1, keepAlive: 3 + chance.below(4), timeToLive: weight(2), revoke: weight(1), put: weight(4) },
+    everyMs: rng.pick([250, 400, 800]),
+    ttlSeconds: rng.pick([[1, 2, 3, 5], [2], [1, 600]]),
+    keptMs: rng.pick([2_000, 8_000, 20_000]),
+    checkpointSeconds: separate.pick([300, 300, 1, 1, 2]),
+    mix: { grant: 1, keepAlive: 3 + rng.below(4), timeToLive: weight(2), revoke: weight(1), put: weight(4) },
   };
-  return chance.float() < 0.6 ? plan : null;
+  return rng.float() < 0.6 ? plan : null;
 }
 
-/** `own`: came later, and does not shift the others' chance. */
-function historyOf(chance: Prng, own: Prng): HistoryPlan | null {
-  const weight = (most: number): number => (chance.float() < 0.7 ? 1 + chance.below(most) : 0);
+/** `separate` is an independent stream, so that the retention does not shift the seed's other choices. */
+function historyOf(rng: Prng, separate: Prng): HistoryPlan | null {
+  const weight = (max: number): number => (rng.float() < 0.7 ? 1 + rng.below(max) : 0);
   const plan: HistoryPlan = {
-    everyMs: chance.pick([400, 800, 1_600]),
-    mix: { compact: 1 + chance.below(3), read: weight(3), txn: weight(2), hash: weight(2) },
-    rewindChance: chance.pick([0, 0.3, 0.8]),
-    watchMs: chance.pick([2_000, 10_000]),
-    retention: own.float() < 0.5 ? null : { kind: "time", ms: own.pick([500, 3_000, 15_000]) },
+    everyMs: rng.pick([400, 800, 1_600]),
+    mix: { compact: 1 + rng.below(3), read: weight(3), txn: weight(2), hash: weight(2) },
+    rewindProbability: rng.pick([0, 0.3, 0.8]),
+    watchMs: rng.pick([2_000, 10_000]),
+    retention: separate.float() < 0.5 ? null : { kind: "time", ms: separate.pick([500, 3_000, 15_000]) },
   };
-  return chance.float() < 0.6 ? plan : null;
+  return rng.float() < 0.6 ? plan : null;
 }
 
-function kindsOf(chance: Prng): readonly ShuffledKind[] {
-  const kinds = SHUFFLED_KINDS.filter(() => chance.float() < 0.5);
-  return kinds.length > 0 ? kinds : [chance.pick(SHUFFLED_KINDS)];
+function kindsOf(rng: Prng): readonly ShuffledKind[] {
+  const kinds = SHUFFLED_KINDS.filter(() => rng.float() < 0.5);
+  return kinds.length > 0 ? kinds : [rng.pick(SHUFFLED_KINDS)];
 }
 
-function faultsOf(chance: Prng, kinds: readonly ShuffledKind[], machines: number): readonly PlannedFault[] {
+function faultsOf(rng: Prng, kinds: readonly ShuffledKind[], machines: number): readonly PlannedFault[] {
   const faults: Omit<PlannedFault, "number">[] = [];
-  for (let count = 4 + chance.below(FAULTS_MAX - 4); count > 0; count--) {
-    const fault = faultOf(chance.pick(kinds), chance, machines);
-    const atMs = FIRST_FAULT_MS + chance.below(HEAL_MS - FIRST_FAULT_MS - 1_000);
-    const meanMs = LASTING.has(fault.kind) ? LASTING_MEAN_MS : chance.pick([300, 3_000]);
-    const durationMs = Math.round(Math.min(50 + chance.exponential(meanMs), HEAL_MS - atMs));
+  for (let count = 4 + rng.below(FAULTS_MAX - 4); count > 0; count--) {
+    const fault = faultOf(rng.pick(kinds), rng, machines);
+    const atMs = FIRST_FAULT_MS + rng.below(HEAL_MS - FIRST_FAULT_MS - 1_000);
+    const meanMs = LASTING.has(fault.kind) ? LASTING_MEAN_MS : rng.pick([300, 3_000]);
+    const durationMs = Math.round(Math.min(50 + rng.exponential(meanMs), HEAL_MS - atMs));
     faults.push({ atMs, durationMs, fault });
   }
   return faults.sort((a, b) => a.atMs - b.atMs).map((fault, number) => ({ number, ...fault }));
 }
 
-function faultOf(kind: ShuffledKind, chance: Prng, machines: number): SimFault {
-  const target: Target = chance.float() < 0.4 ? "leader" : chance.below(machines);
-  const holds = chance.float() < 0.3;
+function faultOf(kind: ShuffledKind, rng: Prng, machines: number): SimFault {
+  const target: Target = rng.float() < 0.4 ? "leader" : rng.below(machines);
+  const holds = rng.float() < 0.3;
   switch (kind) {
     case "cut":
-      return cutOf(chance, machines, holds);
+      return cutOf(rng, machines, holds);
     case "isolate-leader":
-      return { kind, direction: chance.pick(["both", "both", "in", "out"]), holds };
+      return { kind, direction: rng.pick(["both", "both", "in", "out"]), holds };
     case "transfer":
-      return { kind, target: chance.below(machines) };
+      return { kind, target: rng.below(machines) };
     case "membership":
-      return { kind, change: chance.pick(CHANGES), leader: chance.float() < 0.4 };
+      return { kind, change: rng.pick(CHANGES), leader: rng.float() < 0.4 };
     case "crash":
-      return { kind, target, how: chance.pick(["kill", "power", "mid-sync", "mid-sync", "stop"]) };
+      return { kind, target, how: rng.pick(["kill", "power", "mid-sync", "mid-sync", "stop"]) };
     case "slow-disk":
-      return { kind, target, factor: chance.pick([10, 100, 1000]) };
+      return { kind, target, factor: rng.pick([10, 100, 1000]) };
     case "blackout":
     case "hunt-leaders":
       return { kind };
@@ -243,22 +246,22 @@ function faultOf(kind: ShuffledKind, chance: Prng, machines: number): SimFault {
     case "failed-sync":
       return { kind, target };
     case "wall-jump":
-      return { kind, target, byMs: chance.float() < 0.4 ? null : Math.round((2 * chance.float() - 1) * 100_000_000) };
+      return { kind, target, byMs: rng.float() < 0.4 ? null : Math.round((2 * rng.float() - 1) * 100_000_000) };
     case "picky-loss":
-      return { kind, lost: chance.pick(LOST_KINDS), chance: chance.pick([0.5, 0.9, 0.98]) };
+      return { kind, lost: rng.pick(LOST_KINDS), probability: rng.pick([0.5, 0.9, 0.98]) };
     case "storm":
-      return { kind, dropChance: chance.pick([0.2, 0.5, 0.9]) };
+      return { kind, dropProbability: rng.pick([0.2, 0.5, 0.9]) };
   }
 }
 
 type Links = readonly (readonly [number, number])[];
 
-function cutOf(chance: Prng, machines: number, holds: boolean): SimFault {
-  const order = shuffled(chance, machines);
-  const side = order.slice(0, 1 + chance.below(Math.max(1, machines - 1)));
+function cutOf(rng: Prng, machines: number, holds: boolean): SimFault {
+  const order = shuffled(rng, machines);
+  const side = order.slice(0, 1 + rng.below(Math.max(1, machines - 1)));
   const others = order.slice(side.length);
-  const shape = chance.pick(["symmetric", "one-way", "bridge", "ring", "flapping"] as const);
-  const flapMs = shape === "flapping" ? chance.pick([50, 300, 1_500]) : 0;
+  const shape = rng.pick(["symmetric", "one-way", "bridge", "ring", "flapping"] as const);
+  const flapMs = shape === "flapping" ? rng.pick([50, 300, 1_500]) : 0;
   return { kind: "cut", shape, links: linksOf(shape, order, side, others), flapMs, holds };
 }
 
@@ -275,12 +278,12 @@ function linksOf(
     case "one-way":
       return between(side, others);
     case "bridge": {
-      // Two halves that only one machine joins.
+      // Two halves that are connected only through one machine.
       const half = Math.ceil((order.length - 1) / 2);
       return both(between(order.slice(1, 1 + half), order.slice(1 + half)));
     }
     case "ring":
-      // Each reaches a majority, and no two the same one: of five its two neighbours, of three a chain.
+      // Each machine reaches a different majority: with five, its two neighbours in a ring; with three, a chain.
       return both(between(order, order)).filter(([from, to]) => {
         const distance = Math.abs(order.indexOf(from) - order.indexOf(to));
         return distance > 1 && (order.length < 5 || distance < order.length - 1);
@@ -303,10 +306,10 @@ function both(links: Links): Links {
   return all;
 }
 
-function shuffled(chance: Prng, count: number): readonly number[] {
+function shuffled(rng: Prng, count: number): readonly number[] {
   const order = Array.from({ length: count }, (_, i) => i);
   for (let last = count - 1; last > 0; last--) {
-    const other = chance.below(last + 1);
+    const other = rng.below(last + 1);
     [order[last], order[other]] = [order[other] as number, order[last] as number];
   }
   return order;

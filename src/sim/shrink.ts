@@ -1,6 +1,9 @@
-/** A failing scenario made shorter as long as it fails in the same way: fewer faults, an earlier end, less of everything else. */
+/**
+ * Shrinks a failing scenario (fewer faults, earlier healing, fewer clients and features) while it keeps failing with
+ * the same kind of failure.
+ */
 import { deltaDebug } from "../base/delta-debug.ts";
-import { applyEdit, EDIT_WORDS, type Edit, NO_EDIT } from "./edit.ts";
+import { applyEdit, EDIT_FLAGS, type Edit, NO_EDIT } from "./edit.ts";
 import type { FailureKind, Scenario, SeedResult } from "./model.ts";
 
 export interface Shrunk {
@@ -10,10 +13,10 @@ export interface Shrunk {
 }
 
 const RUNS_MAX = 200;
-/** Room for the failure to show after the last fault. */
+/** How long after the failure to heal; the shortest margin that still fails is kept. */
 const MARGINS_MS: readonly number[] = [100, 1_000, 5_000];
 
-/** `run` simulates; `tried` hears of every run. Null when the scenario does not fail at all. */
+/** `run` simulates a scenario, and `tried` is called after each attempt. Returns null if the scenario does not fail. */
 export async function shrink(
   scenario: Scenario,
   run: (scenario: Scenario) => Promise<SeedResult>,
@@ -50,11 +53,11 @@ class Shrinker {
   async shrink(): Promise<Shrunk> {
     await this.#endEarlier();
     await this.#fewerFaults();
-    for (const word of EDIT_WORDS) await this.#try({ ...this.#edit, [word]: true });
-    // Each member needs one: that it answers none is a failure of its own.
+    for (const word of EDIT_FLAGS) await this.#try({ ...this.#edit, [word]: true });
+    // Keep at least one client per member, or the liveness check would fail for lack of writes.
     for (let { members: clients } = this.#scenario; clients < this.#scenario.load.clients; clients *= 2)
       if (await this.#try({ ...this.#edit, clients })) break;
-    // What is left may need less than it did before.
+    // The simplified scenario may need fewer faults and less time, so try those again.
     await this.#fewerFaults();
     await this.#endEarlier();
     return { edit: this.#edit, result: this.#result, runs: this.#runs };

@@ -1,8 +1,8 @@
 /**
- * Runs one scenario from the first start to the verdict:
+ * Runs one scenario:
  *
- *   load and faults together -> everything heals -> every member must serve again -> the load ends, all must agree
- *     -> every key is read through every member -> the checks of the harness judge the history
+ *   load and faults -> healing -> every member must serve again -> the load stops and members must converge
+ *     -> final reads of every key through every member -> the harness's checkers run on the history
  */
 import type { LogIndex, Revision, Term } from "../base/ids.ts";
 import type { Member } from "../etcd/member/member.ts";
@@ -13,10 +13,10 @@ import { runChecks } from "../harness/checks/run-checks.ts";
 import type { RunEvent } from "../harness/model/events.ts";
 import type { LeaseRecord } from "../harness/model/history.ts";
 import type { CheckName } from "../harness/model/plan.ts";
-import { LeasePromises } from "./checkers/lease-guarantees.ts";
+import { LeaseGuarantees } from "./checkers/lease-guarantees.ts";
 import { RaftSafety } from "./checkers/raft-safety.ts";
-import { bytesOf, isSame, shownAs, Twin } from "./checkers/reference-model.ts";
-import { Answers } from "./checkers/responses.ts";
+import { bytesOf, formatKeyValue, isSame, ReferenceModel } from "./checkers/reference-model.ts";
+import { ResponseChecker } from "./checkers/responses.ts";
 import {
   bucketsDifference,
   isCompactionFinished,
@@ -24,65 +24,65 @@ import {
   leasesDifference,
 } from "./checkers/store-contents.ts";
 import { Calls } from "./clients/calls.ts";
-import { PastReaders } from "./clients/historical-readers.ts";
-import { KEY_PREFIX, Load } from "./clients/key-clients.ts";
+import { HistoricalReaders } from "./clients/historical-readers.ts";
+import { KEY_PREFIX, KeyClients } from "./clients/key-clients.ts";
 import { LeaseHolders } from "./clients/lease-holders.ts";
 import { Operator } from "./clients/operator.ts";
 import { Probes } from "./clients/probes.ts";
-import { Asking } from "./clients/requests.ts";
+import { RequestTracker } from "./clients/requests.ts";
 import { Watcher } from "./clients/watcher.ts";
 import type { Scenario, SeedResult } from "./model.ts";
 import { Faults } from "./world/faults.ts";
 import { Machine } from "./world/machine.ts";
 import { Network } from "./world/network.ts";
-import { memberId, type Story, World } from "./world/world.ts";
+import { memberId, type TraceSink, World } from "./world/world.ts";
 
-/** Founders' logs begin behind this entry. */
-const FOUNDING_INDEX = 1 as LogIndex;
-/** How long the last answers, the last followers and the last watchers may take once the load has ended. */
+/** The initial members' logs start after this index. */
+const BOOTSTRAP_INDEX = 1 as LogIndex;
+/** Time allowed after the load stops for responses to arrive, and for followers and watchers to catch up. */
 const SETTLE_MS = 10_000;
-/** The load ends so long before the end. */
+/** The load stops this long before the end. */
 const LAST_MS = 4_000;
-/** How often it is looked whether something has come true. */
+/** Polling interval of `#expectEventually`, in simulated time. */
 const POLL_US = 20_000;
 
 export async function simulate(
   scenario: Scenario,
-  breakage: MutationHooks = {},
-  story: Story = null,
+  hooks: MutationHooks = {},
+  trace: TraceSink = null,
 ): Promise<SeedResult> {
-  return new Simulation(scenario, breakage, story).run();
+  return new Simulation(scenario, hooks, trace).run();
 }
 
 class Simulation {
   readonly #world: World;
   readonly #machines: readonly Machine[];
   readonly #faults: Faults;
-  readonly #asking: Asking;
-  readonly #load: Load;
-  readonly #promises: LeasePromises;
+  readonly #tracker: RequestTracker;
+  readonly #load: KeyClients;
+  readonly #guarantees: LeaseGuarantees;
   readonly #leaseHolders: LeaseHolders | null;
-  readonly #pastReaders: PastReaders | null;
+  readonly #historicalReaders: HistoricalReaders | null;
   readonly #watchers: readonly Watcher[];
   readonly #safety: RaftSafety;
   readonly #operator: Operator;
-  readonly #twin = new Twin(FOUNDING_INDEX);
+  readonly #model = new ReferenceModel(BOOTSTRAP_INDEX);
   readonly #undecided: string[] = [];
 
-  constructor(scenario: Scenario, breakage: MutationHooks, story: Story) {
-    const world = new World(scenario, story, () => {
+  constructor(scenario: Scenario, hooks: MutationHooks, trace: TraceSink) {
+    const world = new World(scenario, trace, () => {
       for (const machine of this.#machines) machine.observe();
     });
     this.#world = world;
-    const founders = Array.from({ length: scenario.members }, (_, number) => memberId(number));
-    const founding: LogBase = {
-      index: FOUNDING_INDEX,
+    const voters = Array.from({ length: scenario.members }, (_, number) => memberId(number));
+    const bootstrap: LogBase = {
+      index: BOOTSTRAP_INDEX,
       term: 1 as Term,
-      configuration: { voters: founders, learners: [] },
+      configuration: { voters, learners: [] },
     };
-    this.#safety = new RaftSafety(world, this.#twin, founding, scenario.members + scenario.spares);
+    this.#safety = new RaftSafety(world, this.#model, bootstrap, scenario.members + scenario.spares);
     const network = (): Network => net;
-    const parts = { world, safety: this.#safety, network, breakage };
+    const parts = { world, safety: this.#safety, network, hooks };
     this.#machines = Array.from(
       { length: scenario.members + scenario.spares },
       (_, number) => new Machine(number, parts),
@@ -91,27 +91,22 @@ class Simulation {
     net.listen({ sent: (message) => this.#safety.sent(message), arrived: () => {} });
     this.#operator = new Operator(world, this.#machines, this.#safety);
     for (const machine of this.#machines) machine.start();
-    const answers = new Answers(world, this.#safety, this.#twin);
-    this.#asking = new Asking(world, new Calls(world));
-    this.#load = new Load(world, this.#operator, this.#asking, answers);
-    this.#promises = new LeasePromises(world, this.#safety);
-    this.#twin.leases.listen(this.#promises);
-    const { operator, safety, twin, promises } = {
-      operator: this.#operator,
-      safety: this.#safety,
-      twin: this.#twin,
-      promises: this.#promises,
-    };
-    const probes = new Probes(world, safety, this.#asking, answers);
-    const clients = { world, operator, probes, answers, safety, twin, promises };
+    const checker = new ResponseChecker(world, this.#safety, this.#model);
+    this.#tracker = new RequestTracker(world, new Calls(world));
+    this.#load = new KeyClients(world, this.#operator, this.#tracker, checker);
+    this.#guarantees = new LeaseGuarantees(world, this.#safety);
+    this.#model.leases.listen(this.#guarantees);
+    const [operator, safety, model, guarantees] = [this.#operator, this.#safety, this.#model, this.#guarantees];
+    const probes = new Probes(world, safety, this.#tracker, checker);
+    const clients = { world, operator, probes, checker, safety, model, guarantees };
     this.#leaseHolders = scenario.leases && new LeaseHolders(clients, scenario.leases);
-    this.#pastReaders = scenario.history && new PastReaders(clients, scenario.history);
-    const watcherChance = world.chance("watchers");
-    const elsewhere = (): Machine => watcherChance.pick(this.#operator.members);
+    this.#historicalReaders = scenario.history && new HistoricalReaders(clients, scenario.history);
+    const watcherRng = world.rng("watchers");
+    const elsewhere = (): Machine => watcherRng.pick(this.#operator.members);
     this.#watchers = this.#operator.members.flatMap((machine) =>
       Array.from({ length: scenario.load.watchersPerMember }, (_, i) => {
         const number = machine.number * scenario.load.watchersPerMember + i;
-        return new Watcher(number, machine, elsewhere, world, this.#twin);
+        return new Watcher(number, machine, elsewhere, world, this.#model);
       }),
     );
     this.#faults = new Faults(world, this.#machines, net, this.#operator);
@@ -124,24 +119,24 @@ class Simulation {
     if (!this.#world.isOver) {
       this.#faults.heal();
       this.#load.heal();
-      await this.#mustCome(healMs + liveWithinMs, () => this.#missing(healMs * 1000));
+      await this.#expectEventually(healMs + liveWithinMs, () => this.#missing(healMs * 1000));
       await this.#until(endMs - LAST_MS, () => false);
       this.#load.stop();
       this.#leaseHolders?.stop();
-      this.#pastReaders?.stop();
+      this.#historicalReaders?.stop();
       for (const watcher of this.#watchers) watcher.settle();
       const settledMs = scheduler.nowUs / 1000 + scenario.load.deadlineMs + SETTLE_MS;
-      await this.#mustCome(settledMs, () => this.#unsettled());
+      await this.#expectEventually(settledMs, () => this.#unsettled());
       this.#load.readAll();
-      await this.#mustCome(scheduler.nowUs / 1000 + SETTLE_MS, () =>
-        this.#asking.isIdle ? null : "the final reads are not answered",
+      await this.#expectEventually(scheduler.nowUs / 1000 + SETTLE_MS, () =>
+        this.#tracker.isIdle ? null : "the final reads have not completed",
       );
       await this.#until(endMs, () => false);
-      // What the cluster writes by itself, checkpoints of leases, may be on its way just then.
-      await this.#mustCome(endMs + SETTLE_MS, () => this.#unsettled());
+      // An entry that the cluster proposes on its own, such as a lease checkpoint, may still be replicating.
+      await this.#expectEventually(endMs + SETTLE_MS, () => this.#unsettled());
     }
     if (!this.#world.isOver) this.#compareStates();
-    if (!this.#world.isOver) this.#judge();
+    if (!this.#world.isOver) this.#checkHistory();
     return this.#result();
   }
 
@@ -149,8 +144,8 @@ class Simulation {
     await this.#world.scheduler.run(limitMs * 1000, () => this.#world.isOver || isTrue());
   }
 
-  /** Goes on until nothing is missing; at the limit that is the failure. */
-  async #mustCome(limitMs: number, missing: () => string | null): Promise<void> {
+  /** Runs until `missing` returns null, and reports a liveness failure if that has not happened by `limitMs`. */
+  async #expectEventually(limitMs: number, missing: () => string | null): Promise<void> {
     let lack: string | null = missing();
     const poll = (): void => {
       lack = missing();
@@ -161,26 +156,28 @@ class Simulation {
     if (lack !== null) this.#world.fail("not live", `${(limitMs / 1000).toFixed(1)} s: ${lack}`);
   }
 
-  /** What is missing until the cluster is back: every member serves, and acknowledges what is written from now on. */
+  /**
+   * Why the cluster has not recovered yet; null once every member serves and every voter has acknowledged a new write.
+   */
   #missing(sinceUs: number): string | null {
     const { voters } = this.#operator;
     for (const machine of this.#operator.members) {
-      if (!machine.isServing) return `${machine.name} does not serve`;
+      if (!machine.isServing) return `${machine.name} is not serving`;
       if (voters.includes(machine) && !this.#load.hasWrittenSince(machine, sinceUs))
-        return `${machine.name} has acknowledged no write since`;
+        return `${machine.name} has not acknowledged a write since healing`;
     }
     return null;
   }
 
   #unsettled(): string | null {
-    if (!this.#asking.isIdle) return "requests are unanswered after their deadline";
+    if (!this.#tracker.isIdle) return "requests are still pending after their deadline";
     const committed = this.#safety.committedIndex;
     for (const machine of this.#operator.members) {
       const applied = machine.member?.status.appliedIndex ?? 0;
       if (applied < committed) return `${machine.name} has applied ${applied} of ${committed}`;
     }
     for (const { name, storage } of this.#operator.members)
-      if (storage === null || !isCompactionFinished(storage.buffer)) return `${name} has not removed what is compacted`;
+      if (storage === null || !isCompactionFinished(storage.buffer)) return `${name} has not finished its compaction`;
     const overdue = this.#leaseHolders?.overdue ?? null;
     if (overdue !== null) return overdue;
     const newest = this.#newestWatched();
@@ -189,67 +186,70 @@ class Simulation {
     return null;
   }
 
-  /** The newest revision that watchers are owed. */
+  /** The newest revision that watchers must have received. */
   #newestWatched(): number {
-    for (let revision = this.#twin.revision; revision > 1; revision--)
-      if (this.#twin.changesAt(revision).some(({ key }) => key.startsWith(KEY_PREFIX))) return revision;
+    for (let revision = this.#model.revision; revision > 1; revision--)
+      if (this.#model.changesAt(revision).some(({ key }) => key.startsWith(KEY_PREFIX))) return revision;
     return 1;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ verdict
+  // ------------------------------------------------------------------------------------------------------------
+  // verdict
 
   #compareStates(): void {
     const memberships = new Set<string>();
     for (const { name, member, storage } of this.#operator.members) {
       const isUp = member !== null && storage !== null;
-      const kept = isUp ? keysDifference(storage.buffer, this.#twin, this.#twin.index) : "is down";
+      const kept = isUp ? keysDifference(storage.buffer, this.#model, this.#model.index) : "is down";
       const difference = isUp ? (kept ?? this.#difference(member)) : "is down";
-      if (difference !== null) this.#world.fail("members disagree", `${name} in the end: ${difference}`);
+      if (difference !== null) this.#world.fail("members disagree", `${name} at the end: ${difference}`);
       memberships.add(member?.members.list().map(describeMember).join("; ") ?? "");
     }
     const [first, ...others] = this.#operator.members;
     for (const other of others) {
       const stores = [first?.storage?.buffer, other.storage?.buffer] as const;
       const difference = stores[0] && stores[1] ? bucketsDifference(stores[0], stores[1]) : null;
-      const names = `${first?.name} and ${other.name} in the end`;
+      const names = `${first?.name} and ${other.name} at the end`;
       if (difference !== null) this.#world.fail("members disagree", `${names}: ${difference}`);
     }
     if (memberships.size > 1) this.#world.fail("members disagree", `memberships: ${[...memberships].join(" | ")}`);
   }
 
-  /** How a member's state, history included, differs from the twin's; null when it does not. */
+  /**
+   * The first difference between a member's state, history included, and the reference model; null if there is none.
+   */
   #difference({ store, leases }: Member): string | null {
-    const { revision, index } = this.#twin;
-    const compacted = this.#twin.compactedAt(index);
+    const { revision, index } = this.#model;
+    const compacted = this.#model.compactedAt(index);
     if (store.compactedRevision !== compacted) return `compacted at ${store.compactedRevision}, not ${compacted}`;
     if (store.revision !== revision) return `revision ${store.revision}, not ${revision}`;
-    for (const key of this.#twin.keys) {
-      const [kv, held] = [store.get(bytesOf(key), NEWEST), this.#twin.get(key, revision)];
-      if (!isSame(kv, held)) return `${key} is ${shownAs(kv)}, not ${shownAs(held)}`;
+    for (const key of this.#model.keys) {
+      const [kv, held] = [store.get(bytesOf(key), NEWEST), this.#model.get(key, revision)];
+      if (!isSame(kv, held)) return `${key} is ${formatKeyValue(kv)}, not ${formatKeyValue(held)}`;
     }
     for (let at = Math.max(2, compacted); at <= revision; at++) {
       const changes = store.changesAt(at as Revision);
-      const held = this.#twin.changesAt(at);
+      const held = this.#model.changesAt(at);
       if (changes.length !== held.length || !changes.every((kv, i) => isSame(kv, held[i] ?? null)))
-        return `other changes at revision ${at}`;
+        return `different changes at revision ${at}`;
     }
-    return leasesDifference(leases, this.#twin);
+    return leasesDifference(leases, this.#model);
   }
 
-  #judge(): void {
+  #checkHistory(): void {
     const { scenario, scheduler } = this.#world;
     const { load, seed } = scenario;
     const watchEvents = this.#watchers.flatMap((watcher) => watcher.events);
-    const leases = this.#promises.records;
+    const leases = this.#guarantees.records;
     const checks: CheckName[] = ["linearizable", "serializable", "converged"];
-    // What was granted and kept alive puts the check to work; otherwise it has nothing to judge.
+    // The lease check needs at least one successful grant and one successful keepalive.
     if (["grant", "keepalive"].every((action) => leases.some((record) => record.action === action && isKept(record))))
       checks.push("lease");
     if (watchEvents.length > 0) checks.push("watch");
     const revisions = Object.fromEntries(
       this.#operator.members.map((each) => [each.name, each.member?.store.revision ?? -1]),
     );
-    // What is compared are revisions when the load had ended: final reads came after.
+    // Convergence is dated just before the start of the last operation, which is a final read.
     const atNs = Math.max(0, ...this.#load.operations.map((operation) => operation.startNs)) - 1;
     const events: RunEvent[] = [
       { atNs, kind: "converged", converged: true, revisions },
@@ -273,7 +273,7 @@ class Simulation {
         leases,
         events,
       },
-      // No clock: only the number of steps ends a search, so that every run decides alike.
+      // With a frozen clock only the step limit ends a search, which keeps the verdict deterministic.
       { checks, windows: [], interruptedBy: null, nowMs: () => 0 },
     );
     for (const result of verdict.checks) {
@@ -281,7 +281,7 @@ class Simulation {
         this.#world.fail("check", `${result.check}: ${result.findings[0]?.text ?? result.summary}`);
       if (result.verdict === "unknown") this.#undecided.push(`${result.check}: ${result.summary}`);
     }
-    this.#world.tell("end", () => `${verdict.headline}; ${scheduler.eventsTotal} events`);
+    this.#world.log("end", () => `${verdict.headline}; ${scheduler.eventsTotal} events`);
   }
 
   #result(): SeedResult {
@@ -292,7 +292,7 @@ class Simulation {
       undecided: this.#undecided,
       simulatedMs: Math.round(scheduler.nowUs / 1000),
       events: scheduler.eventsTotal,
-      operations: this.#asking.counts,
+      operations: this.#tracker.counts,
       faults: this.#faults.counts,
       coverage,
       digest,
@@ -304,7 +304,7 @@ function describeMember({ id, name, clientUrls, peerUrls, isLearner }: ClusterMe
   return `${id} ${name}${isLearner ? " (learner)" : ""} ${clientUrls.join()} ${peerUrls.join()}`;
 }
 
-/** The lease is there, says its answer. */
+/** Whether the response says that the lease exists. */
 function isKept({ outcome }: LeaseRecord): boolean {
   return outcome.kind === "ok" && outcome.ttlSeconds > 0;
 }

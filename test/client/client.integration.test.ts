@@ -60,7 +60,10 @@ test("compare builds etcd's Compare message, and rejects unknown targets and ope
   assert.deepEqual(
     compare(key, { lease: 7n }, "<", end),
     Compare.create({
-      key, rangeEnd: end, target: CompareTarget.LEASE, result: CompareResult.LESS,
+      key,
+      rangeEnd: end,
+      target: CompareTarget.LEASE,
+      result: CompareResult.LESS,
       targetUnion: { kind: "lease", value: 7n },
     }),
   );
@@ -68,7 +71,10 @@ test("compare builds etcd's Compare message, and rejects unknown targets and ope
   const untyped = compare as (...parts: readonly unknown[]) => unknown;
   assert.throws(() => untyped(key, { mod: 7 }), /^TypeError: compare: the target must be one of version, .*, not mod$/);
   assert.throws(() => untyped(key, {}), /not nothing$/);
-  assert.throws(() => untyped(key, { version: 0 }, "=="), /^TypeError: compare: the operator must be one of = != > <, not ==$/);
+  assert.throws(
+    () => untyped(key, { version: 0 }, "=="),
+    /^TypeError: compare: the operator must be one of = != > <, not ==$/,
+  );
 });
 
 test("calls are spread round-robin, and skip a member that is down", async () => {
@@ -139,7 +145,8 @@ test("an old auth revision is retried without credentials, but not with a fixed 
   let rejections = 2;
   const member = await startMember((server) =>
     server.unary(KV.Put, () => {
-      if (rejections-- > 0) throw new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: revision of auth store is old");
+      if (rejections-- > 0)
+        throw new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: revision of auth store is old");
       return PutResponse.create();
     }),
   );

@@ -1,4 +1,4 @@
-/** What a machine's disk keeps over a crash. */
+/** What the simulated disk keeps after a crash, and its injected errors. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../src/base/prng.ts";
@@ -45,7 +45,7 @@ test("a power cut keeps what was synced and any subset of the sectors that were 
   assert.deepEqual([...seen].sort(), ["--", "02", "2-", "22"]);
 });
 
-test("what was written to a synced file is there after a power cut", async () => {
+test("writes to a synced file survive a power cut", async () => {
   const { machine, disk, ...bench } = makeBench(1);
   const file = await bench.run(disk.open("log", { create: true, synced: true }));
   await bench.run(disk.syncDirectory("."));
@@ -54,7 +54,7 @@ test("what was written to a synced file is there after a power cut", async () =>
   assert.equal((await bench.run(disk.read("log"))).length, SECTOR);
 });
 
-test("a name is lost with its directory's last changes, a killed process loses nothing", async () => {
+test("a rename without a directory sync is visible at once, but a power cut may undo it", async () => {
   const found = new Set<string>();
   for (let seed = 0; seed < 50; seed++) {
     const { machine, disk, ...bench } = makeBench(seed);
@@ -68,7 +68,7 @@ test("a name is lost with its directory's last changes, a killed process loses n
   assert.deepEqual([...found].sort(), ["new", "old"]);
 });
 
-test("a full disk takes part of a write and says so, and a sync may fail", async () => {
+test("a full disk gives a partial write and ENOSPC, and a sync can fail with EIO", async () => {
   const { machine, disk, ...bench } = makeBench(1);
   const file = await bench.run(disk.open("log", { create: true }));
   machine.full = true;

@@ -1,20 +1,20 @@
-/** The simulator itself: one seed is one story, whatever it meets; it touches nothing real; a failing seed gets shorter. */
+/** The simulator itself: it is deterministic, does no real I/O, catches mutants and shrinks failing seeds. */
 import assert from "node:assert/strict";
 import dgram from "node:dgram";
 import fs from "node:fs";
 import net from "node:net";
 import { test } from "node:test";
 import { type Mutant, mutantOf } from "../../src/mutants/catalogue.ts";
-import { applyEdit, EDIT_WORDS, formatEdit, NO_EDIT, parseEdit } from "../../src/sim/edit.ts";
+import { applyEdit, EDIT_FLAGS, formatEdit, NO_EDIT, parseEdit } from "../../src/sim/edit.ts";
 import type { SeedResult } from "../../src/sim/model.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
 import { shrink } from "../../src/sim/shrink.ts";
 import { simulate } from "../../src/sim/simulation.ts";
 
-async function told(seed: number): Promise<{ readonly result: SeedResult; readonly story: readonly string[] }> {
-  const story: string[] = [];
-  const result = await simulate(scenarioOf(seed), {}, (line) => void story.push(line));
-  return { result, story };
+async function traced(seed: number): Promise<{ readonly result: SeedResult; readonly trace: readonly string[] }> {
+  const trace: string[] = [];
+  const result = await simulate(scenarioOf(seed), {}, (line) => void trace.push(line));
+  return { result, trace };
 }
 
 function explain({ seed, failure }: SeedResult): string {
@@ -25,7 +25,7 @@ function named(name: string): Mutant {
   return mutantOf(name) ?? assert.fail(`there is a mutant ${name}`);
 }
 
-/** The first seed from `first` on that catches it. */
+/** The result of the first seed, from `first` on, that catches the mutant. */
 async function caught(mutant: Mutant, first = 1): Promise<SeedResult> {
   for (let seed = first; seed < first + 20; seed++) {
     const result = await simulate(scenarioOf(seed), mutant);
@@ -34,7 +34,7 @@ async function caught(mutant: Mutant, first = 1): Promise<SeedResult> {
   return assert.fail(`${mutant.name} was not caught by 20 seeds from ${first} on`);
 }
 
-test("the healthy server keeps every promise", async () => {
+test("the unmodified server passes every check", async () => {
   for (let seed = 1; seed <= 6; seed++) {
     const result = await simulate(scenarioOf(seed));
     assert.equal(result.failure, null, explain(result));
@@ -47,17 +47,18 @@ test("the healthy server keeps every promise", async () => {
 
 test("seeds that failed once pass", async () => {
   for (const seed of [
-    // An entry that its leader alone decided on, by a change that it had only just written: taken for acknowledged too early.
+    // A leader committed an entry alone under a configuration it had only just written, and acknowledged it too early.
     1000470,
-    // Keepalives that clients had given up while there was no leader were asked of the next one, and kept their lease.
+    // Keepalives that timed out while there was no leader were forwarded to the next one, and kept their lease alive.
     1000853,
-    // A renewal at a new leader took from the lease the election time-out in which the leader before may still acknowledge one.
+    // A renewal at a new leader dropped the election timeout of grace in which the old leader may still acknowledge
+    // one.
     7000006,
-    // A learner got a snapshot from before a voter was added: it did not know that one, and never answered when that came to lead.
+    // A learner got a snapshot from before a voter was added, and never responded when that voter became leader.
     7300406,
-    // The members' states were compared while a checkpoint of leases was on its way to one of them (a bug of the check).
+    // A checker bug: the final states were compared while a lease checkpoint was still replicating.
     1000344,
-    // A voter that was being caught up did not know one that was added meanwhile: when that came to lead, it could not be answered.
+    // A voter that was catching up did not know a member added meanwhile, and could not respond when it became leader.
     1001769,
   ]) {
     const result = await simulate(scenarioOf(seed));
@@ -65,8 +66,8 @@ test("seeds that failed once pass", async () => {
   }
 });
 
-test("cuts of the log come behind a seed's other faults, which they leave as they are", () => {
-  let cuts = 0;
+test("log compaction faults are appended to a seed's other faults without changing them", () => {
+  let compactions = 0;
   for (let seed = 1; seed <= 20; seed++) {
     const { faults } = scenarioOf(seed);
     const others = faults.filter(({ fault }) => fault.kind !== "compact-log");
@@ -75,16 +76,16 @@ test("cuts of the log come behind a seed's other faults, which they leave as the
       faults.map(({ number }) => number),
       [...faults.keys()],
     );
-    cuts += faults.length - others.length;
+    compactions += faults.length - others.length;
   }
-  assert.ok(cuts > 0, "some seeds have them");
+  assert.ok(compactions > 0, "some seeds have them");
 });
 
-test("one seed tells one story, line by line, and figures that do not depend on being told", async () => {
-  const first = await told(21);
-  assert.ok(first.story.length > 1000);
-  assert.deepEqual(await told(21), first);
-  assert.deepEqual(await simulate(scenarioOf(21)), first.result, "the digest without a story is the same");
+test("a seed always gives the same trace, and the same result with or without tracing", async () => {
+  const first = await traced(21);
+  assert.ok(first.trace.length > 1000);
+  assert.deepEqual(await traced(21), first);
+  assert.deepEqual(await simulate(scenarioOf(21)), first.result, "the digest without tracing is the same");
 });
 
 test("no real timer, socket, file or clock is touched", async (t) => {
@@ -112,7 +113,7 @@ test("no real timer, socket, file or clock is touched", async (t) => {
   assert.deepEqual(touched, []);
 });
 
-test("a failing seed is shrunk to a schedule that fails in the same way, and its text tells it again", async () => {
+test("a failing seed is shrunk to a schedule that fails in the same way, and replays from its text form", async () => {
   const mutant = named("lose-last-record");
   const { seed } = await caught(mutant);
   const scenario = scenarioOf(seed);
@@ -124,12 +125,12 @@ test("a failing seed is shrunk to a schedule that fails in the same way, and its
   assert.equal(shrunk?.result.failure?.kind, "restart", `seed ${seed}`);
   assert.equal(shrunk?.edit.faults?.length, 1, "one restart is all it takes");
   assert.ok(shrunk.edit.leaseless && shrunk.edit.uncompacted, "and neither leases nor compaction");
-  const again = parseEdit(formatEdit(shrunk.edit)) ?? assert.fail("an edit is read again");
+  const again = parseEdit(formatEdit(shrunk.edit)) ?? assert.fail("the edit parses");
   assert.deepEqual(again, shrunk.edit);
   assert.deepEqual(await simulate(applyEdit(scenario, again), mutant), shrunk.result);
 });
 
-test("servers broken on purpose are caught, each by what it breaks", async () => {
+test("mutants are caught with the expected kind of failure", async () => {
   for (const [name, kinds] of [
     ["skip-sync", ["restart"]],
     ["read-locally", ["stale read", "check"]],
@@ -143,11 +144,11 @@ test("servers broken on purpose are caught, each by what it breaks", async () =>
 });
 
 /**
- * Each decision of raft's core, taken wrongly, and a seed that soon shows it; the search goes on from there when the server has come
- * to run otherwise, and npm run bench:mutants finds new ones. Only commit-earlier-terms needs a chain of accidents that chance hardly
- * brings: test/etcd/raft/scenarios tells it (P figure 8).
+ * Each mutation of the Raft core, with a seed that catches it. The search continues from that seed if the server's
+ * behaviour has shifted; `npm run bench:mutants` finds new ones. commit-earlier-terms needs a sequence of events that
+ * is too rare to hit at random, so test/etcd/raft/scenarios scripts it (figure 8 of the Raft paper).
  */
-const WRONG_DECISIONS = {
+const RAFT_MUTANT_SEEDS = {
   "vote-twice": 17,
   "ignore-log": 1,
   "learner-votes": 24,
@@ -159,15 +160,15 @@ const WRONG_DECISIONS = {
   "forget-members": 11,
 };
 
-for (const [name, first] of Object.entries(WRONG_DECISIONS)) {
-  test(`a server that ${named(name).sin} is found out`, async (t) => {
+for (const [name, first] of Object.entries(RAFT_MUTANT_SEEDS)) {
+  test(`a server that ${named(name).sin} is caught`, async (t) => {
     const { seed, failure } = await caught(named(name), first);
     t.diagnostic(`seed ${seed}: ${failure?.kind}: ${failure?.text}`);
   });
 }
 
-test("an edit is read as it is written, and anything else is refused", () => {
-  for (const text of ["", "faults=", `faults=1,5 heal=2000 clients=3 ${EDIT_WORDS.join(" ")}`])
+test("an edit round-trips through its text form, and malformed text is rejected", () => {
+  for (const text of ["", "faults=", `faults=1,5 heal=2000 clients=3 ${EDIT_FLAGS.join(" ")}`])
     assert.equal(formatEdit(parseEdit(text) ?? assert.fail(text)), text);
   for (const text of ["fault=1", "faults=a", "heal=1,2", "calmer", "calm=1", "heal=-1"])
     assert.equal(parseEdit(text), null, text);

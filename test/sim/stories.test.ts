@@ -1,11 +1,11 @@
-/** What the simulator found in the server, each as the short schedule that showed it. */
+/** Regression tests for bugs that the simulator found, each as a short explicit scenario. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mutantOf } from "../../src/mutants/catalogue.ts";
 import type { LeaseMix, PlannedFault, Scenario, SeedResult, SimFault } from "../../src/sim/model.ts";
 import { simulate } from "../../src/sim/simulation.ts";
 
-/** Three members, a quiet network, a light load: nothing but the faults disturbs. */
+/** Three members, a reliable network and a light load, so that only the given faults matter. */
 function quiet(faults: readonly PlannedFault[]): Scenario {
   return {
     seed: 1,
@@ -16,15 +16,15 @@ function quiet(faults: readonly PlannedFault[]): Scenario {
     clockRates: [1, 1, 1],
     network: {
       delayMs: 1,
-      lateChance: 0,
+      lateProbability: 0,
       lateMs: 0,
-      dropChance: 0,
-      duplicateChance: 0,
-      splitChance: 0,
-      breakChance: 0,
+      dropProbability: 0,
+      duplicateProbability: 0,
+      splitProbability: 0,
+      breakProbability: 0,
     },
     disk: { writeMs: 0.1, syncMs: 2, segmentMaxBytes: 64 * 1024 * 1024 },
-    cuts: { snapshotCount: 20, catchUpEntries: 5, commitMs: 100 },
+    logCompaction: { snapshotCount: 20, catchUpEntries: 5, commitMs: 100 },
     snapshotPieces: 3,
     limits: { appendBytes: 512 * 1024, windowAppends: 64 },
     load: {
@@ -55,7 +55,7 @@ async function survives(
 }
 
 test("a member restarted with its wall clock set back serves again", async () => {
-  // Its leader took what it forwarded for something old, because it was numbered from the wall clock.
+  // Forwarded proposals were numbered from the wall clock, so the leader discarded them as old.
   for (const target of [0, 1, 2]) {
     await survives([
       { atMs: 4_000, durationMs: 10, fault: { kind: "wall-jump", target, byMs: -3_600_000 } },
@@ -64,8 +64,8 @@ test("a member restarted with its wall clock set back serves again", async () =>
   }
 });
 
-test("a member whose disk fails under a snapshot takes the next one", async () => {
-  // It took none ever after: what it could not finish counted as under way.
+test("a member whose disk fails during a snapshot accepts the next one", async () => {
+  // The failed installation stayed marked as in progress, which blocked all later snapshots.
   let broken = 0;
   for (const target of [0, 1, 2]) {
     const links = [0, 1, 2].flatMap((other): (readonly [number, number])[] =>
@@ -81,14 +81,14 @@ test("a member whose disk fails under a snapshot takes the next one", async () =
         { atMs: 2_000, durationMs: 2_000, fault: { kind: "cut", shape: "symmetric", links, flapMs: 0, holds: false } },
         { atMs: 3_900, durationMs: 3_000, fault: { kind: "failed-sync", target } },
       ],
-      { cuts: { snapshotCount: 3, catchUpEntries: 0, commitMs: 100 } },
+      { logCompaction: { snapshotCount: 3, catchUpEntries: 0, commitMs: 100 } },
     );
     broken += coverage["snapshots broken"] ?? 0;
   }
-  assert.ok(broken > 0, "a snapshot met the failing sync");
+  assert.ok(broken > 0, "a snapshot hit the failing sync");
 });
 
-test("a log that is cut while a member is cut off costs that member a snapshot", async () => {
+test("a member that is partitioned during a log compaction catches up by snapshot", async () => {
   const links = [0, 1].flatMap((other): (readonly [number, number])[] => [
     [2, other],
     [other, 2],
@@ -98,7 +98,7 @@ test("a log that is cut while a member is cut off costs that member a snapshot",
     const fault: SimFault = { kind: "compact-log", target, catchUpEntries: 0 };
     return { atMs: 4_000, durationMs: 1_000, fault };
   });
-  const changes = { cuts: { snapshotCount: 100_000, catchUpEntries: 50, commitMs: 100 } };
+  const changes = { logCompaction: { snapshotCount: 100_000, catchUpEntries: 50, commitMs: 100 } };
   const without = await survives([{ atMs: 3_000, durationMs: 3_000, fault: cut }], changes);
   assert.equal(without.coverage["logs cut"], undefined);
   assert.equal(without.coverage["snapshots installed"], undefined);
@@ -111,16 +111,16 @@ test("a log that is cut while a member is cut off costs that member a snapshot",
   assert.equal(coverage["snapshots installed"], 1);
 });
 
-test("a leader that stood still neither renews nor ends the leases that its successor counts", async () => {
-  // etcd issue 15247: what it knows of time is old, and only a quorum can tell it.
-  const stoodStill: PlannedFault = {
+test("a leader that was paused and replaced neither renews nor expires leases", async () => {
+  // etcd issue 15247: a paused leader's view of time is stale, and only a quorum can reveal that.
+  const leaderPause: PlannedFault = {
     number: 0,
     atMs: 3_000,
     durationMs: 3_600,
     fault: { kind: "pause", target: "leader" },
   };
   const scenario: Scenario = {
-    ...quiet([stoodStill]),
+    ...quiet([leaderPause]),
     electionMs: 500,
     leases: {
       everyMs: 100,
@@ -139,7 +139,7 @@ test("a leader that stood still neither renews nor ends the leases that its succ
   }
 });
 
-test("what checkpoints leave of leases is what the next leader gives them, and never less than was acknowledged", async () => {
+test("a new leader resumes leases from their checkpoints, never with less time than was acknowledged", async () => {
   const pauses = [4_000, 7_000].map((atMs, number): PlannedFault => {
     return { number, atMs, durationMs: 1_500, fault: { kind: "pause", target: "leader" } };
   });
@@ -154,19 +154,19 @@ test("what checkpoints leave of leases is what the next leader gives them, and n
       mix: { grant: 1, keepAlive: 0, timeToLive: 0, revoke: 0, put: 0, ...mix },
     },
   });
-  const looked = await simulate(scenario(300, { timeToLive: 4 }));
-  assert.equal(looked.failure, null, looked.failure?.text);
+  const queried = await simulate(scenario(300, { timeToLive: 4 }));
+  assert.equal(queried.failure, null, queried.failure?.text);
   const kept = await simulate(scenario(800, { keepAlive: 2 }));
   assert.equal(kept.failure, null, kept.failure?.text);
-  const met = [
+  const covered = [
     ...["checkpoints", "checkpoints that a new leader heeds", "leases expired that a checkpoint had shortened"].map(
-      (what) => looked.coverage[what],
+      (what) => queried.coverage[what],
     ),
     ...["checkpoints", "checkpoints taken back"].map((what) => kept.coverage[what]),
   ];
   assert.ok(
-    met.every((times) => times !== undefined),
-    met.join(),
+    covered.every((times) => times !== undefined),
+    covered.join(),
   );
   const mutant = mutantOf("lease-checkpoint-kept") ?? assert.fail("there is such a mutant");
   const { failure } = await simulate(scenario(800, { keepAlive: 2 }), mutant);

@@ -1,22 +1,23 @@
+/** Runs seeds on a pool of worker threads. */
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
 import type { SeedResult } from "../../sim/model.ts";
 import type { SimWork } from "./work.ts";
 
-/** Room for most of what a seed needs for a moment: collecting it piece by piece is a twentieth of the time. */
+/** A young generation that holds most of a seed's short-lived objects saves about 5% of the run time. */
 const YOUNG_MB = 64;
 
 /**
- * Simulates seeds on all cores, each thread one at a time; `took` hears of every result as it comes and may say that it is enough.
- * Rejects when a thread dies: that is a bug of the simulator's.
+ * Simulates the seeds with one thread per core. `onResult` gets each result as it arrives and may stop the run. Rejects
+ * if a thread dies, which is a bug in the simulator.
  */
 export async function simulateAll(
   seeds: Iterable<number>,
   work: SimWork,
-  took: (result: SeedResult) => "go on" | "enough",
+  onResult: (result: SeedResult) => "continue" | "stop",
 ): Promise<void> {
   const next = seeds[Symbol.iterator]();
-  let enough = false;
+  let isStopped = false;
   const runOne = (): Promise<void> =>
     new Promise((resolve, reject) => {
       const worker = new Worker(new URL("./worker.js", import.meta.url), {
@@ -25,11 +26,11 @@ export async function simulateAll(
       });
       const feed = (): void => {
         const { value, done } = next.next();
-        if (done === true || enough) void worker.terminate().then(() => resolve());
+        if (done === true || isStopped) void worker.terminate().then(() => resolve());
         else worker.postMessage(value);
       };
       worker.on("message", (result: SeedResult) => {
-        if (!enough) enough = took(result) === "enough";
+        if (!isStopped) isStopped = onResult(result) === "stop";
         feed();
       });
       worker.on("error", reject);

@@ -1,14 +1,14 @@
-/** What many seeds come to: figures added up, for people and for machines. */
+/** Adds up the results of many seeds, for the terminal and for `--json`. */
 import type { SeedResult } from "../../sim/model.ts";
 import { formatTable } from "../shared/table.ts";
 
-export interface SimFigures {
+export interface SimTotals {
   readonly wallSeconds: number;
   readonly seedsPerMinute: number;
   readonly simulatedSeconds: number;
   readonly events: number;
   readonly operations: { readonly ok: number; readonly failed: number; readonly unknown: number };
-  /** The fewest of any seed that ran to its end. */
+  /** The lowest number of operations in any seed that did not fail. */
   readonly operationsMin: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly coverage: Readonly<Record<string, number>>;
@@ -42,7 +42,7 @@ export class SimSummary {
     addAll(this.#coverage, result.coverage);
   }
 
-  figures(): SimFigures {
+  totals(): SimTotals {
     const wallSeconds = (performance.now() - this.#startMs) / 1000;
     return {
       wallSeconds,
@@ -58,20 +58,42 @@ export class SimSummary {
   }
 }
 
+/** Terminal wording for parts of the counter names. The names themselves are keys in `--json`, and must not change. */
+const LABELS: readonly (readonly [part: string, label: string])[] = [
+  ["cut: ", "partition: "],
+  ["blackout", "cluster-wide power loss"],
+  ["picky-loss", "selective message loss"],
+  ["storm", "heavy packet loss"],
+  ["wall-jump", "wall clock jump"],
+  ["answers: ", "errors: "],
+  ["checkpoints that a new leader heeds", "checkpoints used by a new leader"],
+  ["checkpoints taken back", "checkpoints reset by a keepalive"],
+  ["compactions of the cluster's own", "automatic compactions"],
+  ["logs cut", "log compactions"],
+  ["beside a snapshot on its way", "during a snapshot transfer"],
+  ["messages picked out", "messages dropped by kind"],
+  ["messages cut off", "messages lost in partitions"],
+  ["torn ends", "torn WAL tails"],
+];
+
+function labelOf(name: string): string {
+  return LABELS.reduce((text, [part, label]) => text.replace(part, label), name);
+}
+
 export function summaryText(summary: SimSummary, base: number): string {
-  const figures = summary.figures();
-  const { ok, failed, unknown } = figures.operations;
+  const totals = summary.totals();
+  const { ok, failed, unknown } = totals.operations;
   const mean = Math.round((ok + failed + unknown) / Math.max(1, summary.seeds));
   const table = (counts: Readonly<Record<string, number>>): string[][] =>
-    Object.entries(counts).map(([name, count]) => [`  ${name}`, count.toLocaleString("en")]);
-  const rows = [["faults"], ...table(figures.faults), ["met on the way"], ...table(figures.coverage)];
-  const undecided = summary.undecided.length > 0 ? `, ${summary.undecided.length} checks not decided` : "";
+    Object.entries(counts).map(([name, count]) => [`  ${labelOf(name)}`, count.toLocaleString("en")]);
+  const rows = [["faults"], ...table(totals.faults), ["coverage"], ...table(totals.coverage)];
+  const undecided = summary.undecided.length > 0 ? `, ${summary.undecided.length} inconclusive checks` : "";
   return [
     formatTable(rows),
     ...summary.undecided,
     `${summary.seeds} seeds from ${base}: ${summary.failures.length} failed${undecided}`,
-    `${(figures.simulatedSeconds / 3600).toFixed(1)} simulated hours in ${figures.wallSeconds.toFixed(1)} s, ${figures.seedsPerMinute.toFixed(0)} seeds a minute, ${figures.events.toLocaleString("en")} events`,
-    `${(ok + failed + unknown).toLocaleString("en")} operations (${ok.toLocaleString("en")} ok, ${failed.toLocaleString("en")} failed, ${unknown.toLocaleString("en")} of unknown outcome), ${mean} a seed, at least ${figures.operationsMin}`,
+    `${(totals.simulatedSeconds / 3600).toFixed(1)} simulated hours in ${totals.wallSeconds.toFixed(1)} s, ${totals.seedsPerMinute.toFixed(0)} seeds per minute, ${totals.events.toLocaleString("en")} events`,
+    `${(ok + failed + unknown).toLocaleString("en")} operations (${ok.toLocaleString("en")} ok, ${failed.toLocaleString("en")} failed, ${unknown.toLocaleString("en")} unknown); per seed: mean ${mean}, min ${totals.operationsMin}`,
   ].join("\n");
 }
 

@@ -1,18 +1,18 @@
-/** What is known of one machine's log from outside: where it begins, its entries behind that, and who decides by it. */
+/** The checker's copy of one machine's Raft log: its base, the entries after it, and the resulting configuration. */
 import { equalBytes } from "../../base/bytes.ts";
 import type { LogIndex, Term } from "../../base/ids.ts";
 import type { Configuration, Entry, HardState, LogBase } from "../../etcd/model.ts";
 import { decodeConfigEntry } from "../../etcd/raft/configuration.ts";
 import type { SnapshotRecord } from "../../etcd/wal/record.ts";
 
-/** A joiner's, which learns from a snapshot who the others are. */
-export const NOTHING: LogBase = {
+/** The log base of a new member, which learns the configuration from a snapshot. */
+export const EMPTY_BASE: LogBase = {
   index: 0 as LogIndex,
   term: 0 as Term,
   configuration: { voters: [], learners: [] },
 };
 
-/** What is written and synced together. */
+/** One unit of writing and syncing in the WAL. */
 export interface Batch {
   readonly snapshot: Pick<SnapshotRecord, "kind" | "base"> | null;
   readonly hardState: HardState | null;
@@ -25,9 +25,9 @@ interface Configured {
 }
 
 export class KnownLog {
-  #base: LogBase = NOTHING;
+  #base: LogBase = EMPTY_BASE;
   #entries: Entry[] = [];
-  /** Those that its entries make, in order. */
+  /** The configurations set by the entries, in log order. */
   #configured: Configured[] = [];
 
   constructor(base: LogBase, entries: readonly Entry[] = []) {
@@ -43,17 +43,17 @@ export class KnownLog {
     return this.#base.index + this.#entries.length;
   }
 
-  /** In effect by this log, committed or not. */
+  /** The latest configuration in the log, committed or not. */
   get configuration(): Configuration {
     return this.#configured.at(-1)?.configuration ?? this.#base.configuration;
   }
 
-  /** The entries that changed the configuration, behind the base. */
+  /** The configuration changes after the base. */
   get configured(): readonly Configured[] {
     return this.#configured;
   }
 
-  /** Behind the base only. */
+  /** The entry at `index`; undefined at or before the base. */
   at(index: number): Entry | undefined {
     return this.#entries[index - this.#base.index - 1];
   }
@@ -62,7 +62,7 @@ export class KnownLog {
     return index === this.#base.index ? this.#base.term : this.at(index)?.term;
   }
 
-  /** As of an index that is not before the base. */
+  /** The configuration in effect at `index`, which must not be before the base. */
   configurationAt(index: number): Configuration {
     return this.#configured.findLast((each) => each.index <= index)?.configuration ?? this.#base.configuration;
   }
@@ -74,8 +74,8 @@ export class KnownLog {
     return copy;
   }
 
-  take({ snapshot, entries }: Pick<Batch, "snapshot" | "entries">): void {
-    if (snapshot !== null) this.#begin(snapshot);
+  apply({ snapshot, entries }: Pick<Batch, "snapshot" | "entries">): void {
+    if (snapshot !== null) this.#applySnapshot(snapshot);
     const [first] = entries;
     if (first === undefined) return;
     this.#entries.length = Math.min(this.#entries.length, first.index - this.#base.index - 1);
@@ -83,8 +83,8 @@ export class KnownLog {
     this.#add(entries);
   }
 
-  /** A snapshot that came from elsewhere voids all; one of its own only lets the log begin later. */
-  #begin({ kind, base }: NonNullable<Batch["snapshot"]>): void {
+  /** A received snapshot replaces the whole log; a local one only compacts its prefix. */
+  #applySnapshot({ kind, base }: NonNullable<Batch["snapshot"]>): void {
     if (kind === "received") {
       this.#entries = [];
       this.#configured = [];
@@ -104,7 +104,7 @@ export class KnownLog {
   }
 }
 
-/** By identity first: what travelled through memory is the same object. */
+/** Compares by identity first, because the simulated network delivers the same object. */
 export function isSameEntry(one: Entry | undefined, other: Entry | undefined): boolean {
   if (one === other) return true;
   if (one === undefined || other === undefined) return false;

@@ -1,41 +1,42 @@
 /**
- * What is promised of leases, held against the committed log. True time is the simulator's; the fastest of all clocks counts a lease's
- * seconds soonest.
+ * Checks the lease guarantees against the committed log. Times are the simulator's true time, with TTLs measured on the
+ * fastest clock in the cluster.
  *
- *   a lease that nobody revoked ends no sooner than the time to live of each acknowledged grant and keepalive, from when it was
- *   asked for; nor before its whole time, or what a checkpoint left of it, under the leader that ends it, and one election time-out
- *   more if an earlier one granted it
- *   whatever checkpoint the log holds, a leader that began now would keep the lease as long as was acknowledged
- *   a leader says of a lease that nobody renews no more than what it found of it, and one election time-out
+ * - A lease that was not revoked lasts at least the TTL of each acknowledged grant and keepalive, counted from the
+ *   request.
+ * - It also lasts its full TTL (or the checkpointed remainder) under the leader that expires it, plus one election
+ *   timeout if an earlier leader granted it.
+ * - No checkpoint is so short that a leader elected now would expire the lease earlier than was acknowledged.
+ * - For a lease that is not being renewed, a leader reports at most the TTL it inherited plus one election timeout.
  */
 import type { Entry } from "../../etcd/model.ts";
 import type { LeaseRecord } from "../../harness/model/history.ts";
 import type { World } from "../world/world.ts";
 import type { RaftSafety } from "./raft-safety.ts";
-import { foundBy, type LeaseListener, type TwinLease } from "./reference-leases.ts";
+import { inheritedTtl, type LeaseListener, type ModelLease } from "./reference-leases.ts";
 
-interface Promised {
+interface Guarantee {
   untilUs: number;
-  /** What promised that. */
+  /** Describes the acknowledgement behind `untilUs`, for failure messages. */
   text: string;
-  /** By the last checkpoint; null: all, or it has ended. */
+  /** The remaining TTL in the last checkpoint; null if it is the full TTL, or the lease has ended. */
   leftSeconds: number | null;
-  renewalAskedUs: number;
-  isRevocationAsked: boolean;
+  renewalSentUs: number;
+  isRevokeSent: boolean;
   grantedUs: number;
-  /** When its time was up for the cluster. */
+  /** When the lease's expiry was committed. */
   expiredUs: number | null;
 }
 
-/** A renewal may be on its way so long: a request's time, through a link that was cut, between processes that stood still. */
-const RENEWAL_WAITS_US = 20_000_000;
+/** Upper bound on how long a keepalive can be in flight, allowing for partitions and paused processes. */
+const RENEWAL_IN_FLIGHT_MAX_US = 20_000_000;
 
-export class LeasePromises implements LeaseListener {
+export class LeaseGuarantees implements LeaseListener {
   readonly #world: World;
   readonly #safety: RaftSafety;
-  readonly #leases = new Map<bigint, Promised>();
+  readonly #leases = new Map<bigint, Guarantee>();
   readonly #records: LeaseRecord[] = [];
-  /** So many seconds of the fastest clock go into a true one. */
+  /** The rate of the fastest clock, relative to true time. */
   readonly #fastest: number;
 
   constructor(world: World, safety: RaftSafety) {
@@ -44,118 +45,118 @@ export class LeasePromises implements LeaseListener {
     this.#fastest = Math.max(...world.scenario.clockRates);
   }
 
-  /** For the check of the harness, in true time: of the leases that nobody was asked to revoke. */
+  /** History records for the harness's lease check, in true time. Leaves out leases that a client tried to revoke. */
   get records(): readonly LeaseRecord[] {
-    return this.#records.filter(({ lease }) => this.#leases.get(BigInt(`0x${lease}`))?.isRevocationAsked === false);
+    return this.#records.filter(({ lease }) => this.#leases.get(BigInt(`0x${lease}`))?.isRevokeSent === false);
   }
 
-  renewalAsked(id: bigint): void {
-    this.#of(id).renewalAskedUs = this.#world.scheduler.nowUs;
+  renewalSent(id: bigint): void {
+    this.#of(id).renewalSentUs = this.#world.scheduler.nowUs;
   }
 
-  /** From now on its end is nobody's fault. */
-  revocationAsked(id: bigint): void {
-    this.#of(id).isRevocationAsked = true;
+  /** After a revoke request, the lease may end at any time. */
+  revokeSent(id: bigint): void {
+    this.#of(id).isRevokeSent = true;
   }
 
-  /** A grant or a renewal was acknowledged; a time to live of 0 or less says that there is no such lease. */
-  answered(id: bigint, action: LeaseRecord["action"], member: string, startUs: number, ttlSeconds: number): void {
+  /** Records the response to a grant, keepalive or time-to-live request. A TTL of 0 or less means "lease not found". */
+  recordResponse(id: bigint, action: LeaseRecord["action"], member: string, startUs: number, ttlSeconds: number): void {
     const lease = id.toString(16);
-    // Whoever asks while it is being granted may be told that it is not there yet.
+    // A request that is concurrent with the grant may not find the lease yet.
     if (ttlSeconds <= 0 && this.#of(id).grantedUs > startUs) return;
     const [startNs, endNs] = [startUs * 1000, this.#world.scheduler.nowNs];
     const outcome = { kind: "ok", ttlSeconds: ttlSeconds / this.#fastest } as const;
     this.#records.push({ type: "lease", lease, action, member, startNs, endNs, outcome });
     if (action === "time-to-live" || ttlSeconds <= 0) return;
-    const promised = this.#of(id);
+    const guarantee = this.#of(id);
     const untilUs = startUs + (ttlSeconds * 1e6) / this.#fastest;
-    if (untilUs > promised.untilUs) {
-      promised.untilUs = untilUs;
-      promised.text = `${member} acknowledged a ${action} asked for at ${seconds(startUs)} with ${ttlSeconds} s`;
+    if (untilUs > guarantee.untilUs) {
+      guarantee.untilUs = untilUs;
+      guarantee.text = `${member} acknowledged a ${action} sent at ${seconds(startUs)} with a TTL of ${ttlSeconds} s`;
     }
-    if (promised.expiredUs !== null) this.#expect(id, promised.expiredUs, promised.untilUs, promised.text);
-    else this.#expectHandedOn(id, promised);
+    if (guarantee.expiredUs !== null) this.#expect(id, guarantee.expiredUs, guarantee.untilUs, guarantee.text);
+    else this.#expectCheckpointSuffices(id, guarantee);
   }
 
-  /** The leader of `term`, and no other, was asked how long it has left, and said so. */
-  told(lease: TwinLease, term: number, ttlSeconds: number): void {
+  /** Checks a time-to-live response that can only have come from the leader of `term`. */
+  checkReportedTtl(lease: ModelLease, term: number, ttlSeconds: number): void {
     const ledSinceUs = this.#safety.ledSinceUs(term);
-    if (this.#of(lease.id).renewalAskedUs > ledSinceUs - RENEWAL_WAITS_US) return;
-    const found = foundBy(term, lease);
+    if (this.#of(lease.id).renewalSentUs > ledSinceUs - RENEWAL_IN_FLIGHT_MAX_US) return;
+    const found = inheritedTtl(term, lease);
     if (found < lease.ttlSeconds) this.#world.count("checkpoints that a new leader heeds");
     this.#world.check(ttlSeconds * 1000 <= found * 1000 + this.#world.scenario.electionMs, "lease promise", () => {
       const left = `lease ${lease.id.toString(16)} has ${ttlSeconds} s left at the leader of term ${term}`;
-      return `${left}, which found ${found} s of it, and nobody has renewed it since`;
+      return `${left}, which inherited ${found} s, and it was not renewed since`;
     });
   }
 
-  checkpointed({ id, checkpoint }: TwinLease): void {
+  checkpointed({ id, checkpoint }: ModelLease): void {
     const { remainingSeconds } = checkpoint;
     this.#world.count(remainingSeconds === null ? "checkpoints taken back" : "checkpoints");
-    const promised = this.#of(id);
-    promised.leftSeconds = remainingSeconds;
-    this.#expectHandedOn(id, promised);
+    const guarantee = this.#of(id);
+    guarantee.leftSeconds = remainingSeconds;
+    this.#expectCheckpointSuffices(id, guarantee);
   }
 
-  #expectHandedOn(id: bigint, { leftSeconds, untilUs, text }: Promised): void {
+  #expectCheckpointSuffices(id: bigint, { leftSeconds, untilUs, text }: Guarantee): void {
     if (leftSeconds === null) return;
     const { scheduler, scenario } = this.#world;
     const keptUs = scheduler.nowUs + ((leftSeconds * 1000 + scenario.electionMs) * 1000) / this.#fastest;
     this.#world.check(keptUs >= untilUs, "lease promise", () => {
-      const left = `the log says that ${leftSeconds} s are left of lease ${id.toString(16)}`;
-      return `${left}: the next leader would end it at ${seconds(keptUs)}, before ${seconds(untilUs)}, though ${text}`;
+      const left = `the log has a checkpoint of ${leftSeconds} s for lease ${id.toString(16)}`;
+      return `${left}: the next leader would expire it at ${seconds(keptUs)}, before ${seconds(untilUs)}, though ${text}`;
     });
   }
 
-  granted({ id }: TwinLease): void {
+  granted({ id }: ModelLease): void {
     this.#of(id).grantedUs = this.#world.scheduler.nowUs;
   }
 
-  ended(lease: TwinLease, { term }: Entry): void {
+  ended(lease: ModelLease, { term }: Entry): void {
     const { id, ttlSeconds, granted } = lease;
-    const promised = this.#of(id);
-    promised.leftSeconds = null;
-    if (promised.isRevocationAsked) return;
+    const guarantee = this.#of(id);
+    guarantee.leftSeconds = null;
+    if (guarantee.isRevokeSent) return;
     const { nowUs } = this.#world.scheduler;
-    promised.expiredUs = nowUs;
+    guarantee.expiredUs = nowUs;
     this.#world.count("leases expired");
-    this.#expect(id, nowUs, promised.untilUs, promised.text);
+    this.#expect(id, nowUs, guarantee.untilUs, guarantee.text);
     const { electionMs } = this.#world.scenario;
     const ledSinceUs = this.#safety.ledSinceUs(term);
     if (granted.term === term) {
-      const untilUs = promised.grantedUs + (ttlSeconds * 1e6) / this.#fastest;
-      this.#expect(id, nowUs, untilUs, `it was granted at ${seconds(promised.grantedUs)}`);
+      const untilUs = guarantee.grantedUs + (ttlSeconds * 1e6) / this.#fastest;
+      this.#expect(id, nowUs, untilUs, `it was granted at ${seconds(guarantee.grantedUs)}`);
       return;
     }
-    const found = foundBy(term, lease);
+    const found = inheritedTtl(term, lease);
     if (found < ttlSeconds) this.#world.count("leases expired that a checkpoint had shortened");
     const wholeMs = found * 1000 + electionMs;
     const untilUs = ledSinceUs + (wholeMs * 1000) / this.#fastest;
-    this.#expect(id, nowUs, untilUs, `the leader of term ${term} leads since ${seconds(ledSinceUs)}`);
+    this.#expect(id, nowUs, untilUs, `the leader of term ${term} was elected at ${seconds(ledSinceUs)}`);
   }
 
   #expect(id: bigint, endedUs: number, untilUs: number, why: string): void {
     this.#world.check(endedUs >= untilUs, "lease promise", () => {
-      const early = `lease ${id.toString(16)} was ended at ${seconds(endedUs)}, before ${seconds(untilUs)}`;
-      return `${early}, though nobody revoked it: ${why}`;
+      const early = `lease ${id.toString(16)} expired at ${seconds(endedUs)}, before ${seconds(untilUs)}`;
+      return `${early}, and was not revoked: ${why}`;
     });
   }
 
-  #of(id: bigint): Promised {
-    let promised = this.#leases.get(id);
-    if (promised === undefined) {
-      promised = {
+  #of(id: bigint): Guarantee {
+    let guarantee = this.#leases.get(id);
+    if (guarantee === undefined) {
+      guarantee = {
         untilUs: 0,
         text: "",
         leftSeconds: null,
-        renewalAskedUs: Number.NEGATIVE_INFINITY,
-        isRevocationAsked: false,
+        renewalSentUs: Number.NEGATIVE_INFINITY,
+        isRevokeSent: false,
         grantedUs: Number.POSITIVE_INFINITY,
         expiredUs: null,
       };
-      this.#leases.set(id, promised);
+      this.#leases.set(id, guarantee);
     }
-    return promised;
+    return guarantee;
   }
 }
 

@@ -1,42 +1,41 @@
 /**
- * Keeps the books on every machine's log, from what it hands to its disk and what the disk says is done, and asserts after every
- * event what must never be otherwise:
+ * Tracks every machine's log from its WAL writes and completed syncs, and checks Raft's invariants after every event:
  *
- *   one leader a term, elected by the durable votes of a quorum; a durable vote stays
- *   the same entry at each committed index everywhere, and every log begins behind a committed one, with the members of then
- *   committed and acknowledged means synced on a quorum of the configuration; applied is never past synced
- *   the configuration changes one member at a time, each change committed before the next; who is to take over lacks nothing
- *   a restart finds all that was durable and nothing that was not written
+ * - There is at most one leader per term, elected by the durable votes of a quorum. A durable vote never changes.
+ * - All members agree on each committed entry. A log's base is committed, with the configuration of that index.
+ * - A committed or acknowledged entry is synced on a quorum. No member applies an entry before syncing it.
+ * - Configuration changes do not overlap. The target of a leadership transfer has the leader's whole log.
+ * - A restart recovers everything that was durable, and nothing that was not written.
  *
- * Feeds the twin with what is committed.
+ * It also feeds the committed entries to the reference model.
  */
 import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { BucketReader } from "../../etcd/backend/backend.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import type { Configuration, Entry, HardState, LogBase, MemberStatus, Message } from "../../etcd/model.ts";
 import { machineName, machineOf, nameOf, type World } from "../world/world.ts";
-import { type Batch, isSameConfiguration, isSameEntry, isSameLog, KnownLog, NOTHING } from "./known-log.ts";
-import type { Twin } from "./reference-model.ts";
+import { type Batch, EMPTY_BASE, isSameConfiguration, isSameEntry, isSameLog, KnownLog } from "./known-log.ts";
+import type { ReferenceModel } from "./reference-model.ts";
 import { keysDifference } from "./store-contents.ts";
 
-class Book {
-  /** All it has handed to its disk. */
+class Tracked {
+  /** The log as written, synced or not. */
   written: KnownLog;
-  /** What its disk has synced. */
+  /** The log as synced. */
   durable: KnownLog;
   hardState: HardState | null = null;
-  /** Handed over and not synced, oldest first. */
+  /** Batches written but not yet synced, oldest first. */
   pending: Batch[] = [];
   readonly votes = new Map<number, MemberId>();
-  /** Compared with the cluster's log up to here, in this life. */
+  /** The last index that was compared with the committed log since the process started. */
   compared = 0;
-  /** What the store was known to hold durably. */
+  /** The highest applied index known to be durable in the store. */
   stored = 0;
-  /** The state is being loaded: it counts from this index on. */
+  /** The index of the store or snapshot being loaded. The revision is checked only from there on. */
   loadedAt = 0;
-  /** The members that it goes by, and those of its log, when they were last compared. */
+  /** The member's configuration and its log's, as last compared. */
   agreed: readonly [Configuration, Configuration] | null = null;
-  /** As it last showed itself, in this life. */
+  /** The member's previous status; null after a restart. */
   last: MemberStatus | null = null;
 
   constructor(base: LogBase) {
@@ -45,39 +44,39 @@ class Book {
   }
 }
 
-/** What a process found on its disk. */
-export interface FoundLog {
-  /** Null: where the machine began. */
+/** The log that a process recovered from its disk. */
+export interface RecoveredLog {
+  /** Null if the log has no snapshot record, so that it starts at the machine's initial base. */
   readonly base: LogBase | null;
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
 }
 
-/** What only grows as long as a process lives. */
-const MARKS = ["term", "commitIndex", "appliedIndex", "revision"] as const;
+/** Status fields that never decrease while a process runs. */
+const MONOTONIC_FIELDS = ["term", "commitIndex", "appliedIndex", "revision"] as const;
 
 export class RaftSafety {
   readonly #world: World;
-  readonly #twin: Twin;
-  /** By index, as of when the entry was found committed: a quorum of any of them was enough. */
-  readonly #deciders = new Map<number, readonly Configuration[]>();
-  readonly #books: readonly Book[];
+  readonly #model: ReferenceModel;
+  /** For each committed index, the configurations whose quorum could have committed it. */
+  readonly #quorums = new Map<number, readonly Configuration[]>();
+  readonly #machines: readonly Tracked[];
   readonly #leaders = new Map<number, MemberId>();
-  /** By term: since when its leader leads, as far as was seen. */
+  /** For each term, when its leader was first observed. */
   readonly #ledSinceUs = new Map<number, number>();
-  /** The cluster's log as far as any member holds it committed. */
+  /** The committed log, up to the highest commit index of any member. */
   readonly #committed: KnownLog;
   readonly #changesSeen = new WeakSet<Entry>();
   readonly #listeners: ((before: Configuration, after: Configuration) => void)[] = [];
 
-  /** `founding`: where the founders' logs begin; all other machines know nothing. */
-  constructor(world: World, twin: Twin, founding: LogBase, machines: number) {
+  /** `bootstrap` is the log base of the initial members; all other machines start empty. */
+  constructor(world: World, model: ReferenceModel, bootstrap: LogBase, machines: number) {
     this.#world = world;
-    this.#twin = twin;
-    this.#committed = new KnownLog(founding);
-    this.#books = Array.from({ length: machines }, (_, number) => {
-      const isFounder = founding.configuration.voters.some((voter) => machineOf(voter) === number);
-      return new Book(isFounder ? founding : NOTHING);
+    this.#model = model;
+    this.#committed = new KnownLog(bootstrap);
+    this.#machines = Array.from({ length: machines }, (_, number) => {
+      const isInitial = bootstrap.configuration.voters.some((voter) => machineOf(voter) === number);
+      return new Tracked(isInitial ? bootstrap : EMPTY_BASE);
     });
   }
 
@@ -85,17 +84,17 @@ export class RaftSafety {
     return this.#committed.lastIndex;
   }
 
-  /** As of the last entry that is committed. */
+  /** The configuration as of the last committed entry. */
   get configuration(): Configuration {
     return this.#committed.configuration;
   }
 
-  /** The newest in which anybody has led; 0: none. */
+  /** The highest term that had a leader; 0 if none had. */
   get leadingTerm(): number {
     return [...this.#leaders.keys()].reduce((a, b) => Math.max(a, b), 0);
   }
 
-  /** Infinity: nobody has led in that term. */
+  /** When the leader of `term` was first observed; Infinity if the term had none. */
   ledSinceUs(term: number): number {
     return this.#ledSinceUs.get(term) ?? Number.POSITIVE_INFINITY;
   }
@@ -105,153 +104,159 @@ export class RaftSafety {
     return voters.includes(id) || learners.includes(id);
   }
 
-  /** Calls `listener` whenever a change is committed. */
+  /** Calls `listener` whenever a configuration change is committed. */
   onConfiguration(listener: (before: Configuration, after: Configuration) => void): void {
     this.#listeners.push(listener);
   }
 
   // ------------------------------------------------------------------------------------------------------------ disks
 
-  handedOver(machine: number, batch: Batch): void {
-    const book = this.#book(machine);
-    book.pending.push(batch);
+  written(machine: number, batch: Batch): void {
+    const tracked = this.#tracked(machine);
+    tracked.pending.push(batch);
     const [first] = batch.entries;
-    if (first !== undefined && first.index <= book.written.lastIndex) this.#world.count("entries replaced");
+    if (first !== undefined && first.index <= tracked.written.lastIndex) this.#world.count("entries replaced");
     if (batch.snapshot !== null) this.#expectCommitted(machine, batch.snapshot.base);
-    book.written.take(batch);
+    tracked.written.apply(batch);
   }
 
   synced(machine: number): void {
-    const book = this.#book(machine);
-    const batch = book.pending.shift();
+    const tracked = this.#tracked(machine);
+    const batch = tracked.pending.shift();
     if (batch === undefined) {
       this.#world.fail("restart", `${machineName(machine)}: more syncs than batches`);
       return;
     }
-    book.durable.take(batch);
+    tracked.durable.apply(batch);
     if (batch.hardState !== null) this.#save(machine, batch.hardState);
   }
 
-  /** A process found this in its log. It must be what was durable, and maybe what was written after that, in order. */
-  restarted(machine: number, { base, hardState, entries }: FoundLog): void {
-    const book = this.#book(machine);
-    const log = new KnownLog(base ?? book.durable.base, entries);
-    const expected = book.durable.copy();
-    let saved = book.hardState;
+  /** Checks a recovered log: it must be the durable log plus a prefix of the unsynced batches. */
+  restarted(machine: number, { base, hardState, entries }: RecoveredLog): void {
+    const tracked = this.#tracked(machine);
+    const log = new KnownLog(base ?? tracked.durable.base, entries);
+    const expected = tracked.durable.copy();
+    let saved = tracked.hardState;
     let isFound = isSameLog(log, expected) && isSameVote(saved, hardState);
-    for (const batch of book.pending) {
+    for (const batch of tracked.pending) {
       if (isFound) break;
-      expected.take(batch);
+      expected.apply(batch);
       saved = batch.hardState ?? saved;
       isFound = isSameLog(log, expected) && isSameVote(saved, hardState);
     }
     this.#world.check(isFound, "restart", () => {
-      const durable = `${spanOf(book.durable)}, term ${book.hardState?.term ?? 0}`;
+      const durable = `${spanOf(tracked.durable)}, term ${tracked.hardState?.term ?? 0}`;
       const found = `${spanOf(log)}, term ${hardState.term}`;
-      return `${machineName(machine)} had made ${durable} durable and found ${found}: not those, nor those and what it wrote after`;
+      return `${machineName(machine)} recovered ${found}, which is not its durable log (${durable}) plus a prefix of later writes`;
     });
-    book.durable = log.copy();
-    book.written = log;
-    book.pending = [];
-    book.compared = 0;
-    book.last = null;
+    tracked.durable = log.copy();
+    tracked.written = log;
+    tracked.pending = [];
+    tracked.compared = 0;
+    tracked.last = null;
     this.#save(machine, hardState);
   }
 
-  /** The store that a process found must be what a prefix of the committed log says, and no less of it than was durable. */
-  storeFound(machine: number, store: BucketReader, storedIndex: number): void {
-    const book = this.#book(machine);
-    const isEnough = storedIndex >= book.stored && storedIndex <= this.committedIndex;
-    this.#world.check(isEnough || storedIndex <= NOTHING.index, "restart", () => {
-      const text = `${machineName(machine)} had ${book.stored} entries durable in its store and found ${storedIndex}`;
+  /** Checks a recovered store: it must match a prefix of the committed log that includes all that was durable. */
+  storeRecovered(machine: number, store: BucketReader, storedIndex: number): void {
+    const tracked = this.#tracked(machine);
+    const isEnough = storedIndex >= tracked.stored && storedIndex <= this.committedIndex;
+    this.#world.check(isEnough || storedIndex <= EMPTY_BASE.index, "restart", () => {
+      const text = `${machineName(machine)} had ${tracked.stored} entries durable in its store but recovered ${storedIndex}`;
       return `${text}, with ${this.committedIndex} committed`;
     });
-    const difference = isEnough ? keysDifference(store, this.#twin, storedIndex) : null;
+    const difference = isEnough ? keysDifference(store, this.#model, storedIndex) : null;
     this.#world.check(difference === null, "restart", () => {
-      return `${machineName(machine)} found a store of entry ${storedIndex} that is not what the log says: ${difference}`;
+      return `${machineName(machine)} recovered a store at index ${storedIndex} that differs from the log: ${difference}`;
     });
-    book.stored = storedIndex;
-    book.loadedAt = storedIndex;
+    tracked.stored = storedIndex;
+    tracked.loadedAt = storedIndex;
   }
 
-  /** A snapshot takes the place of its state. */
+  /** The machine is replacing its state with a snapshot. */
   installing(machine: number, base: LogBase): void {
-    this.#book(machine).loadedAt = base.index;
+    this.#tracked(machine).loadedAt = base.index;
   }
 
   // ---------------------------------------------------------------------------------------------------------- members
 
-  /** After each event of a machine; its store holds what it applied up to `storedIndex` durably. */
+  /** Checks a member after an event. `storedIndex` is the applied index that is durable in its store. */
   observe(machine: number, member: Pick<Member, "status" | "configuration">, storedIndex: number): void {
     const { status, configuration } = member;
     const { role, term, leader, identity, commitIndex, appliedIndex, revision } = status;
-    const book = this.#book(machine);
-    book.stored = Math.max(book.stored, storedIndex);
+    const tracked = this.#tracked(machine);
+    tracked.stored = Math.max(tracked.stored, storedIndex);
     if (role === "leader") this.#leads(machine, identity.member, term);
-    for (let index = Math.max(book.compared, book.written.base.index) + 1; index <= commitIndex; index++)
+    for (let index = Math.max(tracked.compared, tracked.written.base.index) + 1; index <= commitIndex; index++)
       this.#compare(machine, index);
-    book.compared = Math.max(book.compared, commitIndex);
+    tracked.compared = Math.max(tracked.compared, commitIndex);
     this.#expectSingleChanges(machine);
     const elected = this.#leaders.get(term) ?? NO_MEMBER;
     this.#world.check(leader === NO_MEMBER || leader === elected, "two leaders", () => {
-      return `${machineName(machine)} takes ${nameOf(leader)} for the leader of term ${term}, which elected ${nameOf(elected)}`;
+      return `${machineName(machine)} reports ${nameOf(leader)} as the leader of term ${term}, which elected ${nameOf(elected)}`;
     });
-    if (appliedIndex > book.durable.lastIndex || appliedIndex > this.committedIndex) {
-      const far = `${book.durable.lastIndex} synced, ${this.committedIndex} committed`;
+    if (appliedIndex > tracked.durable.lastIndex || appliedIndex > this.committedIndex) {
+      const far = `${tracked.durable.lastIndex} synced, ${this.committedIndex} committed`;
       this.#world.fail("applied before synced", `${machineName(machine)} has applied ${appliedIndex}, with ${far}`);
-    } else if (appliedIndex >= book.loadedAt && revision !== this.#twin.revisionAt(appliedIndex)) {
-      const twin = this.#twin.revisionAt(appliedIndex);
-      const text = `${machineName(machine)} is at revision ${revision} at index ${appliedIndex}, the twin at ${twin}`;
+    } else if (appliedIndex >= tracked.loadedAt && revision !== this.#model.revisionAt(appliedIndex)) {
+      const expected = this.#model.revisionAt(appliedIndex);
+      const text = `${machineName(machine)} is at revision ${revision} at index ${appliedIndex}, the reference model at ${expected}`;
       this.#world.fail("state differs from the twin", text);
     }
     this.#expectForward(machine, status);
     this.#expectConfiguration(machine, configuration);
-    book.last = status;
+    tracked.last = status;
   }
 
-  /** Who decides is what the log says, also when a snapshot has taken the log's place. */
+  /** The member's configuration must be that of its log, also after installing a snapshot. */
   #expectConfiguration(machine: number, configuration: Configuration): void {
-    const book = this.#book(machine);
-    const { configuration: booked } = book.written;
-    // Both stay the same objects from event to event.
-    if (book.agreed?.[0] === configuration && book.agreed[1] === booked) return;
-    book.agreed = [configuration, booked];
-    this.#world.check(isSameConfiguration(configuration, booked), "members disagree", () => {
-      const text = `${machineName(machine)} goes by ${membersText(configuration)} as the members`;
-      return `${text}, and its log says ${membersText(booked)}`;
+    const tracked = this.#tracked(machine);
+    const { configuration: logged } = tracked.written;
+    // Both objects rarely change, so comparing identities skips most checks.
+    if (tracked.agreed?.[0] === configuration && tracked.agreed[1] === logged) return;
+    tracked.agreed = [configuration, logged];
+    this.#world.check(isSameConfiguration(configuration, logged), "members disagree", () => {
+      const text = `${machineName(machine)} uses the configuration ${membersText(configuration)}`;
+      return `${text}, but its log has ${membersText(logged)}`;
     });
   }
 
   #expectForward(machine: number, status: MemberStatus): void {
-    const { last, loadedAt } = this.#book(machine);
+    const { last, loadedAt } = this.#tracked(machine);
     if (last === null) return;
-    for (const what of MARKS) {
+    for (const what of MONOTONIC_FIELDS) {
       if (status[what] >= last[what] || (what === "revision" && status.appliedIndex < loadedAt)) continue;
       this.#world.fail("went back", `${machineName(machine)}: ${what} went back from ${last[what]} to ${status[what]}`);
     }
   }
 
-  /** Whoever is asked to take over at once holds all that its leader has written (Raft dissertation, section 3.10). */
+  /** The target of TimeoutNow must have everything that the leader has written (Raft dissertation, section 3.10). */
   sent(message: Message): void {
     if (message.kind !== "timeout-now") return;
-    const { written } = this.#book(machineOf(message.from));
-    const { durable } = this.#book(machineOf(message.to));
+    const { written } = this.#tracked(machineOf(message.from));
+    const { durable } = this.#tracked(machineOf(message.to));
     const last = written.lastIndex;
     const isComplete = durable.base.index >= last || durable.termAt(last) === written.termAt(last);
     this.#world.check(isComplete, "stale transfer", () => {
-      const lack = `whose log has ${spanOf(durable)}, its own ${spanOf(written)}`;
-      return `${nameOf(message.from)} asks ${nameOf(message.to)} to take over, ${lack}`;
+      const lack = `which has ${spanOf(durable)} while the leader has ${spanOf(written)}`;
+      return `${nameOf(message.from)} sent TimeoutNow to ${nameOf(message.to)}, ${lack}`;
     });
   }
 
-  /** Which quorum lacks the committed entry at `index` on its disks; null when none does: of whoever decided then or later. */
-  lackAt(index: number): string | null {
+  /**
+   * Returns null if the entry at `index` is synced on a quorum of its own or a later configuration, and otherwise why
+   * not.
+   */
+  whyNotDurableAt(index: number): string | null {
     const later = this.#committed.configured.filter((each) => each.index > index);
-    return this.#lack(index, [...(this.#deciders.get(index) ?? []), ...later.map((each) => each.configuration)]);
+    return this.#whyNotDurable(index, [
+      ...(this.#quorums.get(index) ?? []),
+      ...later.map((each) => each.configuration),
+    ]);
   }
 
-  #lack(index: number, configurations: readonly Configuration[]): string | null {
-    let text = "no member holds it committed";
+  #whyNotDurable(index: number, configurations: readonly Configuration[]): string | null {
+    let text = "no member has committed it";
     for (const { voters } of configurations) {
       const holders = voters.filter((voter) => this.#holds(voter, index)).length;
       if (2 * holders > voters.length) return null;
@@ -261,7 +266,7 @@ export class RaftSafety {
   }
 
   #holds(voter: MemberId, index: number): boolean {
-    const { durable } = this.#book(machineOf(voter));
+    const { durable } = this.#tracked(machineOf(voter));
     return durable.base.index >= index || isSameEntry(durable.at(index), this.#committed.at(index));
   }
 
@@ -275,75 +280,79 @@ export class RaftSafety {
     this.#leaders.set(term, member);
     this.#ledSinceUs.set(term, this.#world.scheduler.nowUs);
     this.#world.count("leaders elected");
-    const { voters } = this.#book(machine).written.configuration;
-    const votes = voters.filter((voter) => this.#book(machineOf(voter)).votes.get(term) === member).length;
+    const { voters } = this.#tracked(machine).written.configuration;
+    const votes = voters.filter((voter) => this.#tracked(machineOf(voter)).votes.get(term) === member).length;
     this.#world.check(2 * votes > voters.length, "not elected", () => {
       return `${nameOf(member)} leads in term ${term} with ${votes} durable votes of ${voters.length} voters`;
     });
   }
 
   #save(machine: number, hardState: HardState): void {
-    const book = this.#book(machine);
-    book.hardState = hardState;
+    const tracked = this.#tracked(machine);
+    tracked.hardState = hardState;
     const { term, vote } = hardState;
-    const known = book.votes.get(term) ?? NO_MEMBER;
+    const known = tracked.votes.get(term) ?? NO_MEMBER;
     if (known !== NO_MEMBER && known !== vote) {
-      const now = vote === NO_MEMBER ? "nobody" : nameOf(vote);
+      const now = vote === NO_MEMBER ? "no member" : nameOf(vote);
       const text = `${machineName(machine)} had voted for ${nameOf(known)} in term ${term}, and now for ${now}`;
       this.#world.fail("vote changed", text);
     }
-    book.votes.set(term, vote);
+    tracked.votes.set(term, vote);
   }
 
   // --------------------------------------------------------------------------------------------------------- entries
 
   #compare(machine: number, index: number): void {
-    const { written } = this.#book(machine);
+    const { written } = this.#tracked(machine);
     const entry = written.at(index);
     if (entry === undefined) {
-      const text = `${machineName(machine)} holds ${index} committed, beyond its log`;
+      const text = `${machineName(machine)} has commit index ${index}, beyond the end of its log`;
       this.#world.fail("committed entries differ", text);
       return;
     }
     if (index <= this.committedIndex) {
       const agreed = this.#committed.at(index);
       this.#world.check(isSameEntry(entry, agreed), "committed entries differ", () => {
-        return `${machineName(machine)} holds ${sizeOf(entry)} committed at ${index}, another member ${sizeOf(agreed)}`;
+        return `${machineName(machine)} committed ${sizeOf(entry)} at ${index}, another member ${sizeOf(agreed)}`;
       });
       return;
     }
     const before = this.#committed.configuration;
-    this.#committed.take({ snapshot: null, entries: [entry] });
-    if (entry.kind === "config") for (const tell of this.#listeners) tell(before, this.#committed.configuration);
-    this.#world.stir(entry.term);
-    const deciders = decidersAt(written, index);
-    this.#deciders.set(index, deciders);
-    const lack = this.#lack(index, deciders);
+    this.#committed.apply({ snapshot: null, entries: [entry] });
+    if (entry.kind === "config")
+      for (const listener of this.#listeners) listener(before, this.#committed.configuration);
+    this.#world.mixDigest(entry.term);
+    const quorums = quorumsAt(written, index);
+    this.#quorums.set(index, quorums);
+    const lack = this.#whyNotDurable(index, quorums);
     this.#world.check(lack === null, "not on a quorum", () => {
-      return `${machineName(machine)} holds entry ${index} of term ${entry.term} committed, but ${lack}`;
+      return `${machineName(machine)} committed entry ${index} of term ${entry.term}, but ${lack}`;
     });
-    this.#twin.replay(entry);
+    this.#model.replay(entry);
   }
 
-  /** A log may begin behind what is committed only, and must know who decided there. */
+  /** A log base must be a committed entry, with the configuration of that index. */
   #expectCommitted(machine: number, { index, term, configuration }: LogBase): void {
     const isKnown = index <= this.committedIndex && index >= this.#committed.base.index;
     const agreed = isKnown ? this.#committed.termAt(index) : undefined;
     this.#world.check(agreed === term, "committed entries differ", () => {
-      const known = agreed === undefined ? "nobody has that committed" : `that entry is of term ${agreed}`;
-      return `${machineName(machine)} lets its log begin behind entry ${index} of term ${term}, but ${known}`;
+      const known = agreed === undefined ? "that entry is not committed" : `that entry is of term ${agreed}`;
+      return `${machineName(machine)} starts its log after entry ${index} of term ${term}, but ${known}`;
     });
     if (agreed !== term) return;
     const then = this.#committed.configurationAt(index);
     this.#world.check(isSameConfiguration(then, configuration), "members disagree", () => {
-      const text = `as of entry ${index}, ${machineName(machine)} takes ${membersText(configuration)} for the members`;
+      const text = `as of entry ${index}, ${machineName(machine)} has the configuration ${membersText(configuration)}`;
       return `${text}, not ${membersText(then)}`;
     });
   }
 
-  /** Each change begins when the one before is committed, and an entry of its leader's term is (dissertation, section 4.1). */
+  /**
+   * A leader may propose a change only after the previous one and an entry of its own term are committed (Raft
+   * dissertation, section 4.1).
+   */
   #expectSingleChanges(machine: number): void {
-    const { written } = this.#book(machine);
+    const { written } = this.#tracked(machine);
     for (const [i, { index }] of written.configured.entries()) {
       const entry = written.at(index) as Entry;
       if (this.#changesSeen.has(entry)) continue;
@@ -353,14 +362,14 @@ export class RaftSafety {
       while (known > this.#committed.base.index && (this.#committed.termAt(known) as number) > entry.term) known--;
       const isOfTerm = this.#committed.termAt(known) === entry.term;
       this.#world.check(before <= this.committedIndex && isOfTerm, "changes overlap", () => {
-        const text = `${machineName(machine)} has written a change at ${index} in term ${entry.term}`;
+        const text = `${machineName(machine)} wrote a configuration change at ${index} in term ${entry.term}`;
         return `${text} after one at ${before}, with ${this.committedIndex} entries committed`;
       });
     }
   }
 
-  #book(machine: number): Book {
-    return this.#books[machine] as Book;
+  #tracked(machine: number): Tracked {
+    return this.#machines[machine] as Tracked;
   }
 }
 
@@ -382,10 +391,10 @@ function membersText({ voters, learners }: Configuration): string {
 }
 
 /**
- * Who may decide on an entry: the members it makes, or those of a change written behind it, since its leader counts by the newest
- * that it has written; a single voter decides alone that another decides with it from then on.
+ * The configurations that may commit an entry: the one at its index, or any later one in the log, since a leader uses
+ * the latest it has written. A sole voter also commits the addition of a second voter alone.
  */
-function decidersAt(log: KnownLog, index: number): readonly Configuration[] {
+function quorumsAt(log: KnownLog, index: number): readonly Configuration[] {
   const before = log.configurationAt(index - 1);
   const later = log.configured.filter((each) => each.index > index).map((each) => each.configuration);
   return [...(before.voters.length === 1 ? [before] : []), log.configurationAt(index), ...later];

@@ -1,75 +1,80 @@
-/** The twin's leases, the ended ones too: from which entry of the log to which each lived, and what hung on it when. */
+/**
+ * The reference model's leases, including ended ones: the log indexes between which each existed, and its keys over
+ * time.
+ */
 import type { Entry } from "../../etcd/model.ts";
 
-/** Index behind the log: it lives. */
+/** The `endedAt` of a lease that has not ended. */
 export const ALIVE: number = Number.POSITIVE_INFINITY;
 
-export interface TwinLease {
+export interface ModelLease {
   readonly id: bigint;
   readonly ttlSeconds: number;
   /** The entry that granted it. */
   readonly granted: Entry;
-  /** The index that ended it, or `ALIVE`. */
+  /** The index of the entry that revoked or expired it, or `ALIVE`. */
   endedAt: number;
-  /** What the last checkpoint left of it, null: all; and the last but for those of that one's term. */
+  /** The latest checkpoint. */
   checkpoint: Checkpoint;
+  /** The latest checkpoint from a term before that of `checkpoint`. */
   inherited: Checkpoint;
-  /** What hung on it from an index on, sorted; in order. */
+  /** The history of its attached keys, in log order: from `index` on, the sorted `keys`. */
   readonly keys: { readonly index: number; readonly keys: readonly string[] }[];
 }
 
 interface Checkpoint {
-  /** Whose leader proposed it. */
+  /** The term in which the checkpoint was proposed. */
   readonly term: number;
+  /** Null means the full TTL. */
   readonly remainingSeconds: number | null;
 }
 
-/** Told as it is replayed. */
+/** Notified as the log is replayed. */
 export interface LeaseListener {
-  granted(lease: TwinLease): void;
-  checkpointed(lease: TwinLease): void;
-  /** `entry` ended it. */
-  ended(lease: TwinLease, entry: Entry): void;
+  granted(lease: ModelLease): void;
+  checkpointed(lease: ModelLease): void;
+  /** `entry` revoked or expired the lease. */
+  ended(lease: ModelLease, entry: Entry): void;
 }
 
-export class TwinLeases {
-  /** Ids are given out once: clients choose them so. */
-  readonly #leases = new Map<bigint, TwinLease>();
-  readonly #leaseOf = new Map<string, TwinLease>();
+export class ModelLeases {
+  /** Keyed by ID; the simulated clients never reuse one. */
+  readonly #leases = new Map<bigint, ModelLease>();
+  readonly #leaseOf = new Map<string, ModelLease>();
   readonly #listeners: LeaseListener[] = [];
 
   listen(listener: LeaseListener): void {
     this.#listeners.push(listener);
   }
 
-  /** Of a lease that lives; null: it does not. */
+  /** The TTL of a live lease; null if it does not exist or has ended. */
   ttlOf(id: bigint): number | null {
     const lease = this.#leases.get(id);
     return lease?.endedAt === ALIVE ? lease.ttlSeconds : null;
   }
 
-  /** Also when it has ended. */
-  get(id: bigint): TwinLease | null {
+  /** Also returns leases that have ended. */
+  get(id: bigint): ModelLease | null {
     return this.#leases.get(id) ?? null;
   }
 
-  get living(): readonly TwinLease[] {
+  get living(): readonly ModelLease[] {
     return [...this.#leases.values()].filter(({ endedAt }) => endedAt === ALIVE);
   }
 
-  /** At some moment between two indices, both included, the lease was there; or, with `isThere` false, it was not. */
-  mayBe(id: bigint, isThere: boolean, first: number, last: number): boolean {
+  /** Whether the lease existed (or, with `exists` false, did not) at some index in [first, last]. */
+  mayExist(id: bigint, exists: boolean, first: number, last: number): boolean {
     const lease = this.#leases.get(id);
-    if (lease === undefined) return !isThere;
+    if (lease === undefined) return !exists;
     const { granted, endedAt } = lease;
-    return isThere ? granted.index <= last && endedAt > first : granted.index > first || endedAt <= last;
+    return exists ? granted.index <= last && endedAt > first : granted.index > first || endedAt <= last;
   }
 
   grant(entry: Entry, id: bigint, ttlSeconds: number): void {
     if (this.#leases.has(id)) return;
     const keys = [{ index: entry.index, keys: [] }];
     const whole: Checkpoint = { term: entry.term, remainingSeconds: null };
-    const lease: TwinLease = {
+    const lease: ModelLease = {
       id,
       ttlSeconds,
       granted: entry,
@@ -82,7 +87,7 @@ export class TwinLeases {
     for (const each of this.#listeners) each.granted(lease);
   }
 
-  /** Ends it; the keys that go with it, in order. */
+  /** Ends a lease and returns the keys to delete, sorted. */
   revoke(entry: Entry, id: bigint): readonly string[] {
     const lease = this.#leases.get(id);
     if (lease === undefined || lease.endedAt !== ALIVE) return [];
@@ -100,7 +105,7 @@ export class TwinLeases {
     for (const each of this.#listeners) each.checkpointed(lease);
   }
 
-  /** The key's newest version hangs on this lease, or on none: 0. */
+  /** Attaches a key to the lease `id`, or detaches it if `id` is 0. */
   attach(index: number, key: string, id: bigint): void {
     const before = this.#leaseOf.get(key);
     if (before?.id === id) return;
@@ -115,11 +120,11 @@ export class TwinLeases {
   }
 }
 
-/** What the leader of a term found when it began: seconds, for the lease as a whole or what an earlier checkpoint had left of it. */
-export function foundBy(term: number, { ttlSeconds, checkpoint, inherited }: TwinLease): number {
+/** The TTL in seconds that the leader of `term` inherited: the last checkpoint of an earlier term, or the full TTL. */
+export function inheritedTtl(term: number, { ttlSeconds, checkpoint, inherited }: ModelLease): number {
   return (checkpoint.term < term ? checkpoint : inherited).remainingSeconds ?? ttlSeconds;
 }
 
-function move(lease: TwinLease, index: number, change: (keys: readonly string[]) => readonly string[]): void {
+function move(lease: ModelLease, index: number, change: (keys: readonly string[]) => readonly string[]): void {
   lease.keys.push({ index, keys: change(lease.keys.at(-1)?.keys ?? []) });
 }

@@ -1,6 +1,6 @@
 /**
- * The slow twin: the committed log replayed by the plainest store there is, every version of every key in a list. What members
- * answer, and what they hold in the end, must be what it says.
+ * The reference model: the committed log replayed on a naive store that keeps every version of every key in a list. The
+ * members' responses and final states must match it.
  */
 import { assert } from "../../base/assert.ts";
 import type { Entry } from "../../etcd/model.ts";
@@ -12,21 +12,21 @@ import {
   type RequestOp,
   type TxnRequest,
 } from "../../proto/gen/etcdserverpb.ts";
-import { TwinLeases } from "./reference-leases.ts";
+import { ModelLeases } from "./reference-leases.ts";
 
-export interface TwinKeyValue {
+export interface ModelKeyValue {
   readonly key: string;
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** 0: deleted. */
+  /** 0 for a deletion. */
   readonly version: number;
-  /** 0: none. */
+  /** 0 for no lease. */
   readonly lease: bigint;
 }
 
-/** As a member shows it, in an answer or in its store. */
-export interface ShownKeyValue {
+/** A key-value pair from a member's response or store. */
+export interface ActualKeyValue {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly createRevision: number;
@@ -36,34 +36,34 @@ export interface ShownKeyValue {
 }
 
 /** A compaction that took effect. */
-export interface TwinCompaction {
+export interface ModelCompaction {
   readonly index: number;
   readonly revision: number;
 }
 
 const FIRST_REVISION = 1;
-/** As the store has it. */
+/** The compacted revision of a store that was never compacted, as in etcd. */
 export const NEVER_COMPACTED = -1;
 
-export class Twin {
-  readonly leases: TwinLeases;
-  /** In order. */
-  readonly compactions: TwinCompaction[] = [];
-  /** By key, oldest first; deletions are versions too. */
-  readonly #versions = new Map<string, TwinKeyValue[]>();
-  /** By revision. */
-  readonly #changes: TwinKeyValue[][] = [[], []];
-  /** By log index: the revision after it. */
+export class ReferenceModel {
+  readonly leases: ModelLeases;
+  /** In log order. */
+  readonly compactions: ModelCompaction[] = [];
+  /** All versions of each key, oldest first, including deletions. */
+  readonly #versions = new Map<string, ModelKeyValue[]>();
+  /** The changes made at each revision. */
+  readonly #changes: ModelKeyValue[][] = [[], []];
+  /** The revision after each log index. */
   readonly #revisions: number[];
-  #open: TwinKeyValue[] = [];
+  #uncommitted: ModelKeyValue[] = [];
 
-  /** `begins`: the index behind which the log begins. */
-  constructor(begins: number) {
-    this.#revisions = Array.from({ length: begins + 1 }, () => FIRST_REVISION);
-    this.leases = new TwinLeases();
+  /** `baseIndex` is the index after which the log starts. */
+  constructor(baseIndex: number) {
+    this.#revisions = Array.from({ length: baseIndex + 1 }, () => FIRST_REVISION);
+    this.leases = new ModelLeases();
   }
 
-  /** How far the log was replayed. */
+  /** The last replayed index. */
   get index(): number {
     return this.#revisions.length - 1;
   }
@@ -76,13 +76,13 @@ export class Twin {
     return this.#revisions[index] as number;
   }
 
-  /** What an entry's compaction, or one before it, has left to be read: nothing below. */
+  /** The compacted revision as of a log index. */
   compactedAt(index: number): number {
     return this.compactions.findLast((each) => each.index <= index)?.revision ?? NEVER_COMPACTED;
   }
 
-  /** Oldest first; deletions are versions too. */
-  versionsOf(key: string): readonly TwinKeyValue[] {
+  /** All versions of a key, oldest first, including deletions. */
+  versionsOf(key: string): readonly ModelKeyValue[] {
     return this.#versions.get(key) ?? [];
   }
 
@@ -91,22 +91,22 @@ export class Twin {
     return [...this.#versions.keys()].sort();
   }
 
-  /** The log index that made a revision above the first. */
+  /** The index of the entry that created `revision`, which must be above 1. */
   indexOf(revision: number): number {
     let index = this.#revisions.length - 1;
     while (index > 0 && (this.#revisions[index - 1] as number) >= revision) index--;
     return index;
   }
 
-  changesAt(revision: number): readonly TwinKeyValue[] {
+  changesAt(revision: number): readonly ModelKeyValue[] {
     return this.#changes[revision] ?? [];
   }
 
-  /** The key as of a revision; null when it was absent. */
-  get(key: string, revision: number): TwinKeyValue | null {
+  /** The key as of a revision; null if it did not exist. */
+  get(key: string, revision: number): ModelKeyValue | null {
     const versions = this.#versions.get(key) ?? [];
     for (let at = versions.length - 1; at >= 0; at--) {
-      const version = versions[at] as TwinKeyValue;
+      const version = versions[at] as ModelKeyValue;
       if (version.modRevision <= revision) return version.version === 0 ? null : version;
     }
     return null;
@@ -115,17 +115,17 @@ export class Twin {
   replay(entry: Entry): void {
     assert(entry.index === this.index + 1, "the log is replayed in order", { index: entry.index });
     if (entry.kind === "normal" && entry.data.length > 0) this.#run(entry, InternalRaftRequest.decode(entry.data));
-    for (const { key, lease } of this.#open) this.leases.attach(entry.index, key, lease);
-    if (this.#open.length > 0) {
-      this.#changes.push(this.#open);
-      this.#open = [];
+    for (const { key, lease } of this.#uncommitted) this.leases.attach(entry.index, key, lease);
+    if (this.#uncommitted.length > 0) {
+      this.#changes.push(this.#uncommitted);
+      this.#uncommitted = [];
     }
     this.#revisions.push(this.revision);
   }
 
   #run(entry: Entry, command: InternalRaftRequest): void {
     const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke, leaseCheckpoint } = command;
-    if (put !== null && this.#mayPut(put)) this.#put(put);
+    if (put !== null && this.#isValidPut(put)) this.#put(put);
     if (deleteRange !== null) this.#delete(textOf(deleteRange.key));
     if (txn !== null) this.#txn(txn);
     if (compaction !== null) this.#compact(entry.index, compaction.revision);
@@ -139,22 +139,22 @@ export class Twin {
     if (revision > this.compactedAt(index) && revision <= this.revision) this.compactions.push({ index, revision });
   }
 
-  /** All or nothing: what one operation is refused for, all are. */
+  /** A transaction is atomic: if one operation is invalid, none is applied. */
   #txn(txn: TxnRequest): void {
     const holds = txn.compare.every((compare) => this.#holds(compare));
     const operations = holds ? txn.success : txn.failure;
-    if (operations.every(({ request }) => this.#may(request)))
+    if (operations.every(({ request }) => this.#isValid(request)))
       for (const { request } of operations) this.#operation(request);
   }
 
-  #may(request: RequestOp["request"]): boolean {
-    if (request?.kind === "requestPut") return this.#mayPut(request.value);
+  #isValid(request: RequestOp["request"]): boolean {
+    if (request?.kind === "requestPut") return this.#isValidPut(request.value);
     if (request?.kind !== "requestRange" || request.value.revision === 0) return true;
     const { revision } = request.value;
     return revision <= this.revision && revision >= (this.compactions.at(-1)?.revision ?? NEVER_COMPACTED);
   }
 
-  #mayPut({ lease }: PutRequest): boolean {
+  #isValidPut({ lease }: PutRequest): boolean {
     return lease === 0n || this.leases.ttlOf(lease) !== null;
   }
 
@@ -164,7 +164,7 @@ export class Twin {
     assert(request?.kind !== "requestTxn", "clients of the simulator do not nest transactions");
   }
 
-  /** Before anything of the transaction ran. */
+  /** Evaluates a comparison against the state before the transaction. */
   #holds({ target, targetUnion, key, rangeEnd }: Compare): boolean {
     const isKnown = target === CompareTarget.MOD && targetUnion?.kind === "modRevision" && rangeEnd.length === 0;
     assert(isKnown, "clients of the simulator compare one key's modification");
@@ -190,11 +190,11 @@ export class Twin {
     this.#add({ key, value: "", createRevision: 0, modRevision: this.revision + 1, version: 0, lease: 0n });
   }
 
-  #add(version: TwinKeyValue): void {
+  #add(version: ModelKeyValue): void {
     const versions = this.#versions.get(version.key);
     if (versions === undefined) this.#versions.set(version.key, [version]);
     else versions.push(version);
-    this.#open.push(version);
+    this.#uncommitted.push(version);
   }
 }
 
@@ -206,21 +206,21 @@ export function bytesOf(text: string): Uint8Array {
   return Buffer.from(text, "latin1");
 }
 
-/** Whether what a member shows is what the twin holds, in every field. */
-export function isSame(shown: ShownKeyValue | null | undefined, held: TwinKeyValue | null): boolean {
-  if (shown === null || shown === undefined || held === null) return (shown ?? null) === held;
+/** Whether a member's key-value pair equals the model's in every field. */
+export function isSame(actual: ActualKeyValue | null | undefined, expected: ModelKeyValue | null): boolean {
+  if (actual === null || actual === undefined || expected === null) return (actual ?? null) === expected;
   return (
-    shown.modRevision === held.modRevision &&
-    shown.createRevision === held.createRevision &&
-    shown.version === held.version &&
-    shown.lease === held.lease &&
-    textOf(shown.key) === held.key &&
-    textOf(shown.value) === held.value
+    actual.modRevision === expected.modRevision &&
+    actual.createRevision === expected.createRevision &&
+    actual.version === expected.version &&
+    actual.lease === expected.lease &&
+    textOf(actual.key) === expected.key &&
+    textOf(actual.value) === expected.value
   );
 }
 
-/** For a line of text; values are long, so only their beginning. */
-export function shownAs(kv: ShownKeyValue | TwinKeyValue | null | undefined): string {
+/** Formats a key-value pair for a failure message, truncating the value. */
+export function formatKeyValue(kv: ActualKeyValue | ModelKeyValue | null | undefined): string {
   if (kv === null || kv === undefined) return "nothing";
   const value = typeof kv.value === "string" ? kv.value : textOf(kv.value);
   return `${value.slice(0, 12)} (mod ${kv.modRevision}, create ${kv.createRevision}, version ${kv.version})`;

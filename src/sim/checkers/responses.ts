@@ -1,6 +1,6 @@
 /**
- * What clients were told, judged at once: every answer is what the twin says of its revision, no linearizable one lies below a
- * revision that anybody was shown before it was asked for, and an acknowledged write is on the disks of a quorum.
+ * Checks each response as it arrives: it matches the reference model at its revision, a linearizable one is not older
+ * than any revision returned before it was sent, and an acknowledged write is durable on a quorum.
  */
 import type { EtcdError } from "../../etcd/errors.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../etcd/errors.ts";
@@ -15,10 +15,10 @@ import type {
 import type { CallResult } from "../clients/calls.ts";
 import type { World } from "../world/world.ts";
 import type { RaftSafety } from "./raft-safety.ts";
-import { isSame, type ShownKeyValue, shownAs, type Twin, textOf } from "./reference-model.ts";
+import { type ActualKeyValue, formatKeyValue, isSame, type ReferenceModel, textOf } from "./reference-model.ts";
 
-/** What is asked; `floor` is the newest revision that anybody had been shown by then. */
-export type Question = { readonly floor: number; readonly text: string } & (
+/** A client operation. `floor` is the highest revision that any client had seen when it was sent. */
+export type KeyOperation = { readonly floor: number; readonly text: string } & (
   | { readonly kind: "get"; readonly key: string; readonly serializable: boolean }
   | { readonly kind: "put"; readonly key: string; readonly value: string }
   | { readonly kind: "delete"; readonly key: string }
@@ -33,7 +33,7 @@ export type Question = { readonly floor: number; readonly text: string } & (
 
 export type ClientResponse = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse;
 
-/** Refused before anything was proposed, or by what was applied; every other error leaves open what became of a write. */
+/** Errors that guarantee the request had no effect. After any other error, the outcome of a write is unknown. */
 const WITHOUT_EFFECT: ReadonlySet<EtcdError> = new Set([
   ETCD_ERRORS.noLeader,
   ETCD_ERRORS.tooManyRequests,
@@ -43,130 +43,134 @@ const WITHOUT_EFFECT: ReadonlySet<EtcdError> = new Set([
   ETCD_ERRORS.leaseExists,
 ]);
 
-export class Answers {
-  /** The newest revision that any answer named. */
+export class ResponseChecker {
+  /** The highest revision in any response so far. */
   newest = 1;
   readonly #world: World;
   readonly #safety: RaftSafety;
-  readonly #twin: Twin;
+  readonly #model: ReferenceModel;
 
-  constructor(world: World, safety: RaftSafety, twin: Twin) {
+  constructor(world: World, safety: RaftSafety, model: ReferenceModel) {
     this.#world = world;
     this.#safety = safety;
-    this.#twin = twin;
+    this.#model = model;
   }
 
-  /** What became of an operation, in the history's words; null for one that the history has no word for. */
-  take(question: Question, result: CallResult<ClientResponse>): OperationOutcome {
-    const received = answerIn(result);
+  /** Checks the result of an operation and returns its outcome for the history. */
+  checkResult(op: KeyOperation, result: CallResult<ClientResponse>): OperationOutcome {
+    const received = classifyResult(result);
     if (received.kind !== "ok") return received;
     const { answer } = received;
-    const isFresh = question.kind !== "get" || !question.serializable;
-    const revision = this.shown(question, answer.header?.revision ?? 0, isFresh);
-    return { kind: "ok", response: this.#judge(question, revision, answer) };
+    const isLinearizable = op.kind !== "get" || !op.serializable;
+    const revision = this.checkRevision(op, answer.header?.revision ?? 0, isLinearizable);
+    return { kind: "ok", response: this.#check(op, revision, answer) };
   }
 
-  /** An answer named a revision: if it is a fresh one, none that was shown before it was asked for lies above. */
-  shown({ text, floor }: Pick<Question, "text" | "floor">, revision: number, isFresh: boolean): number {
-    this.#world.check(!isFresh || revision >= floor, "stale read", () => {
-      return `${text} was answered at revision ${revision}, but ${floor} had been shown before it began`;
+  /** Records a response's revision. If the request was linearizable, it must be at least `floor`. */
+  checkRevision(
+    { text, floor }: Pick<KeyOperation, "text" | "floor">,
+    revision: number,
+    isLinearizable: boolean,
+  ): number {
+    this.#world.check(!isLinearizable || revision >= floor, "stale read", () => {
+      return `${text} returned revision ${revision}, but a client had seen ${floor} before it was sent`;
     });
     this.newest = Math.max(this.newest, revision);
-    this.expect(revision <= this.#twin.revision, text, () => `revision ${revision}, which nobody has made`);
+    this.expect(revision <= this.#model.revision, text, () => `revision ${revision}, which does not exist`);
     return revision;
   }
 
-  #judge(question: Question, revision: number, answer: ClientResponse): OperationResponse {
-    switch (question.kind) {
+  #check(op: KeyOperation, revision: number, answer: ClientResponse): OperationResponse {
+    switch (op.kind) {
       case "get": {
         const [kv] = (answer as RangeResponse).kvs;
-        this.expectContent(question.text, question.key, revision, kv);
+        this.expectContent(op.text, op.key, revision, kv);
         return { kind: "get", revision, kv: observed(kv) };
       }
       case "put":
-        this.#expectWrite(question, revision, question.key, question.value);
+        this.#expectWrite(op, revision, op.key, op.value);
         return { kind: "put", revision };
       case "delete": {
         const { deleted } = answer as DeleteRangeResponse;
-        if (deleted === 0) this.expectContent(question.text, question.key, revision, undefined);
-        else this.#expectWrite(question, revision, question.key, null);
+        if (deleted === 0) this.expectContent(op.text, op.key, revision, undefined);
+        else this.#expectWrite(op, revision, op.key, null);
         return { kind: "delete", revision, deleted };
       }
       case "cas":
-        return this.#judgeCas(question, revision, answer as TxnResponse);
+        return this.#checkCas(op, revision, answer as TxnResponse);
       case "multi":
-        this.#judgeMulti(question, revision, answer as TxnResponse);
+        this.#checkMulti(op, revision, answer as TxnResponse);
         return { kind: "put", revision };
     }
   }
 
-  /** In the history a compare that held is a put, one that did not a linearizable get. */
-  #judgeCas(
-    question: Extract<Question, { kind: "cas" }>,
+  /** The history records a successful compare-and-swap as a put, and a failed one as a linearizable get. */
+  #checkCas(
+    op: Extract<KeyOperation, { kind: "cas" }>,
     revision: number,
     { succeeded, responses }: TxnResponse,
   ): OperationResponse {
-    const { key, value, modRevision } = question;
-    this.#expectCompare(question, key, succeeded ? revision - 1 : revision, modRevision, succeeded);
+    const { key, value, modRevision } = op;
+    this.#expectCompare(op, key, succeeded ? revision - 1 : revision, modRevision, succeeded);
     if (succeeded) {
-      this.#expectWrite(question, revision, key, value);
+      this.#expectWrite(op, revision, key, value);
       return { kind: "put", revision };
     }
     const kv = readIn(responses[0]);
-    this.expectContent(question.text, key, revision, kv);
+    this.expectContent(op.text, key, revision, kv);
     return { kind: "get", revision, kv: observed(kv) };
   }
 
-  /** All or nothing, and its read sees its own write. */
-  #judgeMulti(
-    question: Extract<Question, { kind: "multi" }>,
+  /** A multi-key transaction must be atomic, and its reads must see its writes. */
+  #checkMulti(
+    op: Extract<KeyOperation, { kind: "multi" }>,
     revision: number,
     { succeeded, responses }: TxnResponse,
   ): void {
-    const { keys, value, modRevision } = question;
-    this.#expectCompare(question, keys[0], succeeded ? revision - 1 : revision, modRevision, succeeded);
+    const { keys, value, modRevision } = op;
+    this.#expectCompare(op, keys[0], succeeded ? revision - 1 : revision, modRevision, succeeded);
     const reads = succeeded ? responses.slice(2) : responses;
-    if (succeeded) for (const key of keys) this.#expectWrite(question, revision, key, value);
-    for (const [i, key] of keys.entries()) this.expectContent(question.text, key, revision, readIn(reads[i]));
+    if (succeeded) for (const key of keys) this.#expectWrite(op, revision, key, value);
+    for (const [i, key] of keys.entries()) this.expectContent(op.text, key, revision, readIn(reads[i]));
   }
 
-  #expectCompare(question: Question, key: string, revision: number, modRevision: number, succeeded: boolean): void {
-    const actual = this.#twin.get(key, revision)?.modRevision ?? 0;
-    this.expect((actual === modRevision) === succeeded, question.text, () => {
-      return `that the compare ${succeeded ? "held" : "did not hold"}, but ${key} was last changed at ${actual}`;
+  #expectCompare(op: KeyOperation, key: string, revision: number, modRevision: number, succeeded: boolean): void {
+    const actual = this.#model.get(key, revision)?.modRevision ?? 0;
+    this.expect((actual === modRevision) === succeeded, op.text, () => {
+      return `succeeded: ${succeeded}, but ${key} was last changed at ${actual}`;
     });
   }
 
-  /** `value` null: a deletion. */
-  #expectWrite(question: Question, revision: number, key: string, value: string | null): void {
-    const change = this.#twin.changesAt(revision).find((each) => each.key === key);
+  /** Checks that `revision` made this write. A null `value` means a deletion. */
+  #expectWrite(op: KeyOperation, revision: number, key: string, value: string | null): void {
+    const change = this.#model.changesAt(revision).find((each) => each.key === key);
     const isThis = change !== undefined && (value === null ? change.version === 0 : headOf(change.value) === value);
-    this.expect(isThis, question.text, () => `revision ${revision}, but that is another change`);
-    this.expectDurable(question.text, this.#twin.indexOf(revision));
+    this.expect(isThis, op.text, () => `revision ${revision}, which is a different write`);
+    this.expectDurable(op.text, this.#model.indexOf(revision));
   }
 
-  /** What was acknowledged is on the disks of a quorum. */
+  /** Checks that an acknowledged entry is durable on a quorum. */
   expectDurable(text: string, index: number): void {
-    const lack = this.#safety.lackAt(index);
+    const lack = this.#safety.whyNotDurableAt(index);
     this.#world.check(lack === null, "not on a quorum", () => {
-      return `${text} was acknowledged, but of its entry ${index}: ${lack}`;
+      return `${text} was acknowledged, but entry ${index} is not durable: ${lack}`;
     });
   }
 
-  expectContent(text: string, key: string, revision: number, kv: ShownKeyValue | undefined): void {
-    const held = this.#twin.get(key, revision);
+  expectContent(text: string, key: string, revision: number, kv: ActualKeyValue | undefined): void {
+    const held = this.#model.get(key, revision);
     this.expect(isSame(kv, held), text, () => {
-      return `${shownAs(kv)} under ${key} at revision ${revision}, but the twin holds ${shownAs(held)}`;
+      return `${formatKeyValue(kv)} under ${key} at revision ${revision}, but the reference model has ${formatKeyValue(held)}`;
     });
   }
 
-  expect(condition: boolean, text: string, shown: () => string): void {
-    this.#world.check(condition, "answer differs from the twin", () => `${text} was answered with ${shown()}`);
+  expect(condition: boolean, text: string, actual: () => string): void {
+    this.#world.check(condition, "answer differs from the twin", () => `${text} returned ${actual()}`);
   }
 }
 
-/** The answer, or that there is none: what that says of the request's effect. */
-export function answerIn<Response extends object>(
+/** Unwraps a successful response, or classifies the error as failed (no effect) or unknown. */
+export function classifyResult<Response extends object>(
   result: CallResult<Response>,
 ): { readonly kind: "ok"; readonly answer: Response } | Exclude<OperationOutcome, { readonly kind: "ok" }> {
   if (result.kind === "refused") return { kind: "failed", reason: "connection refused" };
@@ -176,13 +180,13 @@ export function answerIn<Response extends object>(
   return { kind: WITHOUT_EFFECT.has(answer) ? "failed" : "unknown", reason: answer.message };
 }
 
-export function readIn(operation: ResponseOp | undefined): ShownKeyValue | undefined {
+export function readIn(operation: ResponseOp | undefined): ActualKeyValue | undefined {
   const { response } = operation ?? { response: null };
   return response?.kind === "responseRange" ? response.value.kvs[0] : undefined;
 }
 
-/** The history knows values by their unique heads; the padding behind them is left out. */
-function observed(kv: ShownKeyValue | undefined): ObservedKeyValue | null {
+/** The history identifies a value by its unique prefix, without the padding. */
+function observed(kv: ActualKeyValue | undefined): ObservedKeyValue | null {
   if (kv === undefined) return null;
   const { createRevision, modRevision, version } = kv;
   return { value: headOf(textOf(kv.value)), createRevision, modRevision, version };

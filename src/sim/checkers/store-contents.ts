@@ -1,76 +1,79 @@
-/** What a member's buckets hold, compared with what the twin says and with what another member's hold. */
+/** Compares a member's buckets with the reference model and with other members' buckets. */
 import { BUCKETS, type BucketReader } from "../../etcd/backend/backend.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
-import { isSame, NEVER_COMPACTED, shownAs, type Twin, type TwinKeyValue } from "./reference-model.ts";
+import { formatKeyValue, isSame, type ModelKeyValue, NEVER_COMPACTED, type ReferenceModel } from "./reference-model.ts";
 
-/** Where the version of a key lies: 8 bytes of revision, "_", 8 bytes of its place within the revision, "t" for a deletion. */
+/** Offsets in a revision key: 8 bytes of main revision, "_", 8 bytes of sub-revision, and "t" for a tombstone. */
 const SUB_AT = 9;
 const TOMBSTONE_AT = 17;
 
 /**
- * How the versions of keys differ from the twin's as of a log index; null when they do not. What was compacted may be there still,
- * as long as the store does not call its removal finished: of each key the newest part of it.
+ * The first difference between the key bucket and the model at a log index, or null. While a compaction is unfinished,
+ * the newest compacted versions of each key may still be present.
  */
-export function keysDifference(reader: BucketReader, twin: Twin, index: number): string | null {
+export function keysDifference(reader: BucketReader, model: ReferenceModel, index: number): string | null {
   const scheduled = metaRevision(reader, "scheduledCompactRev");
-  const compacted = twin.compactedAt(index);
+  const compacted = model.compactedAt(index);
   if (scheduled !== compacted) return `it is compacted at ${scheduled}, not ${compacted}`;
   const finished = metaRevision(reader, "finishedCompactRev");
   const present = reader.range("key", {});
   let next = 0;
   const keys = new Map<string, KeyState>();
-  const last = twin.revisionAt(index);
+  const last = model.revisionAt(index);
   for (let revision = 2; revision <= last; revision++) {
-    for (const [sub, held] of twin.changesAt(revision).entries()) {
-      const state = keys.get(held.key) ?? new KeyState(twin, held.key, finished, compacted);
+    for (const [sub, held] of model.changesAt(revision).entries()) {
+      const state = keys.get(held.key) ?? new KeyState(model, held.key, finished, compacted);
       keys.set(held.key, state);
       const shown = present[next];
-      const isThere = shown !== undefined && isAt(shown.key, revision, sub, held.version === 0);
-      const wrong = state.next(isThere);
+      const isPresent = shown !== undefined && isAt(shown.key, revision, sub, held.version === 0);
+      const wrong = state.next(isPresent);
       if (wrong !== null) return `change ${revision}/${sub} of ${last} ${wrong}`;
-      if (!isThere) continue;
+      if (!isPresent) continue;
       next++;
       if (held.version > 0 && !isSame(KeyValue.decode(shown.value), held))
-        return `change ${revision}/${sub} is ${shownAs(KeyValue.decode(shown.value))}, not ${shownAs(held)}`;
+        return `change ${revision}/${sub} is ${formatKeyValue(KeyValue.decode(shown.value))}, not ${formatKeyValue(held)}`;
     }
   }
   const more = present[next];
-  return more === undefined ? null : `it holds ${hex(more.key)}, which comes after ${last} or never was`;
+  return more === undefined ? null : `it holds ${hex(more.key)}, which is after revision ${last} or was never written`;
 }
 
-/** Nothing that is compacted is left to remove. */
+/** Whether the scheduled compaction has removed everything it should. */
 export function isCompactionFinished(reader: BucketReader): boolean {
   return metaRevision(reader, "finishedCompactRev") === metaRevision(reader, "scheduledCompactRev");
 }
 
-/** Which of a key's versions, asked for one after the other from the oldest on, may and must be there. */
+/** Checks, from a key's oldest version on, which versions may and which must be in the bucket. */
 class KeyState {
-  /** So many of the oldest must be gone. */
+  /** Number of oldest versions that must have been removed. */
   readonly #gone: number;
-  /** From here on all must be there. */
+  /** Position of the first version that must be present. */
   readonly #kept: number;
   #place = 0;
   #begun = false;
 
-  constructor(twin: Twin, key: string, finished: number, scheduled: number) {
-    const versions = twin.versionsOf(key);
+  constructor(model: ReferenceModel, key: string, finished: number, scheduled: number) {
+    const versions = model.versionsOf(key);
     this.#gone = obsoleteAt(versions, finished);
     this.#kept = obsoleteAt(versions, scheduled);
   }
 
-  /** What is wrong with that the next is there, or is not. */
-  next(isThere: boolean): string | null {
+  /** Returns an error if the next version is wrongly present or wrongly missing, and otherwise null. */
+  next(isPresent: boolean): string | null {
     const place = this.#place++;
-    if (isThere && place < this.#gone) return "is there, though its removal counts as finished";
-    if (!isThere && (place >= this.#kept || this.#begun)) return "is missing";
-    this.#begun ||= isThere;
+    if (isPresent && place < this.#gone) return "is present although its compaction has finished";
+    if (!isPresent && (place >= this.#kept || this.#begun)) return "is missing";
+    this.#begun ||= isPresent;
     return null;
   }
 }
 
-/** How many of a key's oldest versions a compaction lets go: all before the newest of then, and that too if it deleted the key before. */
-function obsoleteAt(versions: readonly TwinKeyValue[], revision: number): number {
+/**
+ * Number of oldest versions that a compaction at `revision` removes: all before the version current at `revision`, and
+ * that one too if it is an earlier tombstone.
+ */
+function obsoleteAt(versions: readonly ModelKeyValue[], revision: number): number {
   const newest = versions.findLastIndex(({ modRevision }) => modRevision <= revision);
   const version = versions[newest];
   if (version === undefined) return 0;
@@ -89,13 +92,13 @@ function metaRevision(reader: BucketReader, name: string): number {
   return Number(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).readBigUInt64BE(0));
 }
 
-/** How a member's leases differ from the twin's; null when they do not. */
-export function leasesDifference(leases: Member["leases"], twin: Twin): string | null {
+/** The difference between a member's leases and the model's, or null. */
+export function leasesDifference(leases: Member["leases"], model: ReferenceModel): string | null {
   const shown = [...leases.list()].map(
     ({ id, ttlSeconds, remainingSeconds }) =>
       `${id.toString(16)} ${ttlSeconds} ${remainingSeconds} ${leases.keysOf(id).join()}`,
   );
-  const held = twin.leases.living.map(
+  const held = model.leases.living.map(
     ({ id, ttlSeconds, checkpoint, keys }) =>
       `${id.toString(16)} ${ttlSeconds} ${checkpoint.remainingSeconds} ${keys.at(-1)?.keys.join() ?? ""}`,
   );
@@ -103,7 +106,7 @@ export function leasesDifference(leases: Member["leases"], twin: Twin): string |
   return ours === theirs ? null : `leases ${ours}, not ${theirs}`;
 }
 
-/** The first difference between the buckets of two members; null when every byte is the same. */
+/** The first difference between two members' buckets, or null if they are identical. */
 export function bucketsDifference(one: BucketReader, other: BucketReader): string | null {
   for (const bucket of BUCKETS) {
     const others = other.range(bucket, {})[Symbol.iterator]();

@@ -1,4 +1,4 @@
-/** Clients that compact the store's history, and that read what may be compacted or not written yet. */
+/** Clients that compact the store and read at past, compacted and future revisions. */
 import type { Prng } from "../../base/prng.ts";
 import { ETCD_ERRORS, type EtcdError } from "../../etcd/errors.ts";
 import {
@@ -8,8 +8,8 @@ import {
   RangeRequest,
   TxnRequest,
 } from "../../proto/gen/etcdserverpb.ts";
-import { bytesOf, type Twin } from "../checkers/reference-model.ts";
-import { type Answers, readIn } from "../checkers/responses.ts";
+import { bytesOf, type ReferenceModel } from "../checkers/reference-model.ts";
+import { type ResponseChecker, readIn } from "../checkers/responses.ts";
 import type { HistoryMix, HistoryPlan } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
@@ -17,34 +17,34 @@ import { KEY_PREFIX } from "./key-clients.ts";
 import type { Operator } from "./operator.ts";
 import type { Probes, Span } from "./probes.ts";
 
-export interface PastReaderParts {
+export interface HistoricalReaderParts {
   readonly world: World;
   readonly operator: Operator;
   readonly probes: Probes;
-  readonly answers: Answers;
-  readonly twin: Twin;
+  readonly checker: ResponseChecker;
+  readonly model: ReferenceModel;
 }
 
 const OWN_KEY = "h0";
-/** So far around the newest revision lie the recent and the future ones. */
+/** Recent and future revisions are chosen within this distance of the newest. */
 const NEAR = 6;
 
-export class PastReaders {
-  readonly #parts: PastReaderParts;
+export class HistoricalReaders {
+  readonly #parts: HistoricalReaderParts;
   readonly #plan: HistoryPlan;
-  readonly #chance: Prng;
+  readonly #rng: Prng;
   readonly #kinds: readonly (keyof HistoryMix)[];
-  /** What members said of the same state: by revision and compacted revision. */
+  /** The first hash reported for each pair of revision and compacted revision. */
   readonly #hashes = new Map<string, { readonly hash: number; readonly machine: string }>();
-  /** The newest that anybody was told is compacted. */
+  /** The highest acknowledged compaction. */
   #compacted = 1;
   #written = 0;
   #stopped = false;
 
-  constructor(parts: PastReaderParts, plan: HistoryPlan) {
+  constructor(parts: HistoricalReaderParts, plan: HistoryPlan) {
     this.#parts = parts;
     this.#plan = plan;
-    this.#chance = parts.world.chance("historians");
+    this.#rng = parts.world.rng("historians");
     this.#kinds = Object.entries(plan.mix).flatMap(([kind, weight]) =>
       Array.from({ length: weight as number }, () => kind as keyof HistoryMix),
     );
@@ -56,14 +56,14 @@ export class PastReaders {
   }
 
   #next(): void {
-    this.#parts.world.scheduler.after(this.#chance.exponential(this.#plan.everyMs * 1000), () => {
+    this.#parts.world.scheduler.after(this.#rng.exponential(this.#plan.everyMs * 1000), () => {
       if (this.#stopped) return;
-      this.#ask(this.#chance.pick(this.#parts.operator.members), this.#chance.pick(this.#kinds));
+      this.#issue(this.#rng.pick(this.#parts.operator.members), this.#rng.pick(this.#kinds));
       this.#next();
     });
   }
 
-  #ask(machine: Machine, kind: keyof HistoryMix): void {
+  #issue(machine: Machine, kind: keyof HistoryMix): void {
     const revision = this.#revision();
     if (kind === "compact") this.#compact(machine, revision);
     else if (kind === "read") this.#read(machine, revision);
@@ -71,149 +71,167 @@ export class PastReaders {
     else this.#hash(machine, revision);
   }
 
-  /** Old, recent, of the future, or compacted already. */
+  /** Picks an old, recent, future or already compacted revision. */
   #revision(): number {
-    const { newest } = this.#parts.answers;
-    const which = this.#chance.float();
-    if (which < 0.2) return 1 + this.#chance.below(newest);
-    if (which < 0.65) return Math.max(1, newest - this.#chance.below(NEAR));
-    if (which < 0.8) return newest + this.#chance.below(NEAR);
-    return Math.max(1, this.#compacted + 1 - this.#chance.below(NEAR));
+    const { newest } = this.#parts.checker;
+    const which = this.#rng.float();
+    if (which < 0.2) return 1 + this.#rng.below(newest);
+    if (which < 0.65) return Math.max(1, newest - this.#rng.below(NEAR));
+    if (which < 0.8) return newest + this.#rng.below(NEAR);
+    return Math.max(1, this.#compacted + 1 - this.#rng.below(NEAR));
   }
 
   #compact(machine: Machine, revision: number): void {
-    const { probes, twin, answers, world } = this.#parts;
-    const physical = this.#chance.float() < 0.3;
+    const { probes, model, checker, world } = this.#parts;
+    const physical = this.#rng.float() < 0.3;
     const text = `${machine.name} compact ${revision}${physical ? " physically" : ""}`;
-    probes.ask({
+    probes.issue({
       machine,
       text,
-      isFresh: true,
+      isLinearizable: true,
       send: ({ kv }) => kv.compact(CompactionRequest.create({ revision, physical })),
-      judge: (_, at, { first, last }) => {
-        const made = twin.compactions.find((each) => each.revision === revision && each.index > first);
-        answers.expect((made?.index ?? last + 1) <= last, text, () => "a compaction that was not made then");
+      check: (_, at, { first, last }) => {
+        const made = model.compactions.find((each) => each.revision === revision && each.index > first);
+        checker.expect(
+          (made?.index ?? last + 1) <= last,
+          text,
+          () => "success, but no such compaction was committed during the request",
+        );
         if (made === undefined) return "";
-        answers.expect(at === twin.revisionAt(made.index), text, () => `revision ${at}`);
-        answers.expectDurable(text, made.index);
+        checker.expect(at === model.revisionAt(made.index), text, () => `revision ${at}`);
+        checker.expectDurable(text, made.index);
         world.count("compactions");
         this.#compacted = Math.max(this.#compacted, revision);
         return `compacted at revision ${at}`;
       },
-      refused: (error, span) => {
-        // What is compacted already includes the revision itself.
-        this.#expectRefusal(text, error, revision, { ...span, isFresh: true, isCompacted: (at) => at >= revision });
+      checkError: (error, span) => {
+        // Compacting at the compacted revision itself is also an error.
+        this.#expectError(text, error, revision, {
+          ...span,
+          isLinearizable: true,
+          isCompacted: (at) => at >= revision,
+        });
       },
     });
   }
 
   #read(machine: Machine, revision: number): void {
-    const { probes, answers } = this.#parts;
-    const serializable = this.#chance.float() < 0.3;
-    const key = `${KEY_PREFIX}${this.#chance.below(this.#parts.world.scenario.load.keys)}`;
-    const text = `${machine.name} get ${key} of revision ${revision}${serializable ? " serializable" : ""}`;
-    probes.ask({
+    const { probes, checker } = this.#parts;
+    const serializable = this.#rng.float() < 0.3;
+    const key = `${KEY_PREFIX}${this.#rng.below(this.#parts.world.scenario.load.keys)}`;
+    const text = `${machine.name} get ${key} at revision ${revision}${serializable ? " serializable" : ""}`;
+    probes.issue({
       machine,
       text,
-      isFresh: !serializable,
+      isLinearizable: !serializable,
       send: ({ kv }) => kv.range(RangeRequest.create({ key: bytesOf(key), revision, serializable })),
-      judge: ({ kvs }, at, span) => {
-        this.#expectReadable(text, revision, at, { ...span, isFresh: !serializable });
-        answers.expectContent(text, key, revision, kvs[0]);
+      check: ({ kvs }, at, span) => {
+        this.#expectReadable(text, revision, at, { ...span, isLinearizable: !serializable });
+        checker.expectContent(text, key, revision, kvs[0]);
         return `${kvs.length} at revision ${at}`;
       },
-      refused: (error, span) => this.#expectUnreadable(text, error, revision, { ...span, isFresh: !serializable }),
+      checkError: (error, span) =>
+        this.#expectUnreadable(text, error, revision, { ...span, isLinearizable: !serializable }),
     });
   }
 
-  /** All or nothing: what its read is refused for, its write is. */
+  /** A put and a historical read in one transaction. If the read fails, the put must not be applied. */
   #txn(machine: Machine, revision: number): void {
-    const { probes, answers, twin } = this.#parts;
+    const { probes, checker, model } = this.#parts;
     const value = `h${this.#written++}`;
-    const text = `${machine.name} put ${OWN_KEY} = ${value} and get it of revision ${revision}`;
+    const text = `${machine.name} put ${OWN_KEY} = ${value} and get it at revision ${revision}`;
     const put = PutRequest.create({ key: bytesOf(OWN_KEY), value: bytesOf(value) });
     const get = RangeRequest.create({ key: bytesOf(OWN_KEY), revision });
     const success = [
       { request: { kind: "requestPut", value: put } as const },
       { request: { kind: "requestRange", value: get } as const },
     ];
-    probes.ask({
+    probes.issue({
       machine,
       text,
-      isFresh: true,
+      isLinearizable: true,
       send: ({ kv }) => kv.txn(TxnRequest.create({ success })),
-      judge: ({ responses }, at, span) => {
-        const isThis = twin.changesAt(at).some((change) => change.key === OWN_KEY && change.value === value);
-        answers.expect(isThis, text, () => `revision ${at}, but that is another change`);
-        answers.expectDurable(text, twin.indexOf(at));
-        this.#expectReadable(text, revision, at, { ...span, isFresh: true });
-        answers.expectContent(text, OWN_KEY, revision, readIn(responses[1]));
+      check: ({ responses }, at, span) => {
+        const isThis = model.changesAt(at).some((change) => change.key === OWN_KEY && change.value === value);
+        checker.expect(isThis, text, () => `revision ${at}, which is a different write`);
+        checker.expectDurable(text, model.indexOf(at));
+        this.#expectReadable(text, revision, at, { ...span, isLinearizable: true });
+        checker.expectContent(text, OWN_KEY, revision, readIn(responses[1]));
         return `written at ${at}`;
       },
-      refused: (error, span) => this.#expectUnreadable(text, error, revision, { ...span, isFresh: true }),
+      checkError: (error, span) => this.#expectUnreadable(text, error, revision, { ...span, isLinearizable: true }),
     });
   }
 
-  /** Of the same state every member says the same, however far each has got with removing what is compacted. */
+  /** Members must report the same hash for the same state, however far their compaction has progressed. */
   #hash(machine: Machine, revision: number): void {
-    const { probes, answers, world } = this.#parts;
+    const { probes, checker, world } = this.#parts;
     const text = `${machine.name} hash of revision ${revision}`;
-    probes.ask({
+    probes.issue({
       machine,
       text,
-      isFresh: false,
+      isLinearizable: false,
       send: ({ maintenance }) => maintenance.hashKv(HashKVRequest.create({ revision })),
-      judge: ({ hash, compactRevision, hashRevision }, at, span) => {
-        this.#expectReadable(text, hashRevision, at, { ...span, isFresh: false });
-        answers.expect(hashRevision === revision, text, () => `the hash of revision ${hashRevision}`);
+      check: ({ hash, compactRevision, hashRevision }, at, span) => {
+        this.#expectReadable(text, hashRevision, at, { ...span, isLinearizable: false });
+        checker.expect(hashRevision === revision, text, () => `the hash of revision ${hashRevision}`);
         const state = `${hashRevision} ${compactRevision}`;
         const known = this.#hashes.get(state);
         if (known === undefined) this.#hashes.set(state, { hash, machine: machine.name });
         else world.count("hashes compared");
-        answers.expect((known?.hash ?? hash) === hash, text, () => {
-          return `${hash}, compacted at ${compactRevision}; ${known?.machine} had said ${known?.hash}`;
+        checker.expect((known?.hash ?? hash) === hash, text, () => {
+          return `${hash}, compacted at ${compactRevision}; ${known?.machine} had reported ${known?.hash}`;
         });
         return `${hash}, compacted at ${compactRevision}`;
       },
-      refused: (error, span) => this.#expectUnreadable(text, error, revision, { ...span, isFresh: false }),
+      checkError: (error, span) => this.#expectUnreadable(text, error, revision, { ...span, isLinearizable: false }),
     });
   }
 
-  // ------------------------------------------------------------------------------------------------------- what is allowed
+  // -------------------------------------------------------------------------------------------------------
+  // expectations
 
-  /** `at`: the header's revision. Nothing that was compacted before it was asked for, unless by a member that lags; nothing of the future. */
-  #expectReadable(text: string, revision: number, at: number, { first, isFresh }: Span & Freshness): void {
-    const { twin, answers } = this.#parts;
-    const compacted = isFresh ? twin.compactedAt(first) : 0;
-    answers.expect(revision >= compacted, text, () => `what had been compacted at ${compacted}`);
-    answers.expect(revision <= at, text, () => `revision ${at}`);
+  /**
+   * Checks a successful read of `revision`: it is not above the header's revision `at`, and if the read is
+   * linearizable, it was not compacted before the request.
+   */
+  #expectReadable(text: string, revision: number, at: number, { first, isLinearizable }: Span & Consistency): void {
+    const { model, checker } = this.#parts;
+    const compacted = isLinearizable ? model.compactedAt(first) : 0;
+    checker.expect(revision >= compacted, text, () => `data that was compacted at ${compacted}`);
+    checker.expect(revision <= at, text, () => `revision ${at}`);
   }
 
-  #expectUnreadable(text: string, error: EtcdError, revision: number, span: Span & Freshness): void {
-    this.#expectRefusal(text, error, revision, { ...span, isCompacted: (at) => at > revision });
+  #expectUnreadable(text: string, error: EtcdError, revision: number, span: Span & Consistency): void {
+    this.#expectError(text, error, revision, { ...span, isCompacted: (at) => at > revision });
   }
 
-  #expectRefusal(
+  #expectError(
     text: string,
     error: EtcdError,
     revision: number,
-    { first, last, isFresh, isCompacted }: Span & Freshness & { readonly isCompacted: (at: number) => boolean },
+    {
+      first,
+      last,
+      isLinearizable,
+      isCompacted,
+    }: Span & Consistency & { readonly isCompacted: (at: number) => boolean },
   ): void {
-    const { twin, answers, world } = this.#parts;
+    const { model, checker, world } = this.#parts;
     if (error === ETCD_ERRORS.compacted) {
       world.count("answers: compacted");
-      const compacted = twin.compactedAt(last);
-      answers.expect(isCompacted(compacted), text, () => `"compacted", and it is so at ${compacted}`);
+      const compacted = model.compactedAt(last);
+      checker.expect(isCompacted(compacted), text, () => `"compacted", but the compacted revision is ${compacted}`);
     }
     if (error === ETCD_ERRORS.futureRevision) {
       world.count("answers: future revision");
-      const known = isFresh ? twin.revisionAt(first) : 1;
-      answers.expect(revision > known, text, () => `"future revision", and ${known} had been reached`);
+      const known = isLinearizable ? model.revisionAt(first) : 1;
+      checker.expect(revision > known, text, () => `"future revision", but the store had reached ${known}`);
     }
   }
 }
 
-interface Freshness {
-  /** Not a look at what a member has that may lag. */
-  readonly isFresh: boolean;
+interface Consistency {
+  /** True for a linearizable request, false for one that a lagging member may serve. */
+  readonly isLinearizable: boolean;
 }

@@ -1,4 +1,7 @@
-/** The clients: each stays with one member, asks, waits for the answer or its deadline, thinks, and asks again. */
+/**
+ * Closed-loop key-value clients. Each stays with one member and waits for a response or its deadline before thinking
+ * and sending the next request.
+ */
 import type { Prng } from "../../base/prng.ts";
 import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { ClientRequests } from "../../etcd/service/mutation-hooks.ts";
@@ -20,54 +23,54 @@ import {
   TxnRequest,
 } from "../../proto/gen/etcdserverpb.ts";
 import { bytesOf } from "../checkers/reference-model.ts";
-import { type Answers, type ClientResponse, headOf, type Question } from "../checkers/responses.ts";
+import { type ClientResponse, headOf, type KeyOperation, type ResponseChecker } from "../checkers/responses.ts";
 import type { OperationKind } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
 import type { Operator } from "./operator.ts";
-import type { Asking } from "./requests.ts";
+import type { RequestTracker } from "./requests.ts";
 
-/** Keys that the history knows, and that watchers watch. */
+/** Prefix of the keys that are recorded in the history and watched. */
 export const KEY_PREFIX = "k";
 const MULTI_KEYS = ["m0", "m1", "m2"] as const;
 const PHASE = "load";
-/** A seed is to tell something of requests, too. */
+/** Every seed should run at least this many operations; clients speed up after healing if it has not. */
 const OPERATIONS_MIN = 300;
-const LATE_HASTE = 4;
+const CATCH_UP_SPEEDUP = 4;
 
-interface Ask {
+interface Invocation {
   readonly client: number;
   readonly machine: Machine;
   readonly phase: string;
-  readonly question: Question;
-  /** Null: known to the twin alone. */
+  readonly op: KeyOperation;
+  /** The request as the history records it; null for operations that only the reference model checks. */
   readonly request: OperationRequest | null;
 }
 
-export class Load {
+export class KeyClients {
   readonly operations: OperationRecord[] = [];
   readonly #world: World;
   readonly #operator: Operator;
-  readonly #asking: Asking;
-  readonly #answers: Answers;
-  readonly #chance: Prng;
+  readonly #tracker: RequestTracker;
+  readonly #checker: ResponseChecker;
+  readonly #rng: Prng;
   readonly #kinds: readonly OperationKind[];
   readonly #keys: readonly string[];
-  /** By client and key: the modification it saw last. */
+  /** The last modRevision seen, by client and key. */
   readonly #seen = new Map<string, number>();
-  /** By machine: when the last write that it acknowledged was asked for. */
-  readonly #ackedAskedUs = new Map<number, number>();
+  /** For each machine, the latest start time of a write that it acknowledged. */
+  readonly #ackedWriteStartUs = new Map<number, number>();
   #stopped = false;
-  /** By client. */
+  /** The member that each client uses. */
   readonly #homes: Machine[];
   #healed = false;
 
-  constructor(world: World, operator: Operator, asking: Asking, answers: Answers) {
+  constructor(world: World, operator: Operator, tracker: RequestTracker, checker: ResponseChecker) {
     this.#world = world;
     this.#operator = operator;
-    this.#asking = asking;
-    this.#answers = answers;
-    this.#chance = world.chance("load");
+    this.#tracker = tracker;
+    this.#checker = checker;
+    this.#rng = world.rng("load");
     this.#kinds = Object.entries(world.scenario.load.mix).flatMap(([kind, weight]) =>
       Array.from({ length: weight as number }, () => kind as OperationKind),
     );
@@ -80,69 +83,70 @@ export class Load {
     for (let client = 0; client < world.scenario.load.clients; client++) this.#think(client);
   }
 
-  /** From now on the clients go round, so that every member is asked. */
+  /** From now on clients rotate over the members, so that each gets requests. */
   heal(): void {
     this.#healed = true;
   }
 
-  /** No client begins anything new. */
+  /** Stops sending new requests. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** Whether the machine has acknowledged a write that was asked for after that time. */
+  /** Whether the machine has acknowledged a write that was sent at or after `sinceUs`. */
   hasWrittenSince(machine: Machine, sinceUs: number): boolean {
-    return (this.#ackedAskedUs.get(machine.number) ?? -1) >= sinceUs;
+    return (this.#ackedWriteStartUs.get(machine.number) ?? -1) >= sinceUs;
   }
 
-  /** Every key through every member, in both modes. */
+  /** Reads every key through every member, both linearizably and serializably. */
   readAll(): void {
     for (const machine of this.#operator.members) {
       for (const key of this.#keys) {
         for (const serializable of [false, true]) {
           const client = this.#world.scenario.load.clients + machine.number;
-          this.#ask(this.#get(client, machine, FINAL_PHASE, key, serializable), () => {});
+          this.#invoke(this.#get(client, machine, FINAL_PHASE, key, serializable), () => {});
         }
       }
     }
   }
 
-  /** A seed whose cluster was away for long makes up for it when that is over. */
+  /** Schedules a client's next request, sooner after healing if outages left the seed short of operations. */
   #think(client: number): void {
-    const isLate = this.#healed && this.#asking.next < OPERATIONS_MIN;
+    const isLate = this.#healed && this.#tracker.next < OPERATIONS_MIN;
     const meanUs = this.#world.scenario.load.thinkMs * 1000;
-    const pause = this.#chance.exponential(isLate ? meanUs / LATE_HASTE : meanUs);
+    const pause = this.#rng.exponential(isLate ? meanUs / CATCH_UP_SPEEDUP : meanUs);
     this.#world.scheduler.after(pause, () => {
-      if (!this.#stopped) this.#ask(this.#choose(client), () => this.#think(client));
+      if (!this.#stopped) this.#invoke(this.#choose(client), () => this.#think(client));
     });
   }
 
-  // ------------------------------------------------------------------------------------------------------------ asking
+  // ----------------------------------------------------------------------------------------------------------
+  // operations
 
-  /** Its home, until that is switched off for good. */
+  /** A client keeps its member until that is removed from the cluster, or until healing. */
   #machineOf(client: number): Machine {
     const { members } = this.#operator;
     const home = this.#homes[client] as Machine;
-    if (this.#healed) return members[this.#asking.next % members.length] as Machine;
-    if (home.isRetired) this.#homes[client] = this.#chance.pick(members);
+    if (this.#healed) return members[this.#tracker.next % members.length] as Machine;
+    if (home.isRetired) this.#homes[client] = this.#rng.pick(members);
     return this.#homes[client] as Machine;
   }
 
-  #choose(client: number): Ask {
+  #choose(client: number): Invocation {
     const machine = this.#machineOf(client);
-    const kind = this.#chance.pick(this.#kinds);
-    const key = this.#chance.pick(this.#keys);
-    const floor = this.#answers.newest;
+    const kind = this.#rng.pick(this.#kinds);
+    const key = this.#rng.pick(this.#keys);
+    const floor = this.#checker.newest;
     const common = { client, machine, phase: PHASE };
-    const value = `v${this.#asking.next}`;
+    const value = `v${this.#tracker.next}`;
     switch (kind) {
       case "put": {
         const text = `${machine.name} put ${key} = ${value}`;
-        return { ...common, question: { kind, key, value, floor, text }, request: { kind, key, value } };
+        return { ...common, op: { kind, key, value, floor, text }, request: { kind, key, value } };
       }
       case "delete": {
         const text = `${machine.name} delete ${key}`;
-        return { ...common, question: { kind, key, floor, text }, request: { kind, key } };
+        return { ...common, op: { kind, key, floor, text }, request: { kind, key } };
       }
       case "linearizable":
       case "serializable":
@@ -150,36 +154,36 @@ export class Load {
       case "cas": {
         const modRevision = this.#seen.get(`${client} ${key}`) ?? 0;
         const text = `${machine.name} put ${key} = ${value} if its revision is ${modRevision}`;
-        const question: Question = { kind, key, value, modRevision, floor, text };
-        return { ...common, question, request: { kind: "put", key, value } };
+        const op: KeyOperation = { kind, key, value, modRevision, floor, text };
+        return { ...common, op, request: { kind: "put", key, value } };
       }
       case "multi": {
-        const first = this.#chance.below(MULTI_KEYS.length);
+        const first = this.#rng.below(MULTI_KEYS.length);
         const keys = [MULTI_KEYS[first], MULTI_KEYS[(first + 1) % MULTI_KEYS.length]] as unknown as [string, string];
         const modRevision = this.#seen.get(`${client} ${keys[0]}`) ?? 0;
         const text = `${machine.name} put ${keys.join(" and ")} = ${value} if the first's revision is ${modRevision}`;
-        return { ...common, question: { kind, keys, value, modRevision, floor, text }, request: null };
+        return { ...common, op: { kind, keys, value, modRevision, floor, text }, request: null };
       }
     }
   }
 
-  #get(client: number, machine: Machine, phase: string, key: string, serializable: boolean): Ask {
+  #get(client: number, machine: Machine, phase: string, key: string, serializable: boolean): Invocation {
     const text = `${machine.name} get ${key}${serializable ? " serializable" : ""}`;
-    const question: Question = { kind: "get", key, serializable, floor: this.#answers.newest, text };
-    return { client, machine, phase, question, request: { kind: "get", key, serializable } };
+    const op: KeyOperation = { kind: "get", key, serializable, floor: this.#checker.newest, text };
+    return { client, machine, phase, op, request: { kind: "get", key, serializable } };
   }
 
-  #ask(ask: Ask, done: () => void): void {
-    const { machine, question } = ask;
-    const padding = this.#chance.below(this.#world.scenario.load.valueMaxBytes);
-    this.#asking.ask<ClientResponse, Extract<OperationOutcome, { kind: "ok" }>>({
+  #invoke(invocation: Invocation, done: () => void): void {
+    const { machine, op } = invocation;
+    const padding = this.#rng.below(this.#world.scenario.load.valueMaxBytes);
+    this.#tracker.issue<ClientResponse, Extract<OperationOutcome, { kind: "ok" }>>({
       machine,
-      text: question.text,
-      send: ({ kv }) => send(kv, question, padding),
-      take: (result) => this.#answers.take(question, result),
+      text: op.text,
+      send: ({ kv }) => send(kv, op, padding),
+      take: (result) => this.#checker.checkResult(op, result),
       describe: ({ response }) => describe(response),
       done: (outcome, id, startUs) => {
-        this.#end(id, ask, startUs, outcome);
+        this.#end(id, invocation, startUs, outcome);
         done();
       },
     });
@@ -187,13 +191,13 @@ export class Load {
 
   #end(
     id: number,
-    { client, machine, phase, question, request }: Ask,
+    { client, machine, phase, op, request }: Invocation,
     startUs: number,
     outcome: OperationOutcome,
   ): void {
-    if (outcome.kind === "ok") this.#learn(client, machine, question, startUs, outcome);
+    if (outcome.kind === "ok") this.#learn(client, machine, op, startUs, outcome);
     if (request === null) return;
-    const isCasRead = question.kind === "cas" && outcome.kind === "ok" && outcome.response.kind === "get";
+    const isCasRead = op.kind === "cas" && outcome.kind === "ok" && outcome.response.kind === "get";
     const startNs = startUs * 1000;
     this.operations.push({
       type: "operation",
@@ -201,7 +205,7 @@ export class Load {
       client,
       member: machine.name,
       phase,
-      request: isCasRead ? { kind: "get", key: question.key, serializable: false } : request,
+      request: isCasRead ? { kind: "get", key: op.key, serializable: false } : request,
       intendedNs: startNs,
       startNs,
       endNs: this.#world.scheduler.nowNs,
@@ -212,33 +216,34 @@ export class Load {
   #learn(
     client: number,
     machine: Machine,
-    question: Question,
+    op: KeyOperation,
     startUs: number,
     { response }: Extract<OperationOutcome, { kind: "ok" }>,
   ): void {
-    if (question.kind !== "get" && response.kind !== "get") {
-      const before = this.#ackedAskedUs.get(machine.number) ?? -1;
-      this.#ackedAskedUs.set(machine.number, Math.max(before, startUs));
+    if (op.kind !== "get" && response.kind !== "get") {
+      const before = this.#ackedWriteStartUs.get(machine.number) ?? -1;
+      this.#ackedWriteStartUs.set(machine.number, Math.max(before, startUs));
     }
-    const key = question.kind === "multi" ? question.keys[0] : question.key;
+    const key = op.kind === "multi" ? op.keys[0] : op.key;
     const isWritten = response.kind === "put";
     const seen = isWritten ? response.revision : response.kind === "get" ? (response.kv?.modRevision ?? 0) : 0;
     this.#seen.set(`${client} ${key}`, seen);
   }
 }
 
-// ----------------------------------------------------------------------------------------------------------------- requests
+// -----------------------------------------------------------------------------------------------------------------
+// requests
 
-function send(requests: ClientRequests, question: Question, padding: number): PendingResult<ClientResponse> {
-  switch (question.kind) {
+function send(requests: ClientRequests, op: KeyOperation, padding: number): PendingResult<ClientResponse> {
+  switch (op.kind) {
     case "get":
-      return requests.range(RangeRequest.create({ key: bytesOf(question.key), serializable: question.serializable }));
+      return requests.range(RangeRequest.create({ key: bytesOf(op.key), serializable: op.serializable }));
     case "put":
-      return requests.put(putOf(question.key, question.value, padding));
+      return requests.put(putOf(op.key, op.value, padding));
     case "delete":
-      return requests.deleteRange(DeleteRangeRequest.create({ key: bytesOf(question.key) }));
+      return requests.deleteRange(DeleteRangeRequest.create({ key: bytesOf(op.key) }));
     case "cas": {
-      const { key, value, modRevision } = question;
+      const { key, value, modRevision } = op;
       return requests.txn(
         TxnRequest.create({
           compare: [compareOf(key, modRevision)],
@@ -248,7 +253,7 @@ function send(requests: ClientRequests, question: Question, padding: number): Pe
       );
     }
     case "multi": {
-      const { keys, value, modRevision } = question;
+      const { keys, value, modRevision } = op;
       const reads = keys.map(readOf);
       const puts = keys.map(
         (key): RequestOp => ({ request: { kind: "requestPut", value: putOf(key, value, padding) } }),
@@ -260,7 +265,7 @@ function send(requests: ClientRequests, question: Question, padding: number): Pe
   }
 }
 
-/** The value's head is unique; what follows only makes it longer. */
+/** The value's prefix is unique; the padding only varies its size. */
 function putOf(key: string, value: string, padding: number): PutRequest {
   return PutRequest.create({
     key: bytesOf(key),

@@ -1,6 +1,6 @@
 /**
- * Whoever runs the cluster: adds machines, as voters or learners, promotes, moves and removes them, one request at a time and without
- * knowing what became of it. What the cluster decides is carried out: who is removed is switched off soon after, for good.
+ * The cluster's operator. It requests membership changes (add a voter or learner, promote, update, remove) without
+ * waiting for their outcome, starts the added machines, and shuts down removed ones permanently.
  */
 import type { MemberId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
@@ -11,7 +11,7 @@ import type { RaftSafety } from "../checkers/raft-safety.ts";
 import type { Machine } from "../world/machine.ts";
 import { machineOf, memberId, nameOf, type World } from "../world/world.ts";
 
-/** How soon a machine that was asked for is switched on, and one that was removed switched off. */
+/** Mean delays before an added machine is started, and before a removed one is shut down. */
 const ON_MEAN_US = 300_000;
 const OFF_MEAN_US = 3_000_000;
 
@@ -19,17 +19,17 @@ export class Operator {
   readonly #world: World;
   readonly #machines: readonly Machine[];
   readonly #safety: RaftSafety;
-  readonly #chance: Prng;
+  readonly #rng: Prng;
 
   constructor(world: World, machines: readonly Machine[], safety: RaftSafety) {
     this.#world = world;
     this.#machines = machines;
     this.#safety = safety;
-    this.#chance = world.chance("operator");
-    safety.onConfiguration((before, after) => this.#decided(before, after));
+    this.#rng = world.rng("operator");
+    safety.onConfiguration((before, after) => this.#onCommitted(before, after));
   }
 
-  /** Those that belong to the cluster as far as it has decided. */
+  /** The machines in the committed configuration. */
   get members(): readonly Machine[] {
     const { voters, learners } = this.#safety.configuration;
     return [...voters, ...learners].map((id) => this.#machines[machineOf(id)] as Machine);
@@ -39,28 +39,31 @@ export class Operator {
     return this.#safety.configuration.voters.map((id) => this.#machines[machineOf(id)] as Machine);
   }
 
-  /** Asks for a change; null when there is nobody whom it could be about. `leader`: that one in particular. */
+  /**
+   * Returns a function that requests the change, or null if no machine qualifies for it. A non-null `leader` is the
+   * member to remove or update.
+   */
   begin(kind: Change["kind"], leader: Machine | null): (() => void) | null {
-    const asked = this.#chance.pick(this.members);
+    const via = this.#rng.pick(this.members);
     const machine = this.#subject(kind, leader);
     if (machine === null) return null;
     return () => {
-      this.#world.tell("operator", () => `${asked.name}: ${kind} ${machine.name}`);
-      const { process } = asked;
+      this.#world.log("operator", () => `${via.name}: ${kind} ${machine.name}`);
+      const { process } = via;
       const member = process?.member;
       if (process == null || member == null) return;
       if (kind === "update") machine.move();
       const change: Change = { kind, member: memberId(machine.number) };
-      asked.run(process, () => {
-        void member.changeMembers(change, contextOf(kind, machine)).then((refusal) => this.#answered(change, refusal));
+      via.run(process, () => {
+        void member.changeMembers(change, contextOf(kind, machine)).then((error) => this.#onResponse(change, error));
       });
       if (kind === "add-voter" || kind === "add-learner") this.#switchOn(machine);
     };
   }
 
-  #answered({ kind, member }: Change, refusal: EtcdError | null): void {
-    this.#world.tell("operator", () => `${kind} ${nameOf(member)}: ${refusal?.message ?? "done"}`);
-    this.#world.count(refusal === null ? "member changes acknowledged" : "member changes refused or unknown");
+  #onResponse({ kind, member }: Change, error: EtcdError | null): void {
+    this.#world.log("operator", () => `${kind} ${nameOf(member)}: ${error?.message ?? "done"}`);
+    this.#world.count(error === null ? "member changes acknowledged" : "member changes refused or unknown");
   }
 
   #subject(kind: Change["kind"], leader: Machine | null): Machine | null {
@@ -70,27 +73,27 @@ export class Operator {
       case "add-learner":
         return this.#machines.find(({ isKnown }) => !isKnown) ?? null;
       case "promote":
-        return learners.length === 0 ? null : (this.#machines[machineOf(this.#chance.pick(learners))] ?? null);
+        return learners.length === 0 ? null : (this.#machines[machineOf(this.#rng.pick(learners))] ?? null);
       case "remove":
       case "update":
-        return leader ?? this.#chance.pick(this.members);
+        return leader ?? this.#rng.pick(this.members);
     }
   }
 
   #switchOn(machine: Machine): void {
     const others = this.members.filter((other) => other !== machine);
     machine.joins(others);
-    this.#world.scheduler.after(this.#chance.exponential(ON_MEAN_US), () => machine.start());
+    this.#world.scheduler.after(this.#rng.exponential(ON_MEAN_US), () => machine.start());
   }
 
-  #decided(before: Configuration, after: Configuration): void {
+  #onCommitted(before: Configuration, after: Configuration): void {
     for (const id of added(before.voters, after.voters))
       this.#world.count(before.learners.includes(id) ? "learners promoted" : "voters added");
     for (const _ of added(before.learners, after.learners)) this.#world.count("learners added");
     for (const id of added([...after.voters, ...after.learners], [...before.voters, ...before.learners])) {
       this.#world.count("members removed");
       const machine = this.#machines[machineOf(id)] as Machine;
-      this.#world.scheduler.after(this.#chance.exponential(OFF_MEAN_US), () => machine.retire());
+      this.#world.scheduler.after(this.#rng.exponential(OFF_MEAN_US), () => machine.retire());
     }
   }
 }

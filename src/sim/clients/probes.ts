@@ -1,15 +1,18 @@
-/** Questions that a run's history has no words for: what is answered is judged by the twin alone. */
+/** Requests that the history format cannot express, and that only the reference model checks. */
 import { type EtcdError, isEtcdError } from "../../etcd/errors.ts";
 import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { ResponseHeader } from "../../proto/gen/etcdserverpb.ts";
 import type { RaftSafety } from "../checkers/raft-safety.ts";
-import { type Answers, answerIn } from "../checkers/responses.ts";
-import type { Door } from "../model.ts";
+import { classifyResult, type ResponseChecker } from "../checkers/responses.ts";
+import type { MemberApi } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
-import type { Asking } from "./requests.ts";
+import type { RequestTracker } from "./requests.ts";
 
-/** The committed log from when a question was asked to when it was answered: what is said must be true somewhere in between. */
+/**
+ * The commit index when a request was sent and when its response arrived. The response must be correct at some index in
+ * between.
+ */
 export interface Span {
   readonly first: number;
   readonly last: number;
@@ -19,47 +22,47 @@ export interface Span {
 export interface Probe<Response> {
   readonly machine: Machine;
   readonly text: string;
-  /** Its answer may not lie behind what was shown before. */
-  readonly isFresh: boolean;
-  readonly send: (door: Door) => PendingResult<Response>;
-  /** Says in words what the answer was. */
-  readonly judge: (answer: Response, revision: number, span: Span) => string;
-  readonly refused?: (error: EtcdError, span: Span) => void;
-  /** False: certainly without effect. */
+  /** Whether the response must be at least as recent as all earlier ones. */
+  readonly isLinearizable: boolean;
+  readonly send: (api: MemberApi) => PendingResult<Response>;
+  /** Checks a successful response, and returns a description of it for the trace. */
+  readonly check: (answer: Response, revision: number, span: Span) => string;
+  readonly checkError?: (error: EtcdError, span: Span) => void;
+  /** Called last. `mayHaveEffect` is false if the request definitely had no effect. */
   readonly done?: (mayHaveEffect: boolean) => void;
 }
 
 export class Probes {
   readonly #world: World;
   readonly #safety: RaftSafety;
-  readonly #asking: Asking;
-  readonly #answers: Answers;
+  readonly #tracker: RequestTracker;
+  readonly #checker: ResponseChecker;
 
-  constructor(world: World, safety: RaftSafety, asking: Asking, answers: Answers) {
+  constructor(world: World, safety: RaftSafety, tracker: RequestTracker, checker: ResponseChecker) {
     this.#world = world;
     this.#safety = safety;
-    this.#asking = asking;
-    this.#answers = answers;
+    this.#tracker = tracker;
+    this.#checker = checker;
   }
 
-  ask<Response extends { readonly header: ResponseHeader | null }>(probe: Probe<Response>): void {
-    const { machine, text, isFresh, send } = probe;
+  issue<Response extends { readonly header: ResponseHeader | null }>(probe: Probe<Response>): void {
+    const { machine, text, isLinearizable, send } = probe;
     const first = this.#safety.committedIndex;
     const startUs = this.#world.scheduler.nowUs;
-    const floor = this.#answers.newest;
-    this.#asking.ask<Response, { readonly kind: "ok"; readonly text: string }>({
+    const floor = this.#checker.newest;
+    this.#tracker.issue<Response, { readonly kind: "ok"; readonly text: string }>({
       machine,
       text,
       send,
       take: (result) => {
-        const received = answerIn(result);
+        const received = classifyResult(result);
         const span = { first, last: this.#safety.committedIndex, startUs };
         if (received.kind === "ok") {
           const { answer } = received;
-          const revision = this.#answers.shown({ text, floor }, answer.header?.revision ?? 0, isFresh);
-          return { kind: "ok", text: probe.judge(answer, revision, span) };
+          const revision = this.#checker.checkRevision({ text, floor }, answer.header?.revision ?? 0, isLinearizable);
+          return { kind: "ok", text: probe.check(answer, revision, span) };
         }
-        if (result.kind === "answered" && isEtcdError(result.answer)) probe.refused?.(result.answer, span);
+        if (result.kind === "answered" && isEtcdError(result.answer)) probe.checkError?.(result.answer, span);
         return received;
       },
       describe: (taken) => taken.text,

@@ -1,28 +1,28 @@
-/** How clients ask: every question has an answer in the end, if only that its time was up; counted, and told in the story. */
+/** Sends the clients' requests with a deadline, counts their outcomes and traces them. */
 import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { OperationOutcome } from "../../harness/model/history.ts";
-import type { Door } from "../model.ts";
+import type { MemberApi } from "../model.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
 import type { CallResult, Calls } from "./calls.ts";
 
-type NoAnswer = Exclude<OperationOutcome, { readonly kind: "ok" }>;
+type ErrorOutcome = Exclude<OperationOutcome, { readonly kind: "ok" }>;
 
-/** What came of a question, in the asker's own words when it was answered well. */
-export interface Inquiry<Response, Taken extends { readonly kind: OperationOutcome["kind"] }> {
+/** A request to send. `take` checks the result and converts it to the caller's outcome type. */
+export interface TrackedRequest<Response, Taken extends { readonly kind: OperationOutcome["kind"] }> {
   readonly machine: Machine;
   readonly text: string;
-  readonly send: (door: Door) => PendingResult<Response>;
-  readonly take: (result: CallResult<Response>) => Taken | NoAnswer;
+  readonly send: (api: MemberApi) => PendingResult<Response>;
+  readonly take: (result: CallResult<Response>) => Taken | ErrorOutcome;
   readonly describe: (taken: Taken) => string;
-  readonly done: (taken: Taken | NoAnswer, id: number, startUs: number) => void;
+  readonly done: (taken: Taken | ErrorOutcome, id: number, startUs: number) => void;
 }
 
-export class Asking {
+export class RequestTracker {
   readonly #world: World;
   readonly #calls: Calls;
   readonly #counts = { ok: 0, failed: 0, unknown: 0 };
-  #asked = 0;
+  #sent = 0;
   #inFlight = 0;
 
   constructor(world: World, calls: Calls) {
@@ -38,36 +38,38 @@ export class Asking {
     return this.#inFlight === 0;
   }
 
-  /** The number of the next question. */
+  /** The ID of the next request. */
   get next(): number {
-    return this.#asked;
+    return this.#sent;
   }
 
-  ask<Response, Taken extends { readonly kind: OperationOutcome["kind"] }>(inquiry: Inquiry<Response, Taken>): void {
-    const { machine, text, send, take, describe, done } = inquiry;
+  issue<Response, Taken extends { readonly kind: OperationOutcome["kind"] }>(
+    request: TrackedRequest<Response, Taken>,
+  ): void {
+    const { machine, text, send, take, describe, done } = request;
     const { scheduler, scenario } = this.#world;
-    const id = this.#asked++;
+    const id = this.#sent++;
     const startUs = scheduler.nowUs;
     let over = false;
     this.#inFlight++;
-    const end = (taken: Taken | NoAnswer): void => {
+    const end = (taken: Taken | ErrorOutcome): void => {
       if (over) return;
       over = true;
       deadline.action = null;
       this.#inFlight--;
       this.#counts[taken.kind]++;
-      this.#world.tell(
+      this.#world.log(
         "client",
         () => `${id}: ${"reason" in taken ? `${taken.kind}: ${taken.reason}` : describe(taken)}`,
       );
       done(taken, id, startUs);
     };
     const deadline = scheduler.after(scenario.load.deadlineMs * 1000, () =>
-      end({ kind: "unknown", reason: "no answer in time" }),
+      end({ kind: "unknown", reason: "timed out" }),
     );
-    this.#world.tell("client", () => `${id}: ${text}`);
+    this.#world.log("client", () => `${id}: ${text}`);
     this.#calls.call(machine, send, (result) => {
-      // What comes too late is as good as lost.
+      // Ignore a response that arrives after the deadline.
       if (!over) end(take(result));
     });
   }

@@ -1,14 +1,21 @@
 /**
- * One watch on one member, over all keys of the history or over all keys there are: opened again behind what it has seen whenever it
- * breaks, and from what is left when that was compacted. Now and then it goes back in time, or waits for the future. What it is sent
- * must be what the twin has, change by change; what the history knows of it is judged there once more.
+ * A watch on one member, over the history's keys or over all keys. It resumes after its last revision when it breaks,
+ * or from the compacted revision, and sometimes restarts at a past or future revision. Every event is checked against
+ * the reference model, and those on the history's keys again by the harness's watch check.
  */
 import type { Prng } from "../../base/prng.ts";
 import type { EtcdError } from "../../etcd/errors.ts";
 import type { ObservedKeyValue, WatchEventRecord, WatcherRecord } from "../../harness/model/history.ts";
 import { WatchCreateRequest, type WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
-import { bytesOf, isSame, shownAs, type Twin, type TwinKeyValue, textOf } from "../checkers/reference-model.ts";
+import {
+  bytesOf,
+  formatKeyValue,
+  isSame,
+  type ModelKeyValue,
+  type ReferenceModel,
+  textOf,
+} from "../checkers/reference-model.ts";
 import { headOf } from "../checkers/responses.ts";
 import type { HistoryPlan } from "../model.ts";
 import type { Machine, Process } from "../world/machine.ts";
@@ -19,10 +26,10 @@ type Hub = NonNullable<Process["member"]>["watches"];
 type WatchStream = ReturnType<Hub["openStream"]>;
 
 const REOPEN_MEAN_US = 200_000;
-const WAY_US = 500;
-const ASK_PROGRESS_MEAN_US = 3_000_000;
+const LATENCY_US = 500;
+const PROGRESS_REQUEST_MEAN_US = 3_000_000;
 const FIRST_REVISION = 2;
-/** So far back it goes at most, and so far into the future. */
+/** Maximum number of revisions that a restart moves back, and ahead. */
 const BACK = 60;
 const AHEAD = 5;
 
@@ -30,64 +37,64 @@ export class Watcher {
   readonly events: WatchEventRecord[] = [];
   readonly records: WatcherRecord[] = [];
   readonly #world: World;
-  readonly #twin: Twin;
+  readonly #model: ReferenceModel;
   readonly #elsewhere: () => Machine;
   #machine: Machine;
   readonly #number: number;
-  readonly #chance: Prng;
-  /** Responses on their way; above this the member is told to wait. */
-  readonly #roomFor: number;
-  /** Null: nothing compacts, so it stays where it is. */
+  readonly #rng: Prng;
+  /** Maximum number of responses in flight before the stream applies backpressure. */
+  readonly #inFlightMax: number;
+  /** Null in scenarios without compaction, where the watcher never rewinds. */
   readonly #plan: HistoryPlan | null;
-  /** First and last key, the last not included. */
+  /** The watched key range, end exclusive. */
   readonly #range: readonly [string, string];
   #nextRevision = FIRST_REVISION;
-  /** Watches opened; responses to an earlier one are nobody's any more. */
+  /** Generation counter, used to ignore the responses of earlier watches. */
   #watches = 0;
-  /** Received on the open stream. */
+  /** Number of responses received on the current stream. */
   #responses = 0;
   #isOpen = false;
   #settles = false;
 
-  /** `elsewhere`: another machine, for when this one is switched off for good. */
-  constructor(number: number, machine: Machine, elsewhere: () => Machine, world: World, twin: Twin) {
+  /** `elsewhere` picks another machine when this one is removed from the cluster. */
+  constructor(number: number, machine: Machine, elsewhere: () => Machine, world: World, model: ReferenceModel) {
     this.#number = number;
     this.#machine = machine;
     this.#elsewhere = elsewhere;
     this.#world = world;
-    this.#twin = twin;
-    this.#chance = world.chance(`watcher ${number}`);
-    this.#roomFor = this.#chance.pick([1, 4, 1000]);
+    this.#model = model;
+    this.#rng = world.rng(`watcher ${number}`);
+    this.#inFlightMax = this.#rng.pick([1, 4, 1000]);
     this.#plan = world.scenario.history;
     const isBroad = world.scenario.leases !== null && number % 3 === 0;
     this.#range = isBroad ? ["a", "z"] : [KEY_PREFIX, String.fromCharCode(KEY_PREFIX.charCodeAt(0) + 1)];
     this.#reopen();
   }
 
-  get #asksPrevious(): boolean {
+  get #wantsPrevKv(): boolean {
     return this.#number % 2 === 1;
   }
 
-  /** From now on it stays where it is. */
+  /** Stops rewinding, so that the watcher can catch up. */
   settle(): void {
     this.#settles = true;
   }
 
-  /** It was sent everything up to here. */
+  /** The watcher has received everything up to this revision. */
   get seenRevision(): number {
     return this.#nextRevision - 1;
   }
 
   #reopen(): void {
-    if (this.#plan !== null && !this.#settles && this.#chance.float() < this.#plan.rewindChance) this.#move();
-    this.#world.scheduler.after(this.#chance.exponential(REOPEN_MEAN_US), () => this.#open());
+    if (this.#plan !== null && !this.#settles && this.#rng.float() < this.#plan.rewindProbability) this.#rewind();
+    this.#world.scheduler.after(this.#rng.exponential(REOPEN_MEAN_US), () => this.#open());
   }
 
-  /** Somewhere else in time. */
-  #move(): void {
-    const back = this.#chance.float() < 0.8;
-    if (back) this.#nextRevision = Math.max(1, this.#nextRevision - this.#chance.below(BACK));
-    else this.#nextRevision = this.#twin.revision + this.#chance.below(AHEAD);
+  /** Moves the start revision into the past or the future. */
+  #rewind(): void {
+    const back = this.#rng.float() < 0.8;
+    if (back) this.#nextRevision = Math.max(1, this.#nextRevision - this.#rng.below(BACK));
+    else this.#nextRevision = this.#model.revision + this.#rng.below(AHEAD);
   }
 
   #open(): void {
@@ -109,17 +116,17 @@ export class Watcher {
     };
     const lost = (): void => ended("connection lost");
     process.onEnd.add(lost);
-    const begin = (refusal: EtcdError | null): void => {
-      if (refusal !== null) lost();
+    const begin = (error: EtcdError | null): void => {
+      if (error !== null) lost();
       else if (watch === this.#watches) stream = this.#watch(process, member.watches, ended);
     };
     this.#machine.run(process, () => {
       const serving = member.whenServing();
-      if (serving instanceof Promise) void serving.then((refusal) => this.#machine.run(process, () => begin(refusal)));
+      if (serving instanceof Promise) void serving.then((error) => this.#machine.run(process, () => begin(error)));
       else begin(serving);
     });
-    if (this.#plan !== null && this.#plan.rewindChance > 0) {
-      const stayUs = this.#chance.exponential(this.#plan.watchMs * 1000);
+    if (this.#plan !== null && this.#plan.rewindProbability > 0) {
+      const stayUs = this.#rng.exponential(this.#plan.watchMs * 1000);
       this.#world.scheduler.after(stayUs, () => {
         if (watch === this.#watches && !this.#settles) ended("left");
       });
@@ -135,14 +142,14 @@ export class Watcher {
     const stream = hub.openStream({
       send: (response) => {
         waiting.push(response);
-        // In order: one way, one queue.
-        readsAtUs = Math.max(readsAtUs + 1, scheduler.nowUs + 1 + Math.round(this.#chance.exponential(WAY_US)));
+        // Responses arrive in order, as on one connection.
+        readsAtUs = Math.max(readsAtUs + 1, scheduler.nowUs + 1 + Math.round(this.#rng.exponential(LATENCY_US)));
         scheduler.after(readsAtUs - scheduler.nowUs, () => {
           if (!process.alive || watch !== this.#watches) return;
           this.#received(waiting.shift() as WatchResponse, ended);
           if (waiting.length === 0 && stream.blocked) this.#machine.run(process, () => stream.drained());
         });
-        return waiting.length < this.#roomFor;
+        return waiting.length < this.#inFlightMax;
       },
     });
     const [key, rangeEnd] = this.#range;
@@ -151,19 +158,19 @@ export class Watcher {
         key: bytesOf(key),
         rangeEnd: bytesOf(rangeEnd),
         startRevision: this.#nextRevision,
-        prevKv: this.#asksPrevious,
+        prevKv: this.#wantsPrevKv,
       }),
     );
-    const askProgress = (): void => {
-      scheduler.after(this.#chance.exponential(ASK_PROGRESS_MEAN_US), () => {
+    const requestProgress = (): void => {
+      scheduler.after(this.#rng.exponential(PROGRESS_REQUEST_MEAN_US), () => {
         if (!process.alive || watch !== this.#watches) return;
         this.#machine.run(process, () => {
           if (!stream.blocked) stream.progress();
         });
-        askProgress();
+        requestProgress();
       });
     };
-    askProgress();
+    requestProgress();
     return stream;
   }
 
@@ -187,48 +194,48 @@ export class Watcher {
     this.#nextRevision = Math.max(this.#nextRevision, last + 1);
   }
 
-  /** Only what is compacted ends a watch, and it goes on where something is left. */
+  /** Only a compaction may cancel a watch. The watcher then resumes from the compacted revision. */
   #compacted({ compactRevision, cancelReason }: WatchResponse, ended: (reason: string) => void): void {
-    const known = this.#twin.compactions.at(-1)?.revision ?? 0;
+    const known = this.#model.compactions.at(-1)?.revision ?? 0;
     const isRight = compactRevision > this.#nextRevision && compactRevision <= known;
     this.#world.check(isRight, "answer differs from the twin", () => {
       const text = `${this.#name()} was canceled at ${this.#nextRevision}: ${cancelReason}`;
-      return `${text}, compacted at ${compactRevision}, where ${known} is`;
+      return `${text}, compacted at ${compactRevision}; the store is compacted at ${known}`;
     });
     this.#world.count("watches compacted");
     this.#nextRevision = compactRevision;
     ended("compacted");
   }
 
-  /** Every change that it watches, from the next on, in one response with its whole revision; none that was not made. */
+  /** A response must hold exactly the watched changes from the next revision up to `last`, in order. */
   #expectChanges({ events }: WatchResponse, last: number): void {
     let place = 0;
     for (let revision = this.#nextRevision; revision <= last; revision++) {
-      for (const held of this.#twin.changesAt(revision)) {
+      for (const held of this.#model.changesAt(revision)) {
         if (held.key < this.#range[0] || held.key >= this.#range[1]) continue;
         const event = events[place++];
         const isRight = event?.kv != null && this.#isSame(event, event.kv, held);
         this.#world.check(isRight, "answer differs from the twin", () => {
           const sent =
-            event === undefined ? "nothing more" : `${shownAs(event.kv)} of revision ${event.kv?.modRevision}`;
-          const next = `${held.key} as ${shownAs(held)} of revision ${revision}`;
-          return `${this.#name()} was sent ${sent} with revision ${last}, where ${next} comes next`;
+            event === undefined ? "nothing more" : `${formatKeyValue(event.kv)} of revision ${event.kv?.modRevision}`;
+          const next = `${held.key} as ${formatKeyValue(held)} of revision ${revision}`;
+          return `${this.#name()} was sent ${sent} with revision ${last}, expected ${next}`;
         });
       }
     }
     this.#world.check(place === events.length, "answer differs from the twin", () => {
-      return `${this.#name()} was sent ${events.length} events to revision ${last}, where ${place} are due`;
+      return `${this.#name()} was sent ${events.length} events up to revision ${last}, expected ${place}`;
     });
   }
 
-  /** What was before may be left out when it is compacted, and must be otherwise right. */
-  #isSame({ type, prevKv }: Event, kv: KeyValue, held: TwinKeyValue): boolean {
+  /** Compares an event with the model. `prevKv` may be missing if it was compacted, and must otherwise match. */
+  #isSame({ type, prevKv }: Event, kv: KeyValue, held: ModelKeyValue): boolean {
     const deletion = type === EventType.DELETE;
     if (deletion ? held.version !== 0 || textOf(kv.key) !== held.key : !isSame(kv, held)) return false;
-    if (kv.modRevision !== held.modRevision || !this.#asksPrevious) return kv.modRevision === held.modRevision;
-    const before = this.#twin.get(held.key, held.modRevision - 1);
+    if (kv.modRevision !== held.modRevision || !this.#wantsPrevKv) return kv.modRevision === held.modRevision;
+    const before = this.#model.get(held.key, held.modRevision - 1);
     return (
-      isSame(prevKv, before) || (prevKv === null && held.modRevision <= (this.#twin.compactions.at(-1)?.revision ?? 0))
+      isSame(prevKv, before) || (prevKv === null && held.modRevision <= (this.#model.compactions.at(-1)?.revision ?? 0))
     );
   }
 
@@ -247,7 +254,7 @@ export class Watcher {
       version: kv.version,
       createRevision: kv.createRevision,
       response,
-      ...(this.#asksPrevious ? { previous: prevKv && observed(prevKv) } : {}),
+      ...(this.#wantsPrevKv ? { previous: prevKv && observed(prevKv) } : {}),
     });
     this.#world.count("watch events");
   }

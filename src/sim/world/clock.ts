@@ -1,8 +1,8 @@
-/** The clock of one machine: its monotonic time runs a little fast or slow, its wall time may be moved at any moment. */
+/** A machine's clocks. Monotonic time may run slightly fast or slow, and wall time may jump. */
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/** 2023-11-14, when nothing in particular happened. */
+/** An arbitrary start date, 2023-11-14. */
 const EPOCH_MS = 1_700_000_000_000;
 
 export class MachineClock {
@@ -24,12 +24,15 @@ export class MachineClock {
     return EPOCH_MS + this.#wallOffsetMs + this.#scheduler.nowUs / 1000;
   }
 
-  /** Null: back to where it stood when the process started. */
+  /** Moves the wall clock. Null resets it to its value when the process started. */
   jump(byMs: number | null): void {
     this.#wallOffsetMs += byMs ?? this.#startedWallMs - this.wallMs();
   }
 
-  /** The clock as a process sees it from its start on; `run` decides whether, and when, what is due may run. */
+  /**
+   * The clock for a newly started process. Timers fire through `run`, which defers or drops them if the process is
+   * paused or dead.
+   */
   forProcess(run: (action: () => void) => void): Clock {
     this.#startedWallMs = this.wallMs();
     return {
@@ -39,7 +42,7 @@ export class MachineClock {
         let cancelled = false;
         const event = this.#scheduler.after(Math.max(0, (delayMs * 1000) / this.#rate), () =>
           run(() => {
-            // A process that was paused may cancel what was already due.
+            // After a pause, the process may cancel a timer that has already fired and was deferred.
             if (!cancelled) action();
           }),
         );

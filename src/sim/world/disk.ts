@@ -1,7 +1,7 @@
 /**
- * The disk of one machine. What a running process wrote and did not sync is in the machine's memory: a process that dies leaves
- * it there, a power cut keeps any subset of it, in sectors. A new, renamed or removed name lasts only once its directory was
- * synced. Every call is answered by the scheduler, and may be slow or fail.
+ * A machine's disk. Unsynced writes are in the page cache: they survive a process crash, while a power cut keeps a
+ * random subset of their sectors. Creates, renames and removes are durable only after a directory sync. Every call
+ * completes through the scheduler, and may be slow or fail.
  */
 import type { Prng } from "../../base/prng.ts";
 import type { Disk, DiskFile } from "../../env/disk.ts";
@@ -9,16 +9,16 @@ import type { DiskPlan } from "../model.ts";
 import type { Scheduler } from "./scheduler.ts";
 
 const SECTOR_BYTES = 512;
-/** What a call costs that needs no disk. */
+/** Latency of a call that needs no I/O. */
 const CALL_US = 5;
-/** A disk that is slower than this is broken: the healing must be able to count on it. */
+/** Cap on a call's latency, so that a slow disk cannot cause a liveness failure after healing. */
 const SLOWEST_US = 3_000_000;
 
 type Change =
   | { readonly kind: "write"; readonly offset: number; readonly bytes: Uint8Array }
   | { readonly kind: "truncate"; readonly size: number };
 
-/** What is under a name: as durable, and as processes see it. */
+/** A file's durable content, the content that processes see, and the changes between the two. */
 interface StoredFile {
   readonly kind: "file";
   durable: Image;
@@ -30,13 +30,13 @@ interface Directory {
   readonly kind: "directory";
   durable: Map<string, Node>;
   seen: Map<string, Node>;
-  /** Each one call; null: the name is gone. */
+  /** One map of changed names per call; null means the name was removed. */
   unsynced: ReadonlyMap<string, Node | null>[];
 }
 
 type Node = StoredFile | Directory;
 
-/** Bytes that grow at their end without being copied each time. */
+/** A growable byte buffer. */
 class Image {
   #bytes = new Uint8Array(4096);
   #size = 0;
@@ -78,35 +78,35 @@ function withSyncedWrites(file: DiskFile): DiskFile {
   };
 }
 
-/** How a process reaches the disk: it runs what is answered, unless the process is gone by then. */
+/** Runs a completion callback in the calling process, unless that has died. */
 export type RunInProcess = (action: () => void) => void;
 
 export class MachineDisk {
-  /** How much longer than usual everything takes. */
+  /** Factor applied to all latencies. */
   slowness = 1;
   full = false;
-  /** The next sync fails. */
+  /** Makes the next sync fail with EIO. */
   failsSync = false;
-  /** Called once, somewhere in the middle of the next sync. */
+  /** Called once, at a random point during the next sync. */
   duringSync: (() => void) | null = null;
   readonly #plan: DiskPlan;
   readonly #scheduler: Scheduler;
-  readonly #chance: Prng;
+  readonly #rng: Prng;
   #root: Directory = newDirectory();
 
-  constructor(plan: DiskPlan, scheduler: Scheduler, chance: Prng) {
+  constructor(plan: DiskPlan, scheduler: Scheduler, rng: Prng) {
     this.#plan = plan;
     this.#scheduler = scheduler;
-    this.#chance = chance;
+    this.#rng = rng;
   }
 
-  /** Power is lost and back: of everything unsynced a seeded subset is left. Returns how many pieces were lost. */
+  /** Simulates a power cut, which keeps a random subset of the unsynced changes. Returns the number lost. */
   powerCut(): number {
-    // Often all or nothing of it: both are much likelier on a real disk than a fair coin for each sector.
-    const keepChance = this.#chance.pick([0, 0.5, 0.9, 1]);
+    // Keeping all or nothing is much more likely on a real disk than an independent coin flip per sector.
+    const keepProbability = this.#rng.pick([0, 0.5, 0.9, 1]);
     let lost = 0;
     this.#root = crashed(this.#root, () => {
-      const keeps = this.#chance.float() < keepChance;
+      const keeps = this.#rng.float() < keepProbability;
       if (!keeps) lost++;
       return keeps;
     });
@@ -135,9 +135,9 @@ export class MachineDisk {
     return {
       size: () => this.#call(run, 0, () => file.seen.size),
       read: (offset, length) => this.#call(run, 0, () => file.seen.slice(offset, offset + length)),
-      // At once in the memory of the machine: a crash while the call is under way may leave it, or parts of it.
+      // The write reaches the page cache at once, so a crash during the call may keep all or part of it.
       write: (bytes, offset) => {
-        const fits = this.full ? this.#chance.below(bytes.length + 1) : bytes.length;
+        const fits = this.full ? this.#rng.below(bytes.length + 1) : bytes.length;
         if (fits > 0) change(file, { kind: "write", offset, bytes: bytes.slice(0, fits) });
         return this.#call(run, this.#plan.writeMs, () => {
           if (fits < bytes.length) throw systemError("ENOSPC", `write ${name}`);
@@ -162,11 +162,11 @@ export class MachineDisk {
   #disturb(): void {
     const disturb = this.duringSync;
     this.duringSync = null;
-    if (disturb !== null) this.#scheduler.after(this.#chance.float() * this.#plan.syncMs * 1000, disturb);
+    if (disturb !== null) this.#scheduler.after(this.#rng.float() * this.#plan.syncMs * 1000, disturb);
   }
 
   #call<Result>(run: RunInProcess, costMs: number, work: () => Result): Promise<Result> {
-    const delayUs = Math.min((CALL_US + this.#chance.exponential(costMs * 1000)) * this.slowness, SLOWEST_US);
+    const delayUs = Math.min((CALL_US + this.#rng.exponential(costMs * 1000)) * this.slowness, SLOWEST_US);
     return new Promise((resolve, reject) => {
       this.#scheduler.after(delayUs, () =>
         run(() => {
@@ -180,12 +180,13 @@ export class MachineDisk {
     });
   }
 
-  // -------------------------------------------------------------------------------------------------------------- names
+  // --------------------------------------------------------------------------------------------------------------
+  // names
 
   #makeDirectory(name: string): void {
     const { parent, base } = this.#place(name);
     if (parent.seen.has(base)) return;
-    this.#needsRoom(name);
+    this.#throwIfFull(name);
     setNames(parent, new Map([[base, newDirectory()]]));
   }
 
@@ -196,7 +197,7 @@ export class MachineDisk {
 
   #open(name: string, create: boolean): StoredFile {
     if (create && this.#find(name) === null) {
-      this.#needsRoom(name);
+      this.#throwIfFull(name);
       const { parent, base } = this.#place(name);
       setNames(parent, new Map([[base, { kind: "file", durable: new Image(), seen: new Image(), unsynced: [] }]]));
     }
@@ -234,7 +235,7 @@ export class MachineDisk {
     found.unsynced = [];
   }
 
-  #needsRoom(name: string): void {
+  #throwIfFull(name: string): void {
     if (this.full) throw systemError("ENOSPC", name);
   }
 
@@ -266,7 +267,7 @@ export class MachineDisk {
   }
 }
 
-/** An error of the disk's, as the server expects it. */
+/** Whether `error` is an injected disk error, which the server is expected to handle. */
 export function isDiskError(error: unknown): boolean {
   return error instanceof Error && "code" in error && (error.code === "ENOSPC" || error.code === "EIO");
 }
@@ -311,7 +312,7 @@ function crashed(directory: Directory, keeps: () => boolean): Directory {
   return { kind: "directory", durable: after, seen: new Map(after), unsynced: [] };
 }
 
-/** A write as a power cut may tear it: at sector boundaries. */
+/** Splits a write at sector boundaries, where a power cut may tear it. */
 function piecesOf(whole: Change): readonly Change[] {
   if (whole.kind === "truncate") return [whole];
   const pieces: Change[] = [];

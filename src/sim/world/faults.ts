@@ -1,4 +1,4 @@
-/** Carries out the faults of a scenario: each begins at its time and is undone at its end, or at the healing. */
+/** Injects a scenario's faults. Each starts at its planned time and is undone at its end or at healing. */
 import { unreachable } from "../../base/assert.ts";
 import type { EtcdError } from "../../etcd/errors.ts";
 import type { Operator } from "../clients/operator.ts";
@@ -25,15 +25,15 @@ export class Faults {
     for (const planned of world.scenario.faults) world.scheduler.after(planned.atMs * 1000, () => this.#begin(planned));
   }
 
-  /** How many of each kind took effect. */
+  /** Number of injected faults of each kind. */
   get counts(): Readonly<Record<string, number>> {
     return Object.fromEntries([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** Ends all of them: every machine runs, every link is whole and quiet. */
+  /** Ends all faults, restarts stopped machines and makes the network reliable. */
   heal(): void {
     this.#healed = true;
-    this.#world.tell("faults", () => "are over: everything heals");
+    this.#world.log("faults", () => "healing: all faults end");
     for (const undo of [...this.#active]) undo();
     this.#network.calm();
     for (const machine of this.#machines) machine.start();
@@ -45,18 +45,18 @@ export class Faults {
     if (inject === null) return;
     const kind = fault.kind === "cut" ? `cut: ${fault.shape}` : fault.kind;
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
-    this.#world.tell("faults", () => `#${number} for ${durationMs} ms: ${describe(fault)}`);
+    this.#world.log("faults", () => `#${number} for ${durationMs} ms: ${describe(fault)}`);
     const revert = inject();
     const undo = (): void => {
       if (!this.#active.delete(undo)) return;
-      this.#world.tell("faults", () => `#${number} ends`);
+      this.#world.log("faults", () => `#${number} ends`);
       revert();
     };
     this.#active.add(undo);
     this.#world.scheduler.after(durationMs * 1000, undo);
   }
 
-  /** Null when there is nobody it could hit. */
+  /** Returns a function that injects the fault, or null if it has no valid target. */
   #inject(fault: SimFault, number: number): (() => Undo) | null {
     if (fault.kind === "cut") return fault.links.length === 0 ? null : () => this.#cut(fault);
     if (fault.kind === "isolate-leader") return this.#isolateLeader(fault);
@@ -64,10 +64,10 @@ export class Faults {
     if (fault.kind === "membership") return this.#change(fault);
     if (fault.kind === "transfer") return this.#transfer(fault.target);
     if (fault.kind === "blackout") return () => this.#blackout();
-    if (fault.kind === "picky-loss") return () => this.#network.lose(fault.lost, fault.chance);
+    if (fault.kind === "picky-loss") return () => this.#network.lose(fault.lost, fault.probability);
     if (fault.kind === "storm") {
       return () => {
-        this.#network.storm(fault.dropChance);
+        this.#network.storm(fault.dropProbability);
         return () => this.#network.storm(0);
       };
     }
@@ -112,7 +112,7 @@ export class Faults {
           return () => {};
         };
       case "compact-log":
-        return () => machine.cuts.hurry(fault.catchUpEntries);
+        return () => machine.logCompactions.force(fault.catchUpEntries);
       default:
         return unreachable(fault);
     }
@@ -155,12 +155,12 @@ export class Faults {
   }
 
   #hunt(number: number): Undo {
-    const chance = this.#world.chance(`hunt ${number}`);
-    const hunt = new LeaderHunt(this.#world, this.#network, chance, (machineNumber) => {
+    const rng = this.#world.rng(`hunt ${number}`);
+    const hunt = new LeaderHunt(this.#world, this.#network, rng, (machineNumber) => {
       const leader = this.#machines[machineNumber] as Machine;
-      this.#world.tell("faults", () => `hit ${leader.name}, which leads`);
-      const how = chance.float();
-      if (how < 0.6) return this.#isolate(leader, chance.pick(["both", "out"]), false);
+      this.#world.log("faults", () => `targeting the new leader ${leader.name}`);
+      const how = rng.float();
+      if (how < 0.6) return this.#isolate(leader, rng.pick(["both", "out"]), false);
       return how < 0.85 ? pause(leader) : crash(leader, "kill");
     });
     return () => hunt.end();
@@ -180,9 +180,9 @@ export class Faults {
     const process = leader?.process;
     const member = leader?.member;
     if (leader === null || process == null || member == null || leader.number === target) return null;
-    const ended = (refusal: EtcdError | null): void => {
-      this.#world.count(refusal === null ? "transfers done" : "transfers failed");
-      this.#world.tell("faults", () => `transfer to ${machineName(target)}: ${refusal?.message ?? "done"}`);
+    const ended = (error: EtcdError | null): void => {
+      this.#world.count(error === null ? "transfers done" : "transfers failed");
+      this.#world.log("faults", () => `transfer to ${machineName(target)}: ${error?.message ?? "done"}`);
     };
     return () => {
       leader.run(process, () => void member.moveLeader(memberId(target)).then(ended));
@@ -238,14 +238,14 @@ function describe(fault: SimFault): string {
     case "cut": {
       const links = fault.links.map(([from, to]) => `${machineName(from)}>${machineName(to)}`).join(" ");
       const flaps = fault.flapMs > 0 ? `, on and off every ${fault.flapMs} ms` : "";
-      return `cut (${fault.shape}) ${links}${flaps}${fault.holds ? ", held back" : ""}`;
+      return `partition (${fault.shape}) ${links}${flaps}${fault.holds ? ", messages delayed" : ""}`;
     }
     case "membership":
       return `${fault.change}${fault.leader ? " (the leader)" : ""}`;
     case "transfer":
       return `transfer leadership to ${machineName(fault.target)}`;
     case "isolate-leader":
-      return `isolate the leader (${fault.direction})${fault.holds ? ", held back" : ""}`;
+      return `isolate the leader (${fault.direction})${fault.holds ? ", messages delayed" : ""}`;
     case "crash":
       return `crash ${targetName(fault.target)} (${fault.how})`;
     case "blackout":
@@ -256,15 +256,15 @@ function describe(fault: SimFault): string {
     case "failed-sync":
       return `${fault.kind} ${targetName(fault.target)}`;
     case "slow-disk":
-      return `slow-disk ${targetName(fault.target)} (${fault.factor} times)`;
+      return `slow-disk ${targetName(fault.target)} (${fault.factor}x)`;
     case "wall-jump":
-      return `wall-jump ${targetName(fault.target)} by ${fault.byMs === null ? "as much as since its start" : `${fault.byMs} ms`}`;
+      return `wall-jump ${targetName(fault.target)} ${fault.byMs === null ? "back to process start" : `by ${fault.byMs} ms`}`;
     case "picky-loss":
-      return `lose ${fault.chance} of ${fault.lost}`;
+      return `drop ${fault.lost} messages with probability ${fault.probability}`;
     case "storm":
-      return `storm (${fault.dropChance} lost)`;
+      return `drop packets with probability ${fault.dropProbability}`;
     case "compact-log":
-      return `compact the log of ${targetName(fault.target)}, all but ${fault.catchUpEntries} entries`;
+      return `compact the log of ${targetName(fault.target)}, keeping ${fault.catchUpEntries} entries`;
   }
 }
 

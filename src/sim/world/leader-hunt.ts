@@ -1,7 +1,7 @@
 /**
- * Hunts leaders: whoever comes to lead is struck at a telling moment, before anything of its term was acknowledged or right after
- * the first few acknowledgements. Half of the hunts hold down only the last one struck, so that leaders of earlier terms come
- * back with what they alone had written (Raft, section 5.4.2, figure 8).
+ * Hits every new leader with a fault, either before any entry of its term is acknowledged or after the first few
+ * acknowledgements. Half of the hunts release the previous victim when they hit the next, so that old leaders return
+ * with unreplicated entries (Raft paper, section 5.4.2, figure 8).
  */
 import type { Prng } from "../../base/prng.ts";
 import type { Message } from "../../etcd/model.ts";
@@ -12,24 +12,24 @@ export type Undo = () => void;
 
 export class LeaderHunt {
   readonly #world: World;
-  readonly #chance: Prng;
+  readonly #rng: Prng;
   readonly #strike: (machine: number) => Undo;
   readonly #stopListening: () => void;
-  readonly #relays: boolean;
+  readonly #releasesPrevious: boolean;
   readonly #struck = new Set<Undo>();
   #term = 0;
   #acknowledgements = 0;
-  /** So many of the leader's are let pass. */
+  /** Number of acknowledgements that the current leader gets before it is hit. */
   #allowed = 0;
   #isDue = false;
   #over = false;
 
-  /** `strike` takes a machine out, its result brings it back. */
-  constructor(world: World, network: Network, chance: Prng, strike: (machine: number) => Undo) {
+  /** `strike` injects a fault into a machine and returns the function that undoes it. */
+  constructor(world: World, network: Network, rng: Prng, strike: (machine: number) => Undo) {
     this.#world = world;
-    this.#chance = chance;
+    this.#rng = rng;
     this.#strike = strike;
-    this.#relays = chance.float() < 0.5;
+    this.#releasesPrevious = rng.float() < 0.5;
     this.#stopListening = network.listen({
       sent: (message) => this.#sent(message),
       arrived: (message) => this.#arrived(message),
@@ -46,7 +46,7 @@ export class LeaderHunt {
     if (kind !== "append" || term <= this.#term) return;
     this.#term = term;
     this.#acknowledgements = 0;
-    this.#allowed = this.#chance.pick([0, 0, 1, 2, 3, 10]);
+    this.#allowed = this.#rng.pick([0, 0, 1, 2, 3, 10]);
     this.#isDue = true;
     if (this.#allowed === 0) this.#hit(machineOf(from));
   }
@@ -61,14 +61,14 @@ export class LeaderHunt {
     if (!this.#isDue) return;
     this.#isDue = false;
     const { electionMs } = this.#world.scenario;
-    // Not in the middle of the step that gave it away; what it has just sent is cut off all the same.
+    // Wait until the current step has finished. The messages it just sent are still in flight and get cut off.
     this.#world.scheduler.after(0, () => {
       if (this.#over) return;
-      if (this.#relays) this.#release();
+      if (this.#releasesPrevious) this.#release();
       const undo = this.#strike(machine);
       this.#struck.add(undo);
-      if (this.#relays) return;
-      this.#world.scheduler.after((0.5 + 2 * this.#chance.float()) * electionMs * 1000, () => {
+      if (this.#releasesPrevious) return;
+      this.#world.scheduler.after((0.5 + 2 * this.#rng.float()) * electionMs * 1000, () => {
         if (this.#struck.delete(undo)) undo();
       });
     });

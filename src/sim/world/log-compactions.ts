@@ -1,40 +1,42 @@
-/** When a machine's log is cut: after so many entries as its scenario says, or for a while as soon as it can be. */
+/**
+ * Decides when a machine compacts its Raft log: at the scenario's threshold, or as often as possible during a fault.
+ */
 import type { MemberOptions } from "../../etcd/member/options.ts";
-import type { CutsPlan } from "../model.ts";
+import type { LogCompactionPlan } from "../model.ts";
 import type { World } from "./world.ts";
 
-interface Hurry {
+interface Forced {
   readonly catchUpEntries: number;
 }
 
-export class LogCuts {
-  readonly #plan: CutsPlan;
-  /** The last one counts. */
-  readonly #hurries = new Set<Hurry>();
+export class LogCompactions {
+  readonly #plan: LogCompactionPlan;
+  /** The active faults; the most recent one applies. */
+  readonly #forced = new Set<Forced>();
 
-  constructor(plan: CutsPlan) {
+  constructor(plan: LogCompactionPlan) {
     this.#plan = plan;
   }
 
-  /** Until the returned function is called; so many entries stay for those that lag. */
-  hurry(catchUpEntries: number): () => void {
-    const hurry = { catchUpEntries };
-    this.#hurries.add(hurry);
-    return () => void this.#hurries.delete(hurry);
+  /** Forces compactions that keep `catchUpEntries` entries, until the returned function is called. */
+  force(catchUpEntries: number): () => void {
+    const forced = { catchUpEntries };
+    this.#forced.add(forced);
+    return () => void this.#forced.delete(forced);
   }
 
-  /** One was cut: where it would not have been, in the middle of what. */
-  cut(world: World, circumstances: Readonly<Record<string, boolean>>): void {
+  /** Counts a compaction for coverage and, if a fault forced it, the circumstances that were true. */
+  count(world: World, circumstances: Readonly<Record<string, boolean>>): void {
     world.count("logs cut");
-    if (this.#hurries.size === 0) return;
+    if (this.#forced.size === 0) return;
     world.count("logs cut by a fault");
-    for (const [name, isSo] of Object.entries(circumstances)) if (isSo) world.count(`logs cut by a fault ${name}`);
+    for (const [name, isTrue] of Object.entries(circumstances)) if (isTrue) world.count(`logs cut by a fault ${name}`);
   }
 
-  /** The same options, with the limits that count when they are read. */
-  within(options: MemberOptions): MemberOptions {
+  /** Returns `options` with getters for the compaction limits, so that faults take effect in a running member. */
+  applyTo(options: MemberOptions): MemberOptions {
     const plan = this.#plan;
-    const last = (): Hurry | undefined => [...this.#hurries].at(-1);
+    const last = (): Forced | undefined => [...this.#forced].at(-1);
     return {
       ...options,
       get snapshotCount() {

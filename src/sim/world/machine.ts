@@ -1,6 +1,6 @@
 /**
- * One machine: a disk and clocks that last, and a process that comes and goes. The process is the production member on a
- * production log; all that reaches it passes `run`, which knows whether it lives, and whether it is paused.
+ * A simulated machine: a disk and clocks that persist, and a process that can crash and restart. The process is the
+ * production member with the production WAL. Everything reaches it through `run`, which handles pauses and crashes.
  */
 import type { ClusterId, MemberId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
@@ -20,46 +20,46 @@ import type { MutationHooks } from "../../etcd/service/mutation-hooks.ts";
 import { takeStartNumber } from "../../etcd/wal/start-number.ts";
 import type { AppendDone } from "../../etcd/wal/wal.ts";
 import type { RaftSafety } from "../checkers/raft-safety.ts";
-import type { Door } from "../model.ts";
+import type { MemberApi } from "../model.ts";
 import { MachineClock } from "./clock.ts";
 import { isDiskError, MachineDisk } from "./disk.ts";
-import { LogCuts } from "./log-compactions.ts";
+import { LogCompactions } from "./log-compactions.ts";
 import type { Network } from "./network.ts";
 import type { NetworkPort, NetworkProcess } from "./streams.ts";
 import { machineName, machineOf, memberId, type World } from "./world.ts";
 
 const CLUSTER = 0xfa017n as ClusterId;
 const REQUEST_MAX_BYTES = 1536 * 1024;
-/** Less than usual: a power cut tears it into sectors. */
+/** Smaller than in production, because a power cut processes every preallocated sector. */
 const PREALLOCATE_BYTES = 16 * 1024;
-/** How soon a turn follows what asked for it. */
+/** Maximum delay of a callback that the member schedules for its next event loop turn. */
 const TURN_US = 20;
-/** A supervisor starts again what ended by itself. */
+/** Mean delay before the supervisor restarts a process that exited. */
 const RESTART_MEAN_US = 500_000;
 
 export interface MachineParts {
   readonly world: World;
   readonly safety: RaftSafety;
   readonly network: () => Network;
-  readonly breakage: MutationHooks;
+  readonly hooks: MutationHooks;
 }
 
-/** One life of the process. */
+/** One incarnation of the process, from start to exit. */
 export class Process implements NetworkProcess {
   alive = true;
   paused = false;
-  /** What came due while it was paused. */
+  /** Callbacks that became due while the process was paused. */
   readonly deferred: (() => void)[] = [];
-  /** Told when the process is gone. */
+  /** Called when the process exits. */
   readonly onEnd: Set<() => void> = new Set();
   handler: ClusterTransportHandler<Message> | null = null;
   peers: ReadonlyMap<MemberId, readonly string[]> | null = null;
   readonly heardOf: Set<MemberId> = new Set();
   removed: ReadonlySet<MemberId> = new Set();
-  /** Null until they are open. */
+  /** These three are null until the process has opened its storage. */
   storage: MemberStorage | null = null;
   member: Member | null = null;
-  door: Door | null = null;
+  api: MemberApi | null = null;
 }
 
 export class Machine implements NetworkPort {
@@ -67,16 +67,16 @@ export class Machine implements NetworkPort {
   readonly number: number;
   readonly disk: MachineDisk;
   readonly clock: MachineClock;
-  readonly cuts: LogCuts;
+  readonly logCompactions: LogCompactions;
   readonly addresses: Set<string>;
   readonly #parts: MachineParts;
-  readonly #chance: Prng;
+  readonly #rng: Prng;
   #process: Process | null = null;
-  /** The member may be another after the event that is running: it changes in its turns and when a sync has returned. */
+  /** Whether the current event may have changed the member, which happens only in its turns and sync callbacks. */
   #touched = false;
   #restartAfterUs: number | null = null;
-  /** Whom it is told of as the cluster's members; null: it has no part in anything yet. */
-  #told: readonly ClusterMember[] | null = null;
+  /** The machine's --initial-cluster; null for a spare that has not been added. */
+  #initialCluster: readonly ClusterMember[] | null = null;
   #isRetired = false;
 
   constructor(number: number, parts: MachineParts) {
@@ -85,11 +85,11 @@ export class Machine implements NetworkPort {
     this.number = number;
     this.name = machineName(number);
     this.addresses = new Set([`http://${this.name}:2380`]);
-    if (number < scenario.members) this.#told = foundersOf(scenario.members);
+    if (number < scenario.members) this.#initialCluster = initialMembersOf(scenario.members);
     this.#parts = parts;
-    this.#chance = world.chance(`machine ${number}`);
-    this.cuts = new LogCuts(scenario.cuts);
-    this.disk = new MachineDisk(scenario.disk, scheduler, world.chance(`disk ${number}`));
+    this.#rng = world.rng(`machine ${number}`);
+    this.logCompactions = new LogCompactions(scenario.logCompaction);
+    this.disk = new MachineDisk(scenario.disk, scheduler, world.rng(`disk ${number}`));
     this.clock = new MachineClock(scheduler, scenario.clockRates[number] ?? 1);
   }
 
@@ -109,22 +109,22 @@ export class Machine implements NetworkPort {
     return this.#process?.storage ?? null;
   }
 
-  /** Whether it was ever meant to belong to the cluster. */
+  /** Whether the machine is an initial member, or the operator has tried to add it. */
   get isKnown(): boolean {
-    return this.#told !== null;
+    return this.#initialCluster !== null;
   }
 
-  /** Whether it is switched off for good. */
+  /** Whether the machine was removed and is shut down permanently. */
   get isRetired(): boolean {
     return this.#isRetired;
   }
 
-  /** Under which it is to be found; older ones still are. */
+  /** The current peer URL. Earlier ones keep working. */
   get address(): string {
     return [...this.addresses].at(-1) as string;
   }
 
-  /** Runs a step in this life of the process: now, when it goes on, or never. */
+  /** Runs a step in `process`: immediately, after it resumes if it is paused, or never if it has died. */
   run(process: Process, action: () => void): void {
     if (!process.alive) return;
     if (process.paused) {
@@ -134,7 +134,7 @@ export class Machine implements NetworkPort {
     this.#parts.world.attempt(this.name, action);
   }
 
-  /** After each event: what must hold of this member. */
+  /** Checks the member's invariants. Called after each event. */
   observe(): void {
     if (!this.#touched) return;
     this.#touched = false;
@@ -146,15 +146,16 @@ export class Machine implements NetworkPort {
     return this.#process?.storage?.buffer.durableBase?.index ?? 0;
   }
 
-  // --------------------------------------------------------------------------------------------------------------- life
+  // ---------------------------------------------------------------------------------------------------------------
+  // life
 
-  /** It will start as one that is to join these. */
+  /** Configures the machine to join a cluster of `others` when it starts. */
   joins(others: readonly Machine[]): void {
     const all = [...others, this];
-    this.#told ??= all.map((machine) => initialMember(memberId(machine.number), [machine.address]));
+    this.#initialCluster ??= all.map((machine) => initialMember(memberId(machine.number), [machine.address]));
   }
 
-  /** It listens under one more address, which is the one to be known. */
+  /** Adds a new peer URL and makes it the current one. */
   move(): void {
     this.addresses.add(`http://${this.name}:${2380 + this.addresses.size}`);
   }
@@ -169,29 +170,29 @@ export class Machine implements NetworkPort {
     if (this.#process !== null || this.#isRetired || !this.isKnown) return;
     const process = new Process();
     this.#process = process;
-    this.#parts.world.tell(this.name, () => "starts");
+    this.#parts.world.log(this.name, () => "starts");
     void this.#open(process).catch((error: unknown) => this.#startFailed(process, error));
   }
 
-  /** It is gone at once; `power` says whether what was written and not synced is at risk. */
+  /** Ends the process at once. With "power", unsynced writes may be lost. */
   crash(how: "kill" | "power"): void {
     if (this.#process === null) return;
     if (how === "power") {
       const lost = this.disk.powerCut();
-      this.#parts.world.tell(this.name, () => `loses power, and ${lost} pieces of what was not synced`);
+      this.#parts.world.log(this.name, () => `loses power and ${lost} unsynced changes`);
       if (lost > 0) this.#parts.world.count("power cuts that lost writes");
-    } else this.#parts.world.tell(this.name, () => "is killed");
+    } else this.#parts.world.log(this.name, () => "is killed");
     this.#gone();
   }
 
-  /** In good order; a paused or starting process is killed instead. */
+  /** Shuts down gracefully. A paused or starting process is killed instead. */
   stop(): void {
     const process = this.#process;
     if (process?.member == null || process.paused) {
       this.crash("kill");
       return;
     }
-    this.#parts.world.tell(this.name, () => "stops");
+    this.#parts.world.log(this.name, () => "stops");
     const { member } = process;
     this.run(process, () => {
       void member.stop().then(() => {
@@ -202,19 +203,19 @@ export class Machine implements NetworkPort {
 
   pause(): void {
     if (this.#process === null || this.#process.paused) return;
-    this.#parts.world.tell(this.name, () => "is paused");
+    this.#parts.world.log(this.name, () => "is paused");
     this.#process.paused = true;
   }
 
-  /** What came due meanwhile comes in seeded order. */
+  /** Resumes a paused process. Its deferred callbacks run in random order. */
   resume(): void {
     const process = this.#process;
     if (process === null || !process.paused) return;
     const waiting = process.deferred.splice(0);
-    this.#parts.world.tell(this.name, () => `goes on, with ${waiting.length} things waiting`);
+    this.#parts.world.log(this.name, () => `resumes with ${waiting.length} deferred callbacks`);
     process.paused = false;
     for (let last = waiting.length - 1; last > 0; last--) {
-      const other = this.#chance.below(last + 1);
+      const other = this.#rng.below(last + 1);
       [waiting[last], waiting[other]] = [waiting[other] as () => void, waiting[last] as () => void];
     }
     for (const action of waiting) this.#parts.world.scheduler.after(1, () => this.run(process, action));
@@ -230,79 +231,79 @@ export class Machine implements NetworkPort {
     if (process === null) return;
     process.alive = false;
     this.#process = null;
-    for (const tell of process.onEnd) tell();
+    for (const listener of process.onEnd) listener();
     this.#parts.network().closed(this.number);
   }
 
-  /** The process ended by itself; whoever supervises it starts it again. */
-  #ends(reason: string): void {
-    this.#parts.world.tell(this.name, () => `ends: ${reason}`);
+  /** The process exited with an error; the supervisor restarts it. */
+  #exited(reason: string): void {
+    this.#parts.world.log(this.name, () => `exits: ${reason}`);
     this.#gone();
-    this.#restartAfterUs = 100_000 + this.#chance.exponential(RESTART_MEAN_US);
+    this.#restartAfterUs = 100_000 + this.#rng.exponential(RESTART_MEAN_US);
     this.#parts.world.scheduler.after(this.#restartAfterUs, () => this.start());
   }
 
-  /** The process knows, and ends; so does the machine. */
+  /** The member has learnt that it was removed, and exits for good. */
   #removed(): void {
     const { safety, world } = this.#parts;
     world.check(!safety.isMember(memberId(this.number)), "members disagree", () => {
-      return `${this.name} leaves as if it were removed, and it is not`;
+      return `${this.name} exited as removed, but is still a member`;
     });
     world.count("members that knew they were removed");
-    world.tell(this.name, () => "leaves: it is removed");
+    world.log(this.name, () => "exits: removed from the cluster");
     this.retire();
   }
 
   #startFailed(process: Process, error: unknown): void {
     if (!process.alive) return;
     const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    if (isDiskError(error)) this.#ends(text);
-    else this.#parts.world.fail("restart", `${this.name} does not start: ${text}`);
+    if (isDiskError(error)) this.#exited(text);
+    else this.#parts.world.fail("restart", `${this.name} failed to start: ${text}`);
   }
 
   async #open(process: Process): Promise<void> {
-    const { world, safety, breakage } = this.#parts;
+    const { world, safety, hooks } = this.#parts;
     const run = (action: () => void): void => this.run(process, action);
     const identity: Identity = { cluster: CLUSTER, member: memberId(this.number) };
     const real = this.disk.forProcess(run);
-    const disk = breakage.disk?.(real) ?? real;
+    const disk = hooks.disk?.(real) ?? real;
     const clock = this.clock.forProcess(run);
-    const founders = this.#told ?? [];
+    const initialMembers = this.#initialCluster ?? [];
     const opened = await openStorage({
       disk,
       identity,
-      bootstrap: this.number < world.scenario.members ? bootstrapStateOf(founders) : null,
+      bootstrap: this.number < world.scenario.members ? bootstrapStateOf(initialMembers) : null,
       clock,
       openBackend: (name) => openMemoryBackend(disk, name),
       failed: (error) => process.member?.fail(error),
       segmentMaxBytes: world.scenario.disk.segmentMaxBytes,
       preallocateBytes: PREALLOCATE_BYTES,
-      commitMs: world.scenario.cuts.commitMs,
+      commitMs: world.scenario.logCompaction.commitMs,
     });
     const startNumber = await takeStartNumber(disk, this.clock.wallMs());
     if (opened.repaired !== null) {
       world.count("torn ends repaired");
-      world.tell(this.name, () => `repairs the torn end of its log: ${opened.repaired?.droppedBytes} bytes`);
+      world.log(this.name, () => `truncates the torn tail of its WAL: ${opened.repaired?.droppedBytes} bytes`);
     }
     if (opened.existed) world.count("restarts");
     const healthy = this.#options(process, {
       identity,
-      initialMembers: founders,
+      initialMembers,
       clock,
       startNumber,
       storage: this.#storage(opened),
     });
-    const options = this.cuts.within(breakage.member?.(healthy) ?? healthy);
+    const options = this.logCompactions.applyTo(hooks.member?.(healthy) ?? healthy);
     process.storage = opened;
     safety.restarted(this.number, options.storage);
-    safety.storeFound(this.number, opened.buffer, opened.buffer.durableBase?.index ?? 0);
+    safety.storeRecovered(this.number, opened.buffer, opened.buffer.durableBase?.index ?? 0);
     const member = new Member(options);
     const requests = new KvService(member, null);
     process.member = member;
     const { electionMs } = options;
-    process.door = {
-      kv: breakage.requests?.(requests) ?? requests,
-      leases: new LeaseService(breakage.lessor?.(member) ?? member, {
+    process.api = {
+      kv: hooks.requests?.(requests) ?? requests,
+      leases: new LeaseService(hooks.lessor?.(member) ?? member, {
         clock,
         electionMs,
         checkpointSeconds: world.scenario.leases?.checkpointSeconds ?? 300,
@@ -313,7 +314,7 @@ export class Machine implements NetworkPort {
     const retention = world.scenario.history?.retention ?? null;
     if (retention !== null) new AutoCompaction({ member, requests, clock, trace: this.#trace(), retention });
     member.start();
-    void member.serving.then(() => world.tell(this.name, () => "serves"));
+    void member.serving.then(() => world.log(this.name, () => "is serving"));
   }
 
   #options(
@@ -332,18 +333,18 @@ export class Machine implements NetworkPort {
       requestMaxBytes: REQUEST_MAX_BYTES,
       transport: this.#transport(process),
       trace: this.#trace(),
-      prng: this.#chance.fork(),
+      prng: this.#rng.fork(),
       raftLimits: scenario.limits,
-      soon: (turn) => void scheduler.after(this.#chance.below(TURN_US) + 1, () => run(() => this.#changes(turn))),
+      soon: (turn) => void scheduler.after(this.#rng.below(TURN_US) + 1, () => run(() => this.#changes(turn))),
       removed: () => this.#removed(),
       failed: (error) => {
         if (!isDiskError(error)) {
-          world.fail("assertion", `${this.name}: the log failed: ${error.message}`);
+          world.fail("assertion", `${this.name}: the WAL failed: ${error.message}`);
           return;
         }
-        // After a failed sync nobody knows what the disk holds, so power goes as well.
+        // After a failed sync the disk's content is unknown, which a power cut models.
         if (error.message.startsWith("EIO")) this.disk.powerCut();
-        this.#ends(error.message);
+        this.#exited(error.message);
       },
     };
   }
@@ -369,7 +370,7 @@ export class Machine implements NetworkPort {
     };
   }
 
-  /** The member's own storage, its books kept. */
+  /** Wraps the member's storage to report its writes and syncs to the safety checker. */
   #storage(storage: MemberStorage): MemberStorage {
     const { safety, world } = this.#parts;
     const synced = (done: AppendDone): AppendDone => {
@@ -380,26 +381,26 @@ export class Machine implements NetworkPort {
     };
     return storageWith(storage, {
       append: (batch, done) => {
-        safety.handedOver(this.number, { snapshot: null, ...batch });
+        safety.written(this.number, { snapshot: null, ...batch });
         storage.append(batch, synced(done));
       },
       compact: (before, done) => {
         const base = storage.compact(before, synced(done));
         if (base === null) return null;
-        this.cuts.cut(world, this.#circumstances());
-        safety.handedOver(this.number, { snapshot: { kind: "made", base }, hardState: null, entries: [] });
+        this.logCompactions.count(world, this.#circumstances());
+        safety.written(this.number, { snapshot: { kind: "made", base }, hardState: null, entries: [] });
         return base;
       },
       install: async (record) => {
         safety.installing(this.number, record.base);
-        world.tell(this.name, () => `installs a snapshot of entry ${record.base.index}`);
+        world.log(this.name, () => `installs a snapshot of entry ${record.base.index}`);
         await storage.install(record);
         world.count("snapshots installed");
       },
     });
   }
 
-  /** In the middle of which a cut is of interest. */
+  /** The conditions under which a log compaction is counted separately for coverage. */
   #circumstances(): Readonly<Record<string, boolean>> {
     const { safety, network } = this.#parts;
     const member = this.#process?.member;
@@ -414,12 +415,12 @@ export class Machine implements NetworkPort {
 
   #trace(): Trace {
     const { world } = this.#parts;
-    const tell = (message: string, fields: object = {}): void => {
+    const write = (message: string, fields: object = {}): void => {
       if (message === "raft state changed" && "role" in fields) world.count(`became ${String(fields.role)}`);
       if (message === "completed auto periodic compaction") world.count("compactions of the cluster's own");
-      world.tell(this.name, () => `says: ${message} ${JSON.stringify(fields)}`);
+      world.log(this.name, () => `log: ${message} ${JSON.stringify(fields)}`);
     };
-    return { debug: () => {}, info: tell, warn: tell, error: tell };
+    return { debug: () => {}, info: write, warn: write, error: write };
   }
 }
 
@@ -427,6 +428,6 @@ function textOf({ voters, learners }: Configuration): string {
   return `${voters.join()} ${learners.join()}`;
 }
 
-function foundersOf(count: number): readonly ClusterMember[] {
+function initialMembersOf(count: number): readonly ClusterMember[] {
   return Array.from({ length: count }, (_, i) => initialMember(memberId(i), [`http://${machineName(i)}:2380`]));
 }

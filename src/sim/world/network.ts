@@ -1,4 +1,4 @@
-/** The network between machines: packets are late, out of order, doubled or lost, links are cut in one direction or both. */
+/** The simulated network. It delays, reorders, duplicates and drops packets, and blocks links in either direction. */
 import type { Prng } from "../../base/prng.ts";
 import type { SnapshotSource } from "../../env/transport.ts";
 import type { Message } from "../../etcd/model.ts";
@@ -7,54 +7,54 @@ import type { LostKind, NetworkPlan } from "../model.ts";
 import { type NetworkPort, type NetworkProcess, Streams } from "./streams.ts";
 import { machineName, machineOf, memberId, nameOf, type World } from "./world.ts";
 
-/** What a cut link holds back, as connections do that outlive it. */
+/** Maximum number of packets that a blocked link buffers, as a TCP connection that survives a partition would. */
 const HELD_MAX = 64;
 const QUIET: NetworkPlan = {
   delayMs: 0.5,
-  lateChance: 0,
+  lateProbability: 0,
   lateMs: 0,
-  dropChance: 0,
-  duplicateChance: 0,
-  splitChance: 0,
-  breakChance: 0,
+  dropProbability: 0,
+  duplicateProbability: 0,
+  splitProbability: 0,
+  breakProbability: 0,
 };
 
-/** Hears of every message, lost ones included. */
+/** `sent` is called for every message, including those that are then lost. */
 export interface NetworkListener {
   sent(message: Message): void;
   arrived(message: Message): void;
 }
 
 interface Link {
-  /** How many faults block it. */
+  /** Number of faults that block the link. */
   blocks: number;
-  /** Of those, how many hold back instead of losing. */
+  /** Number of those faults that delay packets instead of dropping them. */
   holds: number;
   held: (readonly Message[])[];
 }
 
 export class Network {
   readonly #world: World;
-  readonly #chance: Prng;
+  readonly #rng: Prng;
   readonly #ports: readonly NetworkPort[];
   readonly #links: readonly (readonly Link[])[];
   readonly #streams: Streams;
   #plan: NetworkPlan;
-  #stormDropChance = 0;
+  #stormDropProbability = 0;
   readonly #listeners = new Set<NetworkListener>();
-  readonly #losses = new Set<{ readonly lost: LostKind; readonly chance: number }>();
+  readonly #losses = new Set<{ readonly lost: LostKind; readonly probability: number }>();
 
   constructor(world: World, ports: readonly NetworkPort[]) {
     this.#world = world;
-    this.#chance = world.chance("network");
+    this.#rng = world.rng("network");
     this.#ports = ports;
     this.#plan = world.scenario.network;
     this.#links = ports.map(() => ports.map(() => ({ blocks: 0, holds: 0, held: [] })));
-    const streamChance = world.chance("streams");
+    const streamRng = world.rng("streams");
     this.#streams = new Streams(world, ports, {
       isOpen: (from, to) => this.#link(from, to).blocks === 0,
-      delayUs: () => 50 + streamChance.exponential(this.#plan.delayMs * 1000),
-      breaks: () => streamChance.float() < this.#plan.breakChance + this.#stormDropChance,
+      delayUs: () => 50 + streamRng.exponential(this.#plan.delayMs * 1000),
+      breaks: () => streamRng.float() < this.#plan.breakProbability + this.#stormDropProbability,
     });
   }
 
@@ -64,11 +64,11 @@ export class Network {
       return;
     }
     for (const { sent } of this.#listeners) messages.forEach(sent);
-    const split = messages.length > 1 && this.#chance.float() < this.#plan.splitChance;
+    const split = messages.length > 1 && this.#rng.float() < this.#plan.splitProbability;
     for (const packet of split ? messages.map((message) => [message]) : [messages]) this.#sendPacket(from, to, packet);
   }
 
-  /** Whether the process there took it, as far as the sender hears. */
+  /** Resolves to true if the sender learns that the receiver accepted the snapshot. */
   async sendSnapshot(from: number, to: number, source: SnapshotSource): Promise<boolean> {
     if (this.#isKnown(from, to))
       return this.#streams.sendSnapshot(from, to, source, this.#world.scenario.snapshotPieces);
@@ -76,17 +76,17 @@ export class Network {
     return false;
   }
 
-  /** Whether a snapshot is on its way from there, or to there. */
+  /** Whether the machine is sending or receiving a snapshot. */
   isStreaming(machine: number): boolean {
     return this.#streams.isStreaming(machine);
   }
 
-  /** Null when there is no answer in time. */
+  /** Resolves to null if no response arrives in time. */
   async request(from: number, to: number, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
     return this.#isKnown(from, to) ? this.#streams.request(from, to, request, timeoutMs) : null;
   }
 
-  /** Whether the sender would find the machine under an address that it knows. */
+  /** Whether the sender has a working address for the receiver. */
   #isKnown(from: number, to: number): boolean {
     const process = this.#ports[from]?.process ?? null;
     if (process === null || process.peers === null) return true;
@@ -99,8 +99,8 @@ export class Network {
     const link = this.#link(from, to);
     link.blocks++;
     if (holds) link.holds++;
-    // The sender's connection breaks, sooner or later; or it does not notice.
-    if (link.blocks === 1 && this.#chance.float() < 0.5) this.#breakConnection(from, to);
+    // Half of the time, the sender notices the partition as a broken connection.
+    if (link.blocks === 1 && this.#rng.float() < 0.5) this.#breakConnection(from, to);
   }
 
   unblock(from: number, to: number, held: boolean): void {
@@ -113,52 +113,52 @@ export class Network {
     for (const packet of waiting) this.#travel(from, to, packet);
   }
 
-  storm(dropChance: number): void {
-    this.#stormDropChance = dropChance;
+  storm(dropProbability: number): void {
+    this.#stormDropProbability = dropProbability;
   }
 
-  /** Until the returned function is called. */
+  /** Adds a listener until the returned function is called. */
   listen(listener: NetworkListener): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Until the returned function is called. */
-  lose(lost: LostKind, chance: number): () => void {
-    const loss = { lost, chance };
+  /** Drops messages of one kind with this probability, until the returned function is called. */
+  lose(lost: LostKind, probability: number): () => void {
+    const loss = { lost, probability };
     this.#losses.add(loss);
     return () => void this.#losses.delete(loss);
   }
 
-  /** No more noise: for what comes after the faults. */
+  /** Makes the network reliable, for the time after healing. */
   calm(): void {
     this.#plan = QUIET;
-    this.#stormDropChance = 0;
+    this.#stormDropProbability = 0;
   }
 
-  /** A process ended: whoever sends to it finds its connection closed. */
+  /** A process has exited: its peers' connections to it break. */
   closed(machine: number): void {
     for (const peer of this.#ports.keys()) if (peer !== machine) this.#breakConnection(peer, machine);
   }
 
   #breakConnection(from: number, to: number): void {
-    this.#world.scheduler.after(this.#chance.exponential(200_000), () =>
+    this.#world.scheduler.after(this.#rng.exponential(200_000), () =>
       this.#at(from, ({ handler }) => handler?.unreachable(memberId(to))),
     );
   }
 
   #sendPacket(from: number, to: number, sent: readonly Message[]): void {
-    const { dropChance, duplicateChance } = this.#plan;
+    const { dropProbability, duplicateProbability } = this.#plan;
     this.#world.count("messages", sent.length);
     const packet = this.#losses.size === 0 ? sent : sent.filter((message) => !this.#isPicked(message));
     if (packet.length === 0) return;
-    if (this.#chance.float() < dropChance + this.#stormDropChance) {
+    if (this.#rng.float() < dropProbability + this.#stormDropProbability) {
       this.#world.count("messages dropped", packet.length);
-      if (this.#world.tells) this.#tell(packet, "lost:");
+      if (this.#world.isTracing) this.#logPacket(packet, "lost:");
       return;
     }
     this.#travel(from, to, packet);
-    if (duplicateChance > 0 && this.#chance.float() < duplicateChance) {
+    if (duplicateProbability > 0 && this.#rng.float() < duplicateProbability) {
       this.#world.count("messages duplicated", packet.length);
       this.#travel(from, to, packet);
     }
@@ -166,19 +166,19 @@ export class Network {
 
   #isPicked(message: Message): boolean {
     const kind = kindOf(message);
-    for (const { lost, chance } of this.#losses) {
-      if (lost !== kind || this.#chance.float() >= chance) continue;
+    for (const { lost, probability } of this.#losses) {
+      if (lost !== kind || this.#rng.float() >= probability) continue;
       this.#world.count("messages picked out");
-      if (this.#world.tells) this.#tell([message], "lost:");
+      if (this.#world.isTracing) this.#logPacket([message], "lost:");
       return true;
     }
     return false;
   }
 
   #travel(from: number, to: number, packet: readonly Message[]): void {
-    const { delayMs, lateChance, lateMs } = this.#plan;
-    const isLate = lateChance > 0 && this.#chance.float() < lateChance;
-    const delay = 0.05 + this.#chance.exponential(isLate ? lateMs : delayMs);
+    const { delayMs, lateProbability, lateMs } = this.#plan;
+    const isLate = lateProbability > 0 && this.#rng.float() < lateProbability;
+    const delay = 0.05 + this.#rng.exponential(isLate ? lateMs : delayMs);
     if (isLate) this.#world.count("messages late", packet.length);
     this.#world.scheduler.after(delay * 1000, () => this.#arrive(from, to, packet));
   }
@@ -196,21 +196,21 @@ export class Network {
       return;
     }
     this.#ports[to]?.process?.heardOf.add(memberId(from));
-    if (this.#world.tells) this.#tell(packet, "");
-    for (const message of packet) this.#look(message);
+    if (this.#world.isTracing) this.#logPacket(packet, "");
+    for (const message of packet) this.#observe(message);
     for (const { arrived } of this.#listeners) packet.forEach(arrived);
     this.#at(to, ({ handler }) => handler?.messages(memberId(from), packet));
   }
 
-  /** As a step of whatever process the machine runs now. */
+  /** Runs `action` in the machine's current process, if it has one. */
   #at(machine: number, action: (process: NetworkProcess) => void): void {
     const port = this.#ports[machine];
     const process = port?.process ?? null;
     if (process !== null) port?.run(process, () => action(process));
   }
 
-  #look(message: Message): void {
-    this.#world.stir(message.kind.length + message.term);
+  #observe(message: Message): void {
+    this.#world.mixDigest(message.kind.length + message.term);
     if (message.kind === "vote-response") this.#world.count(message.granted ? "votes granted" : "votes refused");
     else if (message.kind === "pre-vote-response" && !message.granted) this.#world.count("pre-votes refused");
     else if (message.kind === "append-response" && message.rejected !== null) this.#world.count("appends rejected");
@@ -219,10 +219,10 @@ export class Network {
     else if (message.kind === "propose") this.#world.count("proposals forwarded", message.data.length);
   }
 
-  #tell(packet: readonly Message[], what: string): void {
+  #logPacket(packet: readonly Message[], what: string): void {
     for (const message of packet) {
       const from = machineName(machineOf(message.from));
-      this.#world.tell(from, () => `${what === "" ? "" : `${what} `}${formatMessage(message, nameOf)}`);
+      this.#world.log(from, () => `${what === "" ? "" : `${what} `}${formatMessage(message, nameOf)}`);
     }
   }
 

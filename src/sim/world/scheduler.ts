@@ -1,6 +1,6 @@
 /**
- * Simulated time: a queue of events, run one after the other. After each event everything that it set going in promises runs to
- * its end before the next begins, so that one seed has one order of everything.
+ * The discrete-event scheduler. Events run one at a time, and all promise continuations that an event triggers finish
+ * before the next event, so a seed determines the order of everything.
  */
 import { assert } from "../../base/assert.ts";
 
@@ -11,14 +11,14 @@ export interface ScheduledEvent {
 }
 
 export class Scheduler {
-  /** Simulated time since the beginning, in whole microseconds. */
+  /** Simulated time since the start, in whole microseconds. */
   nowUs = 0;
   eventsTotal = 0;
   readonly #heap: ScheduledEvent[] = [];
   readonly #afterEvent: () => void;
   #order = 0;
 
-  /** `afterEvent` runs when an event and all that followed from it at once is over. */
+  /** `afterEvent` runs after each event and its promise continuations. */
   constructor(afterEvent: () => void) {
     this.#afterEvent = afterEvent;
   }
@@ -27,7 +27,7 @@ export class Scheduler {
     return this.nowUs * 1000;
   }
 
-  /** Events of one moment run in the order in which they were asked for. Clear `action` to cancel. */
+  /** Schedules an event. Events with the same time run in scheduling order. Set `action` to null to cancel. */
   after(delayUs: number, action: () => void): ScheduledEvent {
     assert(delayUs >= 0, "nothing is scheduled for the past", { delayUs });
     const event: ScheduledEvent = { atUs: this.nowUs + Math.round(delayUs), order: this.#order++, action };
@@ -35,7 +35,7 @@ export class Scheduler {
     return event;
   }
 
-  /** Runs events until `until` says so (asked after each), time passes `limitUs` or nothing is left. */
+  /** Runs events until `until` returns true (checked after each), time reaches `limitUs`, or the queue is empty. */
   async run(limitUs: number, until: () => boolean): Promise<void> {
     while (this.#heap.length > 0 && !until()) {
       const event = this.#heap[0] as ScheduledEvent;
@@ -86,7 +86,9 @@ function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
   return a.atUs < b.atUs || (a.atUs === b.atUs && a.order < b.order);
 }
 
-/** Resolves when no promise has anything left to do: Node runs its next ticks only once the queue of promises is empty. */
+/**
+ * Resolves once the microtask queue is empty, which is when Node runs a `nextTick` callback queued from a microtask.
+ */
 function settled(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));
 }

@@ -1,6 +1,6 @@
 /**
- * What connections between machines carry beside messages: snapshots piece by piece, and questions with their answers. A piece that
- * is cut off waits for the link, but not for ever; a connection may break between any two pieces, and after the last one, too.
+ * Peer traffic other than Raft messages: chunked snapshots, and requests with responses. A chunk waits a limited time
+ * for a blocked link, and a connection may break between any two chunks or after the last.
  */
 import type { MemberId } from "../../base/ids.ts";
 import type { ClusterTransportHandler, SnapshotSink, SnapshotSource } from "../../env/transport.ts";
@@ -8,35 +8,35 @@ import type { Message } from "../../etcd/model.ts";
 import { isDiskError } from "./disk.ts";
 import { machineName, memberId, type World } from "./world.ts";
 
-/** One life of a process, as the network meets it. */
+/** One incarnation of a process, as the network sees it. */
 export interface NetworkProcess {
   readonly alive: boolean;
-  /** Told when the process is gone. */
+  /** Called when the process exits. */
   readonly onEnd: Set<() => void>;
   readonly handler: ClusterTransportHandler<Message> | null;
-  /** Whom it would talk to, and under which URLs; null: it has not said. */
+  /** The peers and URLs that the member has configured; null until it has called `setPeers`. */
   readonly peers: ReadonlyMap<MemberId, readonly string[]> | null;
-  /** Who introduced itself there, in its life: it can answer those, too. */
+  /** The members that have contacted this process. It can reply to them even if they are not in `peers`. */
   readonly heardOf: Set<MemberId>;
-  /** Whom it refuses to hear. */
+  /** Removed members, whose messages it rejects. */
   readonly removed: ReadonlySet<MemberId>;
 }
 
-/** Where packets arrive: at whatever process the machine runs by then. */
+/** A machine's network endpoint. Packets go to the process that is running when they arrive. */
 export interface NetworkPort {
   readonly process: NetworkProcess | null;
-  /** Its peer URLs. */
+  /** The machine's peer URLs. */
   readonly addresses: ReadonlySet<string>;
-  /** Runs a step in this life of the process: now, when it goes on, or never. */
+  /** Runs a step in `process`: immediately, after it resumes if it is paused, or never if it has died. */
   run(process: NetworkProcess, action: () => void): void;
 }
 
-/** What the streams need to know of the links. */
+/** The state of the network's links. */
 export interface Links {
   isOpen(from: number, to: number): boolean;
-  /** How long one piece is on its way. */
+  /** The latency of one chunk. */
   delayUs(): number;
-  /** Whether the connection breaks with this piece. */
+  /** Randomly decides whether the connection breaks at this chunk. */
   breaks(): boolean;
 }
 
@@ -46,7 +46,7 @@ interface End {
   readonly process: NetworkProcess;
 }
 
-/** A stream that stands still so long is given up. */
+/** A stream is aborted after stalling this long. */
 const STALLED_US = 5_000_000;
 const RETRY_US = 100_000;
 
@@ -54,7 +54,7 @@ export class Streams {
   readonly #world: World;
   readonly #ports: readonly NetworkPort[];
   readonly #links: Links;
-  /** Snapshots on their way. */
+  /** The snapshots in flight. */
   readonly #streaming = new Set<{ readonly from: number; readonly to: number }>();
 
   constructor(world: World, ports: readonly NetworkPort[], links: Links) {
@@ -67,23 +67,23 @@ export class Streams {
     return [...this.#streaming].some(({ from, to }) => from === machine || to === machine);
   }
 
-  /** Whether the process at `to` took it, as far as the sender hears. Closes the source. */
+  /** Resolves to true if the sender learns that the receiver accepted the snapshot. Closes the source. */
   async sendSnapshot(from: number, to: number, source: SnapshotSource, pieces: number): Promise<boolean> {
     const sender = this.#end(from);
     if (sender === null) return false;
     this.#world.count("snapshots sent");
-    this.#world.tell(machineName(from), () => `streams a snapshot of ${source.bytes} bytes to ${machineName(to)}`);
+    this.#world.log(machineName(from), () => `streams a snapshot of ${source.bytes} bytes to ${machineName(to)}`);
     const streaming = { from, to };
     this.#streaming.add(streaming);
     const taken = await this.#stream(sender, to, source, Math.max(1, Math.ceil(source.bytes / pieces)));
     this.#streaming.delete(streaming);
     if (taken === null) this.#world.count("snapshots broken");
-    this.#world.tell(machineName(from), () => `its snapshot for ${machineName(to)} was ${verdictOf(taken)}`);
-    await this.#in(sender, () => source.close());
+    this.#world.log(machineName(from), () => `its snapshot for ${machineName(to)} was ${outcomeText(taken)}`);
+    await this.#inProcess(sender, () => source.close());
     return taken === true;
   }
 
-  /** Null when there is no answer in time. */
+  /** Resolves to null if no response arrives in time. */
   request(from: number, to: number, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
     const sender = this.#end(from);
     return new Promise((resolve) => {
@@ -91,43 +91,43 @@ export class Streams {
         if (sender !== null) sender.port.run(sender.process, () => resolve(answer));
       };
       this.#world.scheduler.after(timeoutMs * 1000, () => end(null));
-      void this.#ask(from, to, request).then((answer) => answer !== null && end(answer));
+      void this.#roundTrip(from, to, request).then((answer) => answer !== null && end(answer));
     });
   }
 
-  async #ask(from: number, to: number, request: Uint8Array): Promise<Uint8Array | null> {
-    if (!(await this.#way(from, to))) return null;
+  async #roundTrip(from: number, to: number, request: Uint8Array): Promise<Uint8Array | null> {
+    if (!(await this.#transmit(from, to))) return null;
     const receiver = this.#end(to);
     if (receiver === null) return null;
     const { handler } = receiver.process;
-    const answer = await this.#in(receiver, async () => handler?.request(memberId(from), request) ?? null);
-    return answer !== null && (await this.#way(to, from)) ? answer : null;
+    const answer = await this.#inProcess(receiver, async () => handler?.request(memberId(from), request) ?? null);
+    return answer !== null && (await this.#transmit(to, from)) ? answer : null;
   }
 
-  /** Null: it broke. */
+  /** Resolves to whether the snapshot was accepted, or to null if the transfer broke. */
   async #stream(sender: End, to: number, source: SnapshotSource, pieceBytes: number): Promise<boolean | null> {
     const from: MemberId = memberId(sender.number);
-    if (!(await this.#way(sender.number, to))) return null;
+    if (!(await this.#transmit(sender.number, to))) return null;
     const receiver = this.#end(to);
     if (receiver === null) return null;
     const { handler } = receiver.process;
-    const offered = this.#in(receiver, async () => handler?.snapshot(from, source.header, source.bytes) ?? null);
-    const sink = await this.#soon(offered);
+    const offered = this.#inProcess(receiver, async () => handler?.snapshot(from, source.header, source.bytes) ?? null);
+    const sink = await this.#withTimeout(offered);
     if (sink === null) {
-      // Whoever is ready when nobody waits any more is told so.
-      void offered.then((late) => late && this.#in(receiver, () => late.discard()));
+      // If the receiver accepts after the sender has timed out, discard the transfer.
+      void offered.then((late) => late && this.#inProcess(receiver, () => late.discard()));
       return false;
     }
     let last: Promise<unknown> = Promise.resolve();
-    /** One after the other, also when nobody waits for it any more. */
+    /** Runs the sink's operations in order, even after an earlier one has timed out. */
     const atSink = <Result>(action: (sink: SnapshotSink) => Promise<Result>): Promise<Result | null> => {
-      const done = last.then(() => this.#in(receiver, () => action(sink)));
+      const done = last.then(() => this.#inProcess(receiver, () => action(sink)));
       last = done;
-      return this.#soon(done);
+      return this.#withTimeout(done);
     };
     for (let offset = 0; offset < source.bytes; offset += pieceBytes) {
-      const piece = await this.#in(sender, () => source.read(offset, pieceBytes));
-      const arrived = piece !== null && (await this.#way(sender.number, to));
+      const piece = await this.#inProcess(sender, () => source.read(offset, pieceBytes));
+      const arrived = piece !== null && (await this.#transmit(sender.number, to));
       const written = arrived && (await atSink(async (each) => each.write(piece).then(() => true)));
       if (written !== true) {
         void atSink((each) => each.discard());
@@ -135,11 +135,11 @@ export class Streams {
       }
     }
     const taken = await atSink((each) => each.finish());
-    return (await this.#way(to, sender.number)) ? taken : null;
+    return (await this.#transmit(to, sender.number)) ? taken : null;
   }
 
-  /** Whether a piece has come from one machine to the other. */
-  #way(from: number, to: number): Promise<boolean> {
+  /** Simulates one chunk in transit, and resolves to whether it arrived. */
+  #transmit(from: number, to: number): Promise<boolean> {
     const { scheduler } = this.#world;
     const untilUs = scheduler.nowUs + STALLED_US;
     return new Promise((resolve) => {
@@ -152,8 +152,8 @@ export class Streams {
     });
   }
 
-  /** Null when it takes too long. */
-  #soon<Result>(work: Promise<Result | null>): Promise<Result | null> {
+  /** Resolves to null if `work` stalls. */
+  #withTimeout<Result>(work: Promise<Result | null>): Promise<Result | null> {
     return new Promise((resolve) => {
       const late = this.#world.scheduler.after(STALLED_US, () => resolve(null));
       void work.then((result) => {
@@ -163,8 +163,8 @@ export class Streams {
     });
   }
 
-  /** Null when the process ends before, or the work fails. */
-  #in<Result>({ port, process }: End, work: () => Promise<Result>): Promise<Result | null> {
+  /** Runs `work` in a process. Resolves to null if the process dies first or the work fails. */
+  #inProcess<Result>({ port, process }: End, work: () => Promise<Result>): Promise<Result | null> {
     return new Promise((resolve) => {
       const gone = (): void => resolve(null);
       const ended = (result: Result | null): void => {
@@ -196,7 +196,7 @@ function rethrow(error: unknown): never {
   throw error;
 }
 
-function verdictOf(taken: boolean | null): string {
-  if (taken === null) return "broken off";
-  return taken ? "taken" : "not taken";
+function outcomeText(taken: boolean | null): string {
+  if (taken === null) return "interrupted";
+  return taken ? "accepted" : "rejected";
 }

@@ -1,31 +1,31 @@
-/** What all parts of one simulation share: time, chance, the story, the first failure, and what was met on the way. */
+/** The state shared by all parts of one simulation: time, random streams, the trace, coverage and the first failure. */
 
 import type { MemberId } from "../../base/ids.ts";
 import { namedPrng } from "../../base/named-prng.ts";
 import type { Prng } from "../../base/prng.ts";
-import type { Failure, FailureKind, Scenario } from "../model.ts";
+import { type Failure, type FailureKind, failureLabel, type Scenario } from "../model.ts";
 import { Scheduler } from "./scheduler.ts";
 
-/** Where the story goes, line by line; null when nobody reads it. */
-export type Story = ((line: string) => void) | null;
+/** Receives the trace line by line; null disables tracing. */
+export type TraceSink = ((line: string) => void) | null;
 
-/** More than any seed needs: one that comes to no rest is stopped. */
+/** Stops a livelocked simulation. No healthy seed comes close to it. */
 const EVENTS_MAX = 5_000_000;
 
 export class World {
   readonly scenario: Scenario;
   readonly scheduler: Scheduler;
-  readonly tells: boolean;
-  readonly #story: Story;
+  readonly isTracing: boolean;
+  readonly #trace: TraceSink;
   readonly #coverage = new Map<string, number>();
   #failure: Failure | null = null;
   #digest = 0;
 
-  constructor(scenario: Scenario, story: Story, afterEvent: () => void) {
+  constructor(scenario: Scenario, trace: TraceSink, afterEvent: () => void) {
     this.scenario = scenario;
     this.scheduler = new Scheduler(afterEvent);
-    this.#story = story;
-    this.tells = story !== null;
+    this.#trace = trace;
+    this.isTracing = trace !== null;
   }
 
   get failure(): Failure | null {
@@ -44,45 +44,45 @@ export class World {
     return this.#failure !== null;
   }
 
-  chance(consumer: string): Prng {
+  rng(consumer: string): Prng {
     return namedPrng(this.scenario.seed, consumer);
   }
 
-  /** The first failure is the seed's; what follows from it is not looked at. */
+  /** Records a failure. Only the first counts, since later ones are usually its consequences. */
   fail(kind: FailureKind, text: string): void {
     if (this.#failure !== null) return;
     this.#failure = { kind, text, atUs: this.scheduler.nowUs };
-    this.tell("FAILURE", () => `${kind}: ${text}`);
+    this.log("FAILURE", () => `${failureLabel(kind)}: ${text}`);
   }
 
   check(condition: boolean, kind: FailureKind, text: () => string): void {
     if (!condition) this.fail(kind, text());
   }
 
-  /** Runs a step of the server: whatever it throws is its failure. */
+  /** Runs a step of the server, and records anything it throws as a failure. */
   attempt(who: string, action: () => void): void {
     try {
       action();
     } catch (error) {
       this.fail("assertion", `${who}: ${error instanceof Error ? `${error.name}: ${error.message}` : String(error)}`);
     }
-    if (this.scheduler.eventsTotal > EVENTS_MAX) this.fail("not live", `${EVENTS_MAX} events and no end`);
+    if (this.scheduler.eventsTotal > EVENTS_MAX) this.fail("not live", `${EVENTS_MAX} events without finishing`);
   }
 
   count(what: string, by = 1): void {
     this.#coverage.set(what, (this.#coverage.get(what) ?? 0) + by);
   }
 
-  /** One line of the story; also made part of the digest without its text. */
-  tell(who: string, text: () => string): void {
-    this.stir(who.length);
-    if (this.#story === null) return;
+  /** Writes a trace line. It also updates the digest, which does not depend on the text or on whether tracing is on. */
+  log(who: string, text: () => string): void {
+    this.mixDigest(who.length);
+    if (this.#trace === null) return;
     const { nowUs } = this.scheduler;
-    this.#story(`${(nowUs / 1e6).toFixed(6).padStart(10)} ${who.padEnd(8)} ${text()}`);
+    this.#trace(`${(nowUs / 1e6).toFixed(6).padStart(10)} ${who.padEnd(8)} ${text()}`);
   }
 
-  /** Mixes what happens, and when, into the digest. */
-  stir(what: number): void {
+  /** Mixes a value and the current time into the digest. */
+  mixDigest(what: number): void {
     this.#digest = (Math.imul(this.#digest ^ what, 0x9e3779b1) ^ this.scheduler.nowUs) >>> 0;
     this.#digest = Math.imul(this.#digest ^ (this.#digest >>> 15), 0x85ebca6b) >>> 0;
   }
@@ -100,7 +100,7 @@ export function machineOf(id: MemberId): number {
   return Number(id) - 1;
 }
 
-/** A name for a line of the story. */
+/** A member's name, such as n1. */
 export function nameOf(id: MemberId): string {
   return machineName(machineOf(id));
 }
