@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { stringify } from "yaml";
 import { Prng } from "../base/prng.ts";
 import { shellWord } from "../base/shell-word.ts";
-import type { DiskTrouble } from "../harness/cluster/disk-faults.ts";
+import type { DiskFaultType } from "../harness/cluster/disk-faults.ts";
 import { whyNoTrouble } from "../harness/cluster/disks/process-disks.ts";
 import { findProgram } from "../harness/cluster/targets/resolve.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
@@ -102,8 +102,8 @@ async function avoidedOn(target: LaunchedTarget, progress: Progress, interrupt: 
     throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
   });
   const builds = {
-    ...{ own: program, others: new Map() },
-    whyNoTrouble: (trouble: DiskTrouble) => whyNoTrouble(program, trouble),
+    ...{ initial: program, others: new Map() },
+    whyNoDiskFault: (trouble: DiskFaultType) => whyNoTrouble(program, trouble),
   };
   if (program.kind !== "etcd") return { progress: false, starts: false, locks: false, operations: [], builds };
   const [, minor = 0, patch = 0] = program.version.split(".").map(Number);

@@ -120,7 +120,7 @@ type VersionAnswer =
   | { readonly version: null; readonly problem: string };
 
 async function askVersion(tool: Tool, path: string, environment: NodeJS.ProcessEnv): Promise<VersionAnswer> {
-  const options = { environment, signal: new AbortController().signal, limitMs: VERSION_LIMIT_MS };
+  const options = { environment, signal: new AbortController().signal, timeoutMs: VERSION_LIMIT_MS };
   try {
     const output = await runCommand([path, ...tool.versionArguments], options);
     const version = tool.versionPattern.exec(output ?? "")?.[1];

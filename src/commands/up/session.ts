@@ -2,8 +2,7 @@ import { randomInt } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
-import type { OwnCluster } from "../../harness/cluster/cluster.ts";
-import type { MemberExit } from "../../harness/cluster/process/supervisor.ts";
+import type { LaunchedCluster, MemberExit } from "../../harness/cluster/cluster.ts";
 import { watchLeaders } from "../../harness/faults/members/leaders.ts";
 import { RUN_FILES } from "../../harness/history/run-files.ts";
 import { EXIT } from "../../harness/model/exit.ts";
@@ -39,7 +38,7 @@ export interface UpOptions {
 /** A cluster for a person to play with, from its launch to Ctrl-C. Owns the cluster and its folder. */
 export class UpSession {
   readonly #options: UpOptions;
-  #cluster: OwnCluster | null = null;
+  #cluster: LaunchedCluster | null = null;
   #crashed = false;
 
   constructor(options: UpOptions) {
@@ -103,7 +102,7 @@ export class UpSession {
 
   async #stay(runtime: Runtime, folder: string): Promise<void> {
     const { progress, interrupt } = this.#options;
-    const cluster = this.#cluster as OwnCluster;
+    const cluster = this.#cluster as LaunchedCluster;
     const leader = await cluster.leader();
     console.log(overview(cluster, folder, leader?.member ?? null));
     progress.say(`${runtime.label} is up: Ctrl-C stops it${this.#options.keep ? "" : " and removes its data"}`);
@@ -130,7 +129,7 @@ function exitText({ member, code, signal, crashed }: MemberExit, logs: string): 
   return `${member} ${how}: ${next}`;
 }
 
-function overview(cluster: OwnCluster, folder: string, leader: string | null): string {
+function overview(cluster: LaunchedCluster, folder: string, leader: string | null): string {
   const { members, proxyUrl, proxyVersion } = cluster;
   const rows = members.map(({ name, clientEndpoint, directClientEndpoint, pid }) => [
     name,

@@ -28,7 +28,7 @@ export const AUTH: CheckKind = {
   needsEvents: true,
   needsFinalReads: true,
   async observe(members) {
-    const said = Object.entries(await members.servesStrangers()).map(
+    const said = Object.entries(await members.servesUnauthenticated()).map(
       ([name, serves]) => [name, serves === null ? null : serves ? SERVED : REFUSED] as const,
     );
     const texts = said.map(([name, answer]) => `${name} ${answer ?? "does not say"}`);

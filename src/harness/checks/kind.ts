@@ -47,7 +47,7 @@ export interface CheckReport {
 /** What `observe` may ask the members. A member that does not respond has null. */
 export interface ObservedMembers {
   revisions(): Promise<Readonly<Record<string, number | null>>>;
-  servesStrangers(): Promise<Readonly<Record<string, boolean | null>>>;
+  servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
 }
 

@@ -1,6 +1,6 @@
+import type { ProcessExit } from "../host/managed-process.ts";
 import type { Logins } from "./credentials.ts";
-import type { DiskTrouble, MemberDisks } from "./disk-faults.ts";
-import type { MemberExit } from "./process/supervisor.ts";
+import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 
 /** A cluster that could not be brought up; the message has the log of whoever did not come up. */
 export class LaunchError extends Error {
@@ -20,6 +20,15 @@ export interface ClusterMember {
   readonly dataDir: string;
 }
 
+/** One end of one member's process. */
+export interface MemberExit extends ProcessExit {
+  readonly member: string;
+  /** Somebody asked for it: a fault, a restart, the end of the run. */
+  readonly planned: boolean;
+  /** It ended by itself: an exit code of its own, an abort, a fault of its memory. Then it stays down. */
+  readonly crashed: boolean;
+}
+
 /** What a member's process reports of itself; null where it does not. */
 export interface MemberUsage {
   /** User and system time since the process started. */
@@ -27,24 +36,27 @@ export interface MemberUsage {
   readonly residentBytes: number | null;
 }
 
-/** One that a fault may add to the cluster. It is among `members` from `emptyDisk` until `vacate`. */
-export interface Spare extends Pick<ClusterMember, "name" | "clientEndpoint" | "directClientEndpoint"> {
+/** One that a fault may add to the cluster. It is among `members` from `prepareToJoin` until `vacate`. */
+export interface SpareMember extends Pick<ClusterMember, "name" | "clientEndpoint" | "directClientEndpoint"> {
   /** What the cluster has to be told of it. */
   readonly peerUrl: string;
 }
 
 /** Whether it is one of the cluster's members just now. */
-export function belongs({ members }: Pick<Cluster, "members">, member: string): boolean {
+export function isMember({ members }: Pick<Cluster, "members">, member: string): boolean {
   return members.some(({ name }) => name === member);
 }
 
 /** The names of all members that the cluster has or may get. */
-export function everyName({ members, spares }: Pick<OwnCluster, "members" | "spares">): readonly string[] {
+export function allMemberNames({ members, spares }: Pick<LaunchedCluster, "members" | "spares">): readonly string[] {
   return [...new Set([...members, ...spares].map(({ name }) => name))];
 }
 
 /** The names of those that belong to it from its launch to its end. */
-export function founderNames({ members, spares }: Pick<OwnCluster, "members" | "spares">): readonly string[] {
+export function initialMemberNames({
+  members,
+  spares,
+}: Pick<LaunchedCluster, "members" | "spares">): readonly string[] {
   return members.map(({ name }) => name).filter((member) => !spares.some(({ name }) => name === member));
 }
 
@@ -58,7 +70,7 @@ export interface Cluster {
   /** Those that belong to it just now. The questions below go to these. */
   readonly members: readonly ClusterMember[];
   /** The same cluster with what may be done to it. Null: somebody else launched it, and nothing may. */
-  readonly own: OwnCluster | null;
+  readonly launched: LaunchedCluster | null;
   /** What stands between the members, for the report. */
   readonly proxyVersion: string;
   /** Absent: nobody has to log in. */
@@ -68,11 +80,11 @@ export interface Cluster {
   /** The revision each member has applied; null where it does not answer. */
   revisions(): Promise<Readonly<Record<string, number | null>>>;
   /** The newest entry of the log that each member has applied; null where it does not answer. */
-  appliedEntries(): Promise<Readonly<Record<string, number | null>>>;
+  appliedIndexes(): Promise<Readonly<Record<string, number | null>>>;
   /** Whether the member, asked past the proxies, confirms a read with a quorum in time. */
   servesLinearizable(member: string, timeoutMs: number): Promise<boolean>;
   /** Whether each member answers a linearizable read of somebody who has not logged in; null where it says nothing in time. */
-  servesStrangers(): Promise<Readonly<Record<string, boolean | null>>>;
+  servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;
   /** etcd's HashKV of each member at a revision, with where it is compacted, as one text; null where a member does not say. */
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
   /** The CPU time and memory of each member's process. */
@@ -88,7 +100,7 @@ export interface Cluster {
 }
 
 /** A server as far as that decides whose data it can go on with. */
-export interface Build {
+export interface ServerBuild {
   readonly kind: "ts" | "etcd";
   /** "3.7.3"; absent: not known, or of no account. */
   readonly version?: string;
@@ -98,33 +110,33 @@ export interface Build {
 export type MemberFlags = Readonly<Record<string, string | number | boolean>>;
 
 /** What members run, and what else they can be started with. */
-export interface Builds {
+export interface ClusterBuilds {
   /** The plan's own target. */
-  readonly own: Build;
+  readonly initial: ServerBuild;
   /** By the target as the plan writes it. */
-  readonly others: ReadonlyMap<string, Build>;
+  readonly others: ReadonlyMap<string, ServerBuild>;
   /** Why members cannot have this trouble with their disks here, in one line; null when they can. Absent: not known yet. */
-  whyNoTrouble?(trouble: DiskTrouble): string | null;
+  whyNoDiskFault?(trouble: DiskFaultType): string | null;
 }
 
 /** The ability `own-cluster`: members that faultline launched, which may be broken. Made by a runtime (launch.ts). */
-export interface OwnCluster extends Cluster {
+export interface LaunchedCluster extends Cluster {
   /** Of the Toxiproxy between the members: HTTP API. Proxies are named by `clientProxy` and `peerProxy` (network.ts). */
   readonly proxyUrl: string;
-  readonly builds: Builds;
+  readonly builds: ClusterBuilds;
   readonly disks: MemberDisks;
-  readonly spares: readonly Spare[];
+  readonly spares: readonly SpareMember[];
   /** Grows as the member says something. */
   logFile(member: string): string;
   /**
    * Whether the member may end by itself from now on, because of what is done to it: that is then no crash, and it stays down until
    * `restart`.
    */
-  mayEnd(member: string, may: boolean): void;
+  allowCrash(member: string, may: boolean): void;
   /** The spare is about to be removed: until `vacate` it may end in order by itself, and then stays down. A crash is still one. */
-  mayLeave(spare: string): void;
+  expectRemoval(spare: string): void;
   /** Ends the spare, which has been removed or never came, as `terminate` does. Afterwards it is not among `members`. */
-  vacate(spare: string): Promise<void>;
+  removeSpare(spare: string): Promise<void>;
   /** SIGKILL; the member stays down until `restart`. */
   kill(member: string): Promise<void>;
   /** SIGTERM, so that it ends in order (SIGKILL when it does not); the member stays down until `restart`. */
@@ -133,12 +145,12 @@ export interface OwnCluster extends Cluster {
    * The member, which is down, runs another of the cluster's builds from its next start on; null: the plan's own target. Resolves with
    * what that is, for people.
    */
-  changeProgram(member: string, target: string | null): Promise<string>;
+  setTarget(member: string, target: string | null): Promise<string>;
   /**
    * The member, which is down and not one of the cluster's, has an empty disk from its next start on, and joins the others: they have
    * to be told of it before. `peerUrls`: of all that belong to the cluster then, this one among them.
    */
-  emptyDisk(member: string, peerUrls: readonly string[]): Promise<void>;
+  prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void>;
   /** Kills it when it runs and starts it on its data. Does not wait until it serves. */
   restart(member: string): Promise<void>;
   /** Freezes the member, or wakes it up; does nothing to one that is down. */

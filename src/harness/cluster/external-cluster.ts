@@ -38,7 +38,7 @@ export interface EndpointsOptions {
  * Looks at members that run already. Rejects with TargetError when one does not answer, or when they are not, each of them, one
  * member of the same cluster.
  */
-export async function connectEndpoints(options: EndpointsOptions): Promise<EndpointsCluster> {
+export async function connectEndpoints(options: EndpointsOptions): Promise<ExternalCluster> {
   const { endpoints, prng } = options;
   const login = options.user === undefined ? undefined : new Login(options.user);
   const network = endpoints.some((endpoint) => endpoint.startsWith("https:")) ? tlsStreams(options.tls) : nodeStreams;
@@ -67,7 +67,7 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Endpo
     const { members } = await client.cluster.memberList();
     const names = namesOf(looks, members);
     const version = [...new Set(looks.map((look) => look.version))].join(", ");
-    return new EndpointsCluster({ ...options, login, network, client, names, version });
+    return new ExternalCluster({ ...options, login, network, client, names, version });
   } catch (error) {
     client.close();
     throw new TargetError(`the members of ${endpoints[0]} could not be listed: ${(error as Error).message}`);
@@ -112,9 +112,9 @@ interface Connected extends EndpointsOptions {
  * Members that somebody else runs: questions and load, no proxy, no faults. Its end removes the run's keys, and nothing else of
  * the cluster is ever changed.
  */
-export class EndpointsCluster implements Cluster {
+export class ExternalCluster implements Cluster {
   readonly members: readonly ClusterMember[];
-  readonly own = null;
+  readonly launched = null;
   readonly proxyVersion = "none: members that ran already";
   readonly logins: Logins | undefined;
   /** By their own word. */
@@ -153,16 +153,16 @@ export class EndpointsCluster implements Cluster {
     return this.#probes.revisions();
   }
 
-  appliedEntries(): ReturnType<Cluster["appliedEntries"]> {
-    return this.#probes.appliedEntries();
+  appliedIndexes(): ReturnType<Cluster["appliedIndexes"]> {
+    return this.#probes.appliedIndexes();
   }
 
   servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
     return this.#probes.servesLinearizable(member, timeoutMs);
   }
 
-  servesStrangers(): ReturnType<Cluster["servesStrangers"]> {
-    return this.#probes.servesStrangers();
+  servesUnauthenticated(): ReturnType<Cluster["servesUnauthenticated"]> {
+    return this.#probes.servesUnauthenticated();
   }
 
   hashes(revision: number): ReturnType<Cluster["hashes"]> {

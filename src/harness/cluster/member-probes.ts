@@ -5,7 +5,7 @@ import { MemberProbe, type MemberStatus, type ProbeOptions } from "./probe.ts";
 /** Those of a cluster's questions that any runtime puts to its members in the same way: to each at one address, past the proxies. */
 type Questions = Pick<
   Cluster,
-  "leader" | "revisions" | "appliedEntries" | "servesLinearizable" | "servesStrangers" | "hashes" | "usage"
+  "leader" | "revisions" | "appliedIndexes" | "servesLinearizable" | "servesUnauthenticated" | "hashes" | "usage"
 >;
 
 export class MemberProbes implements Questions {
@@ -39,7 +39,7 @@ export class MemberProbes implements Questions {
     return Object.fromEntries([...statuses].map(([name, status]) => [name, status?.revision ?? null]));
   }
 
-  async appliedEntries(): Promise<Readonly<Record<string, number | null>>> {
+  async appliedIndexes(): Promise<Readonly<Record<string, number | null>>> {
     const statuses = await this.#statuses();
     return Object.fromEntries([...statuses].map(([name, status]) => [name, status?.applied ?? null]));
   }
@@ -50,8 +50,8 @@ export class MemberProbes implements Questions {
     return await probe.servesLinearizable(timeoutMs);
   }
 
-  async servesStrangers(): Promise<Readonly<Record<string, boolean | null>>> {
-    return Object.fromEntries(await this.#ask((probe) => probe.servesStrangers()));
+  async servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>> {
+    return Object.fromEntries(await this.#ask((probe) => probe.servesUnauthenticated()));
   }
 
   async hashes(revision: number): Promise<Readonly<Record<string, string | null>>> {

@@ -93,7 +93,7 @@ export class MemberProbe {
   }
 
   /** Whether it answers such a read of somebody who has not logged in; null: it does not say. */
-  async servesStrangers(): Promise<boolean | null> {
+  async servesUnauthenticated(): Promise<boolean | null> {
     const stranger = this.#connect(undefined);
     try {
       await stranger.kv.range(PROBED, { timeoutMs: STRANGER_TIMEOUT_MS });

@@ -1,7 +1,7 @@
 /** The interface that every kind of fault implements, built in or from a plugin. */
 import type { Prng } from "../../base/prng.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
-import type { Builds, OwnCluster } from "../cluster/cluster.ts";
+import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { FaultMetric } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
@@ -27,7 +27,7 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   /** The number of members that the fault may add. `settings` may be empty, as for `memberFlags`. */
   spares?(settings: Partial<Settings>): number;
   /** Called before the run. Returns why the fault is impossible with these builds, or null if it is possible. */
-  refuse?(settings: Settings, builds: Builds): string | null;
+  refuse?(settings: Settings, builds: ClusterBuilds): string | null;
   /** Injects the fault. A rejection makes the run inconclusive; the registered undo steps run either way. */
   inject(settings: Settings, context: FaultContext): Promise<ActiveFault>;
 }
@@ -40,7 +40,7 @@ export interface FaultContext {
   readonly durationMs: number;
   /** Aborted when the run is interrupted: only the undo steps still matter. */
   readonly interrupted: AbortSignal;
-  readonly cluster: OwnCluster;
+  readonly cluster: LaunchedCluster;
   /** The proxies on every peer link and in front of every member's client port. */
   readonly toxiproxy: ToxiproxyClient;
   /** Seeded from the run's seed and the fault's name. */

@@ -2,7 +2,7 @@
  * Faults that overlap may want the same thing: a member down or frozen, a proxy closed. It lasts until the last of them lets go, so that
  * healing one never heals another.
  */
-import type { OwnCluster } from "../cluster/cluster.ts";
+import type { LaunchedCluster } from "../cluster/cluster.ts";
 
 /** What a member is held in; "closed" is of a proxy. */
 export type State = "down" | "paused" | "full" | "slow" | "forgetful" | "closed";
@@ -17,14 +17,14 @@ interface Held {
 }
 
 /** By cluster, then by name and state. */
-const HELD = new WeakMap<OwnCluster, Map<string, Held>>();
+const HELD = new WeakMap<LaunchedCluster, Map<string, Held>>();
 
 /**
  * Holds members or proxies in a state, which the caller then brings about. The release calls `end` for each that nobody else holds, and
  * rejects as that does. Waits for ends that are under way: they would take back what the caller does.
  */
 export async function hold(
-  cluster: OwnCluster,
+  cluster: LaunchedCluster,
   names: readonly string[],
   state: State,
   end: (name: string) => Promise<void>,
@@ -34,7 +34,7 @@ export async function hold(
 }
 
 /** Also while the last holder is ending it. */
-export function isHeld(cluster: OwnCluster, name: string, state: State): boolean {
+export function isHeld(cluster: LaunchedCluster, name: string, state: State): boolean {
   const { holders, ending } = heldOf(cluster, name, state);
   return holders.size > 0 || ending !== null;
 }
@@ -54,7 +54,7 @@ async function holdOne(held: Held, end: () => Promise<void>): Promise<Release> {
   };
 }
 
-function heldOf(cluster: OwnCluster, name: string, state: State): Held {
+function heldOf(cluster: LaunchedCluster, name: string, state: State): Held {
   const all = HELD.get(cluster) ?? new Map<string, Held>();
   const key = `${name} ${state}`;
   const held = all.get(key) ?? { holders: new Set(), ending: null };

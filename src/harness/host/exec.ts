@@ -6,17 +6,17 @@ export interface CommandOptions {
   readonly environment: NodeJS.ProcessEnv;
   readonly folder?: string;
   readonly signal: AbortSignal;
-  readonly limitMs: number;
+  readonly timeoutMs: number;
 }
 
 /** A program that was started did not end with 0; the message says in one line which, how, and its own last word. */
 export class CommandFailure extends Error {
   override readonly name = "CommandFailure";
   /** The end of its standard error. */
-  readonly said: string;
-  constructor(message: string, said = "") {
+  readonly stderr: string;
+  constructor(message: string, stderr = "") {
     super(message);
-    this.said = said;
+    this.stderr = stderr;
   }
 }
 
@@ -26,7 +26,7 @@ export class CommandFailure extends Error {
  */
 export async function runCommand(command: readonly string[], options: CommandOptions): Promise<string | null> {
   const [program = "", ...args] = command;
-  const ends = AbortSignal.any([options.signal, AbortSignal.timeout(options.limitMs)]);
+  const ends = AbortSignal.any([options.signal, AbortSignal.timeout(options.timeoutMs)]);
   ends.throwIfAborted();
   // A group of its own, so that nothing it starts outlives it, and Ctrl-C reaches only the harness.
   const child = spawn(program, args, {

@@ -128,11 +128,11 @@ export class ManagedProcess {
 
 /** The last lines of a log, for an error message. */
 export function logTail(logFile: string, linesMax = 15): string {
-  return endOfLog(logFile).trimEnd().split("\n").slice(-linesMax).join("\n");
+  return readLogEnd(logFile).trimEnd().split("\n").slice(-linesMax).join("\n");
 }
 
 /** As much of a log as holds Go's stack traces of some thousand goroutines, but nothing before `fromByte`; empty when it cannot be read. */
-export function endOfLog(logFile: string, fromByte = 0): string {
+export function readLogEnd(logFile: string, fromByte = 0): string {
   let log: number | null = null;
   try {
     log = openSync(logFile, "r");
@@ -147,6 +147,6 @@ export function endOfLog(logFile: string, fromByte = 0): string {
 }
 
 /** The same with the file's name, as the second half of a sentence. */
-export function logEnd(logFile: string): string {
+export function describeLogTail(logFile: string): string {
   return `the end of ${logFile}:\n${logTail(logFile)}`;
 }

@@ -1,4 +1,4 @@
-import type { Build, Builds, MemberFlags } from "../cluster/cluster.ts";
+import type { ClusterBuilds, MemberFlags, ServerBuild } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { allNeeds, leastOf } from "../faults/members/requirements.ts";
@@ -26,25 +26,25 @@ export function diskNeeds({ faults }: Plan, registry: Registry): DiskNeeds {
 }
 
 /** How many members the plan's faults may add to its own. They take turns, so the most that one of them adds. */
-export function sparesOf({ faults }: Plan, registry: Registry): number {
+export function spareCount({ faults }: Plan, registry: Registry): number {
   return Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind, registry)?.spares?.(fault) ?? 0));
 }
 
 /** `refuseBuilds` by what the targets' names tell, before anything is found or built. */
 export function refuseTargets(plan: Plan, registry: Registry, target: LaunchedTarget): void {
   const others = new Map([...otherTargets(plan, registry)].map(([name, one]) => [name, buildOf(one)]));
-  refuseBuilds(plan, registry, { own: buildOf(target), others });
+  refuseBuilds(plan, registry, { initial: buildOf(target), others });
 }
 
 /** As far as the target's own words tell. */
-export function buildOf(target: LaunchedTarget): Build {
+export function buildOf(target: LaunchedTarget): ServerBuild {
   if (target.kind !== "etcd") return { kind: "ts" };
   const { kind, source } = target;
   return source.kind === "version" ? { kind, version: source.version } : { kind };
 }
 
 /** Throws `RunError` when a fault could do nothing with these. */
-export function refuseBuilds({ faults }: Plan, registry: Registry, builds: Builds): void {
+export function refuseBuilds({ faults }: Plan, registry: Registry, builds: ClusterBuilds): void {
   for (const { name, fault } of faults) {
     const reason = kindOf(fault.kind, registry)?.refuse?.(fault, builds) ?? null;
     if (reason !== null) throw new RunError(`fault ${name}: ${reason}`, "usage");

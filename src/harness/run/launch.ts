@@ -5,7 +5,7 @@ import type { Credentials } from "../../client/credentials.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
-import { type Cluster, everyName } from "../cluster/cluster.ts";
+import { allMemberNames, type Cluster } from "../cluster/cluster.ts";
 import { connectEndpoints } from "../cluster/external-cluster.ts";
 import { CrashReasons } from "../cluster/process/crash-reason.ts";
 import { memberLogFile } from "../cluster/process/driver.ts";
@@ -26,7 +26,7 @@ export interface Access {
 }
 
 /** What the load is put on. */
-export interface Subject {
+export interface SystemUnderTest {
   readonly cluster: Cluster;
   /** Dials the members' clientEndpoint. */
   readonly network: StreamNetwork;
@@ -50,7 +50,7 @@ export async function launchMembers(
   folder: string,
   prng: Prng,
   journal: Journal,
-): Promise<Subject> {
+): Promise<SystemUnderTest> {
   const { cluster, machine, place } = await runtime.launch(folder, prng.uint32());
   for (const { name, pid } of cluster.members)
     if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
@@ -61,7 +61,7 @@ export async function launchMembers(
     const log = memberLogFile(folder, member);
     const reason = reasons.ended(log, crashed);
     if (planned) return;
-    if (everyName(cluster).includes(member)) {
+    if (allMemberNames(cluster).includes(member)) {
       const exit = { atNs, kind: "member-exited", member, code, signal, planned, crashed } as const;
       journal.record(reason === null ? exit : { ...exit, reason });
       journal.note(`what ${member} said last:\n${logTail(log, LAST_LINES)}`);
@@ -87,7 +87,7 @@ export async function connectMembers(
   folder: string,
   prng: Prng,
   journal: Journal,
-): Promise<Subject> {
+): Promise<SystemUnderTest> {
   const prefix = `${plan.keys.prefix}${run}-${randomBytes(3).toString("hex")}/`;
   const say = (text: string): void => journal.note(text);
   assert(plan.target.kind === "endpoints", "there is something to connect to");

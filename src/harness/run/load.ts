@@ -3,7 +3,7 @@ import { parseEndpoint } from "../../client/endpoints.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
-import type { Cluster, ClusterMember, Spare } from "../cluster/cluster.ts";
+import type { Cluster, ClusterMember, SpareMember } from "../cluster/cluster.ts";
 import { FaultController } from "../faults/controller.ts";
 import type { InjectionOptions } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/members/leaders.ts";
@@ -76,8 +76,8 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   const leaders = watchLeaders({ cluster, nowNs, record, signal: leadersEnd.signal });
   const awaitsSnapshot = plan.faults.some(({ after }) => after === SNAPSHOT);
   const snapshots =
-    awaitsSnapshot && cluster.own !== null
-      ? watchSnapshots({ cluster: cluster.own, nowNs, record, signal: leadersEnd.signal })
+    awaitsSnapshot && cluster.launched !== null
+      ? watchSnapshots({ cluster: cluster.launched, nowNs, record, signal: leadersEnd.signal })
       : null;
   const runs: PhaseRun[] = [];
   const host = new StarvationMeter(nodeClock, nowNs);
@@ -86,7 +86,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   try {
     driver = await LoadDriver.open({
       members: cluster.members.map(loadMember),
-      spares: cluster.own?.spares.map(loadMember) ?? [],
+      spares: cluster.launched?.spares.map(loadMember) ?? [],
       plan,
       workloads: context.registry.workloads,
       network: context.network,
@@ -131,14 +131,18 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   }
 }
 
-function loadMember({ name, clientEndpoint, directClientEndpoint: metricsUrl }: ClusterMember | Spare): LoadMember {
+function loadMember({
+  name,
+  clientEndpoint,
+  directClientEndpoint: metricsUrl,
+}: ClusterMember | SpareMember): LoadMember {
   const { address, secure } = parseEndpoint(clientEndpoint);
   return { name, address, scheme: secure ? "https" : "http", metricsUrl };
 }
 
 /** Null: the cluster is not ours, so the plan has no faults (needs.ts). */
 function controllerOf(
-  { plan, registry, cluster: { own } }: LoadContext,
+  { plan, registry, cluster: { launched: own } }: LoadContext,
   load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "putLarge" | "recordCustom">,
 ): FaultController | null {
   if (own === null) return null;

@@ -1,7 +1,7 @@
 /** How long a plan's cluster may take to recover from a fault. */
 
 import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
-import { ELECTION_MS } from "../cluster/targets/command-line.ts";
+import { ELECTION_TIMEOUT_MS } from "../cluster/targets/command-line.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Registry } from "../registry.ts";
 import { memberFlags } from "./extra-targets.ts";
@@ -9,7 +9,7 @@ import { memberFlags } from "./extra-targets.ts";
 /** What the members are started with; for members that run already, etcd's default. */
 export function electionTimeoutMsOf(plan: Plan, registry: Registry): number {
   const ms = Number(memberFlags(plan, registry)["--election-timeout"]);
-  return ms > 0 ? ms : ELECTION_MS;
+  return ms > 0 ? ms : ELECTION_TIMEOUT_MS;
 }
 
 export function recoveryMsOf(plan: Plan, registry: Registry): number {

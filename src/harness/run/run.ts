@@ -17,12 +17,12 @@ import type { Registry } from "../registry.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/lease-evidence.ts";
 import { RunError } from "./error.ts";
 import { checkRecorded } from "./evaluate.ts";
-import { diskNeeds, memberFlags, otherTargets, refuseBuilds, refuseTargets, sparesOf } from "./extra-targets.ts";
+import { diskNeeds, memberFlags, otherTargets, refuseBuilds, refuseTargets, spareCount } from "./extra-targets.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { HistoryLog } from "./history-log.ts";
 import type { Interruption, Progress } from "./hooks.ts";
 import { Journal } from "./journal.ts";
-import { type Access, connectMembers, launchMembers, type Subject } from "./launch.ts";
+import { type Access, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
 import { type LoadResult, runLoad } from "./load.ts";
 import { partsRequiring } from "./requirements.ts";
 import { findRuntime, isEnvironmental, type Runtime } from "./runtime.ts";
@@ -94,7 +94,7 @@ class Run {
     this.#folder = join(reportsDir, run);
     const members = `${plan.members} members ${runtime === null ? "that run already" : `of ${runtime.label}`}`;
     progress.say(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
-    let subject: Subject;
+    let subject: SystemUnderTest;
     let load: LoadResult;
     try {
       writePlan(this.#folder, plan);
@@ -137,7 +137,7 @@ class Run {
     this.#cluster?.killAll();
   }
 
-  #open(runtime: Runtime | null, run: string, prng: Prng): Promise<Subject> {
+  #open(runtime: Runtime | null, run: string, prng: Prng): Promise<SystemUnderTest> {
     const { plan, registry, access = { tls: {} } } = this.#options;
     assert(
       runtime !== null || partsRequiring("own-cluster", plan, registry).length === 0,
@@ -148,7 +148,7 @@ class Run {
       : launchMembers(runtime, plan, this.#folder, prng, this.#journal);
   }
 
-  async #conclude(run: string, subject: Subject, load: LoadResult): Promise<RunResult> {
+  async #conclude(run: string, subject: SystemUnderTest, load: LoadResult): Promise<RunResult> {
     const { plan, registry } = this.#options;
     const { recorder } = load.driver;
     const folder = this.#folder;
@@ -224,7 +224,7 @@ class Run {
         others,
         flags: memberFlags(plan, registry),
         disks: diskNeeds(plan, registry),
-        spares: sparesOf(plan, registry),
+        spares: spareCount(plan, registry),
         logins: users > 0 ? makeLogins(users) : undefined,
         keep,
         environment,

@@ -20,16 +20,16 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
   const engine = await connectEngine(environment);
   for (const line of await sweepEngine(engine)) say(`swept up: ${line}`);
   const imageOptions = { dockerode: engine.dockerode, environment: engine.environment, say, signal };
-  const told = options.disks?.told === true;
+  const told = options.disks?.injectable === true;
   const images = await findImages(target, others, options.proxy, { ...imageOptions, told });
   const connect = (url: string): ToxiproxyClient => new ToxiproxyClient(url);
   return {
     label: images.label,
     identity: images.identity,
     builds: {
-      own: images,
+      initial: images,
       others: images.others ?? new Map(),
-      whyNoTrouble: (trouble) => whyNoTrouble(images, trouble),
+      whyNoDiskFault: (trouble) => whyNoTrouble(images, trouble),
     },
     launch: async (runDir, seed) => {
       const made = {

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { type Builds, LaunchError, type MemberFlags, type OwnCluster } from "../cluster/cluster.ts";
+import { type ClusterBuilds, LaunchError, type LaunchedCluster, type MemberFlags } from "../cluster/cluster.ts";
 import type { Logins } from "../cluster/credentials.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import { whyNoTrouble } from "../cluster/disks/process-disks.ts";
@@ -42,13 +42,13 @@ export interface Runtime {
   /** What will run, for people. */
   readonly label: string;
   readonly identity: BuildIdentity;
-  readonly builds: Builds;
+  readonly builds: ClusterBuilds;
   /** `runDir` is the run's own folder. Rejects as `isEnvironmental` knows, or with the signal's reason; then nothing is left. */
   launch(runDir: string, seed: number): Promise<Launched>;
 }
 
 export interface Launched {
-  readonly cluster: OwnCluster;
+  readonly cluster: LaunchedCluster;
   readonly machine: MachineEnvironment;
   /** For the report: "processes". */
   readonly place: string;
@@ -74,17 +74,17 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   // Whoever cannot do without is refused; a nemesis draws something else.
   const { megabytes, ...needs } = options.disks ?? {};
   const isSmall = megabytes !== undefined && whyNoTrouble(target, "full") === null;
-  const losesPower = needs.losesPower === true && whyNoTrouble(target, "power-loss") === null;
-  const disks = { ...needs, losesPower, ...(isSmall ? { megabytes } : {}) };
+  const powerLoss = needs.powerLoss === true && whyNoTrouble(target, "power-loss") === null;
+  const disks = { ...needs, powerLoss, ...(isSmall ? { megabytes } : {}) };
   const others = new Map<string, Program>();
   for (const [name, other] of options.others ?? []) others.set(name, await findProgram(other, options));
   const proxy = proxyProgram(options.proxy, environment);
   return {
     label: programLabel(target),
     identity: await identifyProgram(target, options),
-    builds: { own: target, others, whyNoTrouble: (trouble) => whyNoTrouble(target, trouble) },
+    builds: { initial: target, others, whyNoDiskFault: (trouble) => whyNoTrouble(target, trouble) },
     launch: async (runDir, seed) => {
-      const own = losesPower || isSmall ? storageEnvironment(losesPower ? "ext4 on a loop device" : "tmpfs", null) : {};
+      const own = powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
       const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...own };
       const made = {
         members,

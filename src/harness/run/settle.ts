@@ -102,7 +102,7 @@ export async function lateWrites(progress: Progress): Promise<void> {
 async function seePaths(context: Settling): Promise<void> {
   const { cluster, prng, signal, journal } = context;
   const { nowNs, record } = journal;
-  if (cluster.own === null) return;
+  if (cluster.launched === null) return;
   const probeOf = (endpoint: string): MemberProbe =>
     new MemberProbe(endpoint, prng.fork(), { login: cluster.logins?.operator });
   const seen = cluster.members.map(async ({ name, clientEndpoint, directClientEndpoint }) => {
@@ -204,7 +204,7 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
  */
 async function refusingWrites(context: Settling, timeoutMs: number): Promise<readonly string[]> {
   const { cluster, prng, signal } = context;
-  if (cluster.own === null) return [];
+  if (cluster.launched === null) return [];
   const refusing = cluster.members.map(async ({ name, directClientEndpoint }) => {
     const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
     const isExcused = (): boolean => {

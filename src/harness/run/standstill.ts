@@ -5,11 +5,11 @@ const APART_MS = 2000;
 
 /** Sees when members will never agree, long before patience is over. Ask again and again. */
 export class Standstill {
-  readonly #cluster: Pick<Cluster, "appliedEntries">;
+  readonly #cluster: Pick<Cluster, "appliedIndexes">;
   #state = "";
   #sinceMs = 0;
 
-  constructor(cluster: Pick<Cluster, "appliedEntries">) {
+  constructor(cluster: Pick<Cluster, "appliedIndexes">) {
     this.#cluster = cluster;
   }
 
@@ -19,7 +19,7 @@ export class Standstill {
     revisions: Readonly<Record<string, number | null>>,
     nowMs: number,
   ): Promise<readonly string[]> {
-    const applied = await this.#cluster.appliedEntries();
+    const applied = await this.#cluster.appliedIndexes();
     const shown = members.map((name) => [revisions[name] ?? null, applied[name] ?? null] as const);
     const state = JSON.stringify(shown);
     if (state !== this.#state) [this.#state, this.#sinceMs] = [state, nowMs];

@@ -7,7 +7,7 @@ import type { Samples } from "../model/samples.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
 import type { Journal } from "./journal.ts";
-import type { Subject } from "./launch.ts";
+import type { SystemUnderTest } from "./launch.ts";
 import { type LoadResult, sharesStore } from "./load.ts";
 
 export interface Recorded {
@@ -15,7 +15,7 @@ export interface Recorded {
   readonly command: string;
   readonly version: string;
   readonly label?: string | undefined;
-  readonly subject: Subject;
+  readonly subject: SystemUnderTest;
   readonly load: LoadResult;
   readonly journal: Journal;
 }
@@ -25,7 +25,7 @@ export function headerOf(
   plan: Plan,
   registry: Registry,
   driver: LoadDriver,
-  { cluster }: Subject,
+  { cluster }: SystemUnderTest,
 ): HistoryHeader {
   const hasUnrecordedWrites = registry.workloads.some(
     (kind) => !kind.recordsAllWrites && settingsOf(plan, kind) !== null,

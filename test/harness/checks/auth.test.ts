@@ -16,7 +16,11 @@ const OPTIONS = {
 /** Of one acknowledged put and one that was refused so, with what members said to a stranger. */
 async function judged(reason: string, serves: Readonly<Record<string, boolean | null>>): Promise<string> {
   const unused = async (): Promise<never> => assert.fail();
-  const observed = await AUTH.observe?.({ revisions: unused, hashes: unused, servesStrangers: async () => serves });
+  const observed = await AUTH.observe?.({
+    revisions: unused,
+    hashes: unused,
+    servesUnauthenticated: async () => serves,
+  });
   assert.ok(observed !== undefined);
   const events = [{ atNs: 5, kind: "observed", check: "auth", ...observed }];
   const { operations } = new HistoryBuilder().put("k", "0", 2, { at: [0, 1] });

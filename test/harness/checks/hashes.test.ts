@@ -21,7 +21,7 @@ const OPTIONS = {
 async function judged(said: MemberHashes, records = put, earlier: readonly RunEvent[] = []): Promise<string> {
   const members = {
     revisions: async () => ({ n1: 9, n2: 8, n3: null }),
-    servesStrangers: async () => ({}),
+    servesUnauthenticated: async () => ({}),
     hashes: async () => said,
   };
   const observed = await HASHES.observe?.(members);

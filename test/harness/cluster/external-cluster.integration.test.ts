@@ -5,7 +5,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
-import { connectEndpoints, type EndpointsCluster } from "../../../src/harness/cluster/external-cluster.ts";
+import { connectEndpoints, type ExternalCluster } from "../../../src/harness/cluster/external-cluster.ts";
 import { TargetError } from "../../../src/harness/cluster/targets/command-line.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
@@ -13,7 +13,7 @@ import { startThree } from "../../support/three-members.ts";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 interface Connected {
-  readonly cluster: EndpointsCluster;
+  readonly cluster: ExternalCluster;
   readonly said: readonly string[];
 }
 
@@ -100,7 +100,7 @@ test("nothing is done to members that somebody else runs; keys that could not be
   await server.ready();
   const { cluster, said } = await connect(t, server.clientUrl);
   const [member] = cluster.members;
-  assert.equal(cluster.own, null, "there is nothing to break it with");
+  assert.equal(cluster.launched, null, "there is nothing to break it with");
   cluster.killAll();
   assert.match(said.join(), /^keys with the prefix run\/1\/ stay \(.*\); remove them: etcdctl del --prefix run\/1\/$/);
   assert.equal(await cluster.servesLinearizable(member?.name ?? "", 5000), true);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { namedPrng } from "../../../src/base/named-prng.ts";
-import type { ClusterMember, OwnCluster } from "../../../src/harness/cluster/cluster.ts";
+import type { ClusterMember, LaunchedCluster } from "../../../src/harness/cluster/cluster.ts";
 import { clientProxy, peerProxy } from "../../../src/harness/cluster/proxies.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import type { ActiveFault, FaultContext } from "../../../src/harness/faults/fault.ts";
@@ -21,7 +21,7 @@ export interface Claims {
 }
 
 export interface FakeCluster {
-  readonly cluster: OwnCluster;
+  readonly cluster: LaunchedCluster;
   readonly toxiproxy: ToxiproxyClient;
   readonly claims: Claims;
   /** Proxy name -> "host:port". */
@@ -49,33 +49,33 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
   const unused = (): never => {
     throw new Error("not part of this cluster");
   };
-  const cluster: OwnCluster = {
-    get own() {
+  const cluster: LaunchedCluster = {
+    get launched() {
       return this;
     },
     members,
     spares: [],
     proxyUrl: toxiproxy.url,
     proxyVersion: "",
-    builds: { own: { kind: "ts" }, others: new Map() },
+    builds: { initial: { kind: "ts" }, others: new Map() },
     leader: async () => claims.leader,
     revisions: async () => Object.fromEntries(MEMBERS.map((name) => [name, claims.revision])),
     servesLinearizable: async () => claims.servesLinearizable,
-    appliedEntries: unused,
-    servesStrangers: unused,
+    appliedIndexes: unused,
+    servesUnauthenticated: unused,
     hashes: unused,
     usage: unused,
     onExit: unused,
     onStart: unused,
-    disks: {} as OwnCluster["disks"],
+    disks: {} as LaunchedCluster["disks"],
     logFile: unused,
-    mayEnd: unused,
-    mayLeave: unused,
-    vacate: unused,
+    allowCrash: unused,
+    expectRemoval: unused,
+    removeSpare: unused,
     kill: unused,
     terminate: unused,
-    changeProgram: unused,
-    emptyDisk: unused,
+    setTarget: unused,
+    prepareToJoin: unused,
     restart: unused,
     pause: async () => undefined,
     resume: async () => undefined,
@@ -115,7 +115,7 @@ export interface Begun {
 /** One fault of the catalogue, for as long as a test wants it. */
 export function begin(
   fault: Fault,
-  cluster: OwnCluster,
+  cluster: LaunchedCluster,
   seed = 1,
   interrupted: AbortSignal = new AbortController().signal,
   putLarge: () => boolean = () => false,

@@ -25,7 +25,7 @@ async function settled(looks: number, ...checks: readonly CheckName[]): Promise<
   const journal = new Journal({ say: () => undefined, show: () => undefined, end: () => undefined });
   let left = looks;
   const cluster = {
-    own: null,
+    launched: null,
     members: [{ name: "n1" }, { name: "n2" }],
     servesLinearizable: async () => true,
     revisions: async () => {
@@ -63,11 +63,11 @@ for (const how of ["crashed", "refused to start"])
     if (!hasCrashed) journal.record({ atNs: 0, kind: "member-refused", member: "n2" });
     let left = 3;
     const cluster = {
-      own: null,
+      launched: null,
       members: [{ name: "n1" }, { name: "n2", hasCrashed }, { name: "n3" }],
       servesLinearizable: async (name: string) => name !== "n2",
       revisions: async () => ({ n1: 9, n2: null, n3: left-- > 0 ? 8 : 9 }),
-      appliedEntries: async () => ({ n1: 12, n2: null, n3: left > 0 ? 11 : 12 }),
+      appliedIndexes: async () => ({ n1: 12, n2: null, n3: left > 0 ? 11 : 12 }),
     } as unknown as Cluster;
     const asked: unknown[] = [];
     const driver = {

@@ -6,7 +6,7 @@ const MEMBERS = ["n1", "n2", "n3"];
 
 test("who has applied what the others have stays behind them, and nobody else does", async () => {
   let applied: Record<string, number | null> = { n1: 7, n2: 7, n3: 7 };
-  const standstill = new Standstill({ appliedEntries: async () => applied });
+  const standstill = new Standstill({ appliedIndexes: async () => applied });
   const apart = { n1: 5, n2: 4, n3: 5 };
   assert.deepEqual(await standstill.behind(MEMBERS, apart, 0), []);
   assert.deepEqual(await standstill.behind(MEMBERS, apart, 1999), []);

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import type { LoadDriver } from "../../../src/harness/load/driver.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import type { Subject } from "../../../src/harness/run/launch.ts";
+import type { SystemUnderTest } from "../../../src/harness/run/launch.ts";
 import { headerOf } from "../../../src/harness/run/write.ts";
 
 const WITH_LOCKS = readFileSync("workloads/bugs/etcd-11456.yaml", "utf8");
@@ -18,7 +18,7 @@ test("where locks are taken revisions move without the operations, and the histo
       parsePlan(text, "p", () => 7, BUILT_IN),
       BUILT_IN,
       { initialRevision: 1 } as LoadDriver,
-      { cluster: { members: [{ name: "n1" }] } } as unknown as Subject,
+      { cluster: { members: [{ name: "n1" }] } } as unknown as SystemUnderTest,
     );
   assert.equal(header(WITH_LOCKS).exclusive, false);
   assert.equal(header(WITH_LOCKS.replace(/^locks:.*$/m, "").replace("[lock]", "[watch]")).exclusive, undefined);

@@ -1,12 +1,12 @@
 /** Members in containers: what a run does to them, and what is left afterwards. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Cluster } from "../../../src/harness/cluster/cluster.ts";
+import type { Cluster, MemberExit } from "../../../src/harness/cluster/cluster.ts";
 import type { Engine } from "../../../src/harness/cluster/docker/engine/engine.ts";
 import { LABEL, ownerOf } from "../../../src/harness/cluster/docker/labels.ts";
-import type { MemberExit } from "../../../src/harness/cluster/process/supervisor.ts";
 import { clientOf } from "../../harness/cluster/support.ts";
 import { begin } from "../../harness/faults/support.ts";
 import { clustersOf, engineFor, eventually, labelled, launch, put, timeout } from "./support.ts";

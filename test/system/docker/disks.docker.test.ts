@@ -1,7 +1,7 @@
 /** Disks of members in containers that are slow, forgetful or full, launched as a run launches them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { OwnCluster } from "../../../src/harness/cluster/cluster.ts";
+import type { LaunchedCluster } from "../../../src/harness/cluster/cluster.ts";
 import { findContainers } from "../../../src/harness/run/runtime-docker.ts";
 import { clientOf, temporaryDirectory } from "../../harness/cluster/support.ts";
 import { begin } from "../../harness/faults/support.ts";
@@ -10,13 +10,13 @@ import { clustersOf, engineFor, eventually, labelled, timeout } from "./support.
 test("etcd-ts in a container has every trouble with its disk, and leaves no volume", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
-  let cluster: OwnCluster | undefined;
+  let cluster: LaunchedCluster | undefined;
   const runDir = temporaryDirectory(t, () => cluster?.stop());
   const runtime = await findContainers({
     ...{ runtime: "docker", proxy: "embedded", members: 1, logLevel: "info", target: { kind: "ts" }, keep: false },
     ...{ environment: process.env, say: (text: string) => t.diagnostic(text), signal: t.signal },
     resources: { cpus: null, memoryMegabytes: null, dataMegabytes: null },
-    disks: { told: true, megabytes: 24 },
+    disks: { injectable: true, megabytes: 24 },
   });
   cluster = (await runtime.launch(runDir, 1)).cluster;
   const [id = ""] = await clustersOf(engine, process.pid);
@@ -34,7 +34,7 @@ test("etcd-ts in a container has every trouble with its disk, and leaves no volu
 
   assert.ok((await cluster.disks.fill("n1")) > 0);
   assert.equal(await cluster.disks.freeBytes("n1"), 0);
-  await cluster.disks.clear("n1");
+  await cluster.disks.unfill("n1");
 
   await forgetful.heal();
   await eventually(async () => (await cluster?.servesLinearizable("n1", 1000)) === true);

@@ -1,12 +1,13 @@
 /** An engine that is reached over TCP, and goes away in the middle. In a file of its own: a process knows one engine. */
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
+import type { MemberExit } from "../../../src/harness/cluster/cluster.ts";
 import { removeCluster } from "../../../src/harness/cluster/docker/cleanup.ts";
 import { LABEL } from "../../../src/harness/cluster/docker/labels.ts";
-import type { MemberExit } from "../../../src/harness/cluster/process/supervisor.ts";
 import { engineFor, eventually, launch, timeout } from "./support.ts";
 
 const SOCKET = "/var/run/docker.sock";

@@ -2,7 +2,7 @@
 import { type FileHandle, open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Prng } from "../../../base/prng.ts";
-import type { Corrupted, Corruption } from "../disk-faults.ts";
+import type { Corruption, CorruptionSite } from "../disk-faults.ts";
 
 const PAGE_BYTES = 4096;
 const CHUNK_BYTES = 1024 * 1024;
@@ -12,7 +12,7 @@ const DATABASE = "member/snap/db";
  * Applies the damage at a random byte that is not zero, so that it always changes the file and never lands in
  * preallocated space, and syncs it. Rejects if the file is missing or holds only zeros.
  */
-export async function corruptFile(dataDir: string, { file, damage }: Corruption, prng: Prng): Promise<Corrupted> {
+export async function corruptFile(dataDir: string, { file, damage }: Corruption, prng: Prng): Promise<CorruptionSite> {
   const path = await pathOf(dataDir, file);
   const handle = await open(join(dataDir, path), "r+");
   try {

@@ -36,12 +36,12 @@ export class ToldDisks {
     await this.#tell(member, { syncDelayMs: delayMs });
   }
 
-  async forget(member: string, isForgetful: boolean): Promise<void> {
+  async dropUnsyncedWrites(member: string, isForgetful: boolean): Promise<void> {
     if (isForgetful) await this.#files.empty(unsyncedName(member));
     await this.#tell(member, { forgetful: isForgetful });
   }
 
-  async forgottenBytes(member: string): Promise<number | null> {
+  async unsyncedBytes(member: string): Promise<number | null> {
     const text = await this.#files.read(unsyncedName(member));
     return text.trim() === "" ? null : Number(text);
   }

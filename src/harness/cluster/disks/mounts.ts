@@ -58,7 +58,7 @@ export class OwnDisks {
     needs: DiskNeeds,
     { logFile, registry }: { readonly logFile: string; readonly registry: ProcessRegistry },
   ): Promise<OwnDisks> {
-    if (needs.losesPower === true) await preparePowerCut();
+    if (needs.powerLoss === true) await preparePowerCut();
     const script = folders
       .flatMap((folder) => stepsToMake(resolve(folder), needs))
       .map((step) => step.map(shellWord).join(" "));
@@ -140,9 +140,9 @@ export class OwnDisks {
 
 type Command = readonly string[];
 
-function stepsToMake(folder: string, { megabytes = ROOMY_MEGABYTES, losesPower }: DiskNeeds): readonly Command[] {
+function stepsToMake(folder: string, { megabytes = ROOMY_MEGABYTES, powerLoss }: DiskNeeds): readonly Command[] {
   const ready = ["touch", join(folder, READY_FILE)];
-  if (losesPower !== true)
+  if (powerLoss !== true)
     return [["mount", "-t", "tmpfs", "-o", `size=${megabytes}m,mode=700`, "tmpfs", folder], ready];
   // A new sparse file is zeros already, so that neither tables nor the journal need to be written.
   const lazily = ["-E", "lazy_itable_init=1,lazy_journal_init=1,nodiscard"];
@@ -168,6 +168,6 @@ function imageOf(folder: string): string {
 }
 
 async function run(command: Command): Promise<void> {
-  const options = { environment: process.env, signal: new AbortController().signal, limitMs: COMMAND_LIMIT_MS };
+  const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: COMMAND_LIMIT_MS };
   if ((await runCommand(command, options)) === null) throw new Error(`${command[0]} is not on this machine`);
 }

@@ -2,7 +2,7 @@ import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from "n
 import { join } from "node:path";
 import type { Prng } from "../../../base/prng.ts";
 import { throttle, whyNoThrottle } from "../../host/cgroup-io.ts";
-import type { Corrupted, Corruption, DiskTrouble, MemberDisks } from "../disk-faults.ts";
+import type { Corruption, CorruptionSite, DiskFaultType, MemberDisks } from "../disk-faults.ts";
 import { isToldServer, memberDataDir, type Program } from "../targets/command-line.ts";
 import { corruptFile } from "./corrupt-file.ts";
 import { type SharedFiles, ToldDisks, toldName } from "./disk-control.ts";
@@ -55,7 +55,7 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
     });
   }
 
-  async clear(member: string): Promise<void> {
+  async unfill(member: string): Promise<void> {
     await this.use(member, (folder) => removeForGood(folder, (name) => name === BALLAST));
   }
 
@@ -80,7 +80,7 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
     return await this.#own.cutPower(folders, () => Promise.all(members.map(kill)));
   }
 
-  async corrupt(member: string, corruption: Corruption, prng: Prng): Promise<Corrupted> {
+  async corrupt(member: string, corruption: Corruption, prng: Prng): Promise<CorruptionSite> {
     return await this.use(member, (folder) => corruptFile(folder, corruption, prng));
   }
 
@@ -108,7 +108,7 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
 }
 
 /** Why members of this program cannot have it as processes on this machine; null: they can. */
-export function whyNoTrouble(program: Program, trouble: DiskTrouble): string | null {
+export function whyNoTrouble(program: Program, trouble: DiskFaultType): string | null {
   if (trouble === "corrupt") return null;
   if (trouble === "full") return ofMachine(whyNoOwnDisks);
   if (trouble === "power-loss")

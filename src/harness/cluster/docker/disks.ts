@@ -1,5 +1,5 @@
-import type { Build } from "../cluster.ts";
-import type { DiskTrouble, MemberDisks } from "../disk-faults.ts";
+import type { ServerBuild } from "../cluster.ts";
+import type { DiskFaultType, MemberDisks } from "../disk-faults.ts";
 import { ToldDisks } from "../disks/disk-control.ts";
 import { type Engine, engineTrouble } from "./engine/engine.ts";
 
@@ -41,7 +41,7 @@ export class DockerDisks extends ToldDisks implements MemberDisks {
     return Number(await this.#run("fill", heldAt(member)));
   }
 
-  async clear(member: string): Promise<void> {
+  async unfill(member: string): Promise<void> {
     await this.#run("clear", heldAt(member));
   }
 
@@ -81,7 +81,7 @@ const NO_POWER_LOSS = "an engine's volumes cannot be taken from under it: leave 
 const NO_CORRUPTION = "a stopped container's files are out of reach: leave --runtime docker out";
 
 /** Why members of this build cannot have it as containers; null: they can. */
-export function whyNoTrouble({ kind }: Build, trouble: DiskTrouble): string | null {
+export function whyNoTrouble({ kind }: ServerBuild, trouble: DiskFaultType): string | null {
   if (trouble === "power-loss") return NO_POWER_LOSS;
   if (trouble === "corrupt") return NO_CORRUPTION;
   if (trouble === "full" || kind === "ts") return null;

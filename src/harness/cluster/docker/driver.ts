@@ -10,11 +10,11 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import type { StorageEnvironment } from "../../host/environment.ts";
 import type { Ports } from "../../host/ports.ts";
-import type { Builds, Cluster, ClusterMember, OwnCluster, Spare } from "../cluster.ts";
+import type { Cluster, ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
 import { MemberProbes } from "../member-probes.ts";
 import { memberLogFile, PROXY_NAME } from "../process/driver.ts";
-import { type MemberExit, TERMINATE_LIMIT_MS } from "../process/supervisor.ts";
+import { TERMINATE_LIMIT_MS } from "../process/supervisor.ts";
 import type { ProxyControl } from "../proxies.ts";
 import { Seats } from "../roster.ts";
 import { memberDataDir } from "../targets/command-line.ts";
@@ -77,14 +77,14 @@ interface Member {
 }
 
 /** Members as containers (topology.ts). It owns everything labelled with its topology's id, and its ports, from its construction on. */
-export class DockerCluster implements OwnCluster {
-  readonly own: this = this;
+export class DockerCluster implements LaunchedCluster {
+  readonly launched: this = this;
   readonly proxyUrl: string;
   readonly control: ProxyControl;
-  readonly builds: Builds;
+  readonly builds: ClusterBuilds;
   readonly logins: Logins | undefined;
   readonly disks: DockerDisks;
-  readonly spares: readonly Spare[];
+  readonly spares: readonly SpareMember[];
   /** Set by whoever launches it, once the proxy has said it. */
   proxyVersion = "";
   readonly #options: DockerClusterOptions;
@@ -108,9 +108,9 @@ export class DockerCluster implements OwnCluster {
     this.logins = options.logins;
     const { topology, published, images } = options;
     this.builds = {
-      own: images,
+      initial: images,
       others: images.others ?? new Map(),
-      whyNoTrouble: (trouble) => whyNoTrouble(images, trouble),
+      whyNoDiskFault: (trouble) => whyNoTrouble(images, trouble),
     };
     this.disks = new DockerDisks(options.engine, topology.proxyContainer);
     this.proxyUrl = this.#url(published.proxyApi);
@@ -185,16 +185,16 @@ export class DockerCluster implements OwnCluster {
     return this.#direct.revisions();
   }
 
-  appliedEntries(): ReturnType<Cluster["appliedEntries"]> {
-    return this.#direct.appliedEntries();
+  appliedIndexes(): ReturnType<Cluster["appliedIndexes"]> {
+    return this.#direct.appliedIndexes();
   }
 
   servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
     return this.#direct.servesLinearizable(member, timeoutMs);
   }
 
-  servesStrangers(): ReturnType<Cluster["servesStrangers"]> {
-    return this.#direct.servesStrangers();
+  servesUnauthenticated(): ReturnType<Cluster["servesUnauthenticated"]> {
+    return this.#direct.servesUnauthenticated();
   }
 
   hashes(revision: number): ReturnType<Cluster["hashes"]> {
@@ -217,15 +217,15 @@ export class DockerCluster implements OwnCluster {
     return memberLogFile(this.#options.runDir, member);
   }
 
-  mayEnd(member: string, may: boolean): void {
+  allowCrash(member: string, may: boolean): void {
     this.#member(member).container.mayEnd = may;
   }
 
-  mayLeave(spare: string): void {
+  expectRemoval(spare: string): void {
     this.#member(spare).container.mayLeave = true;
   }
 
-  async vacate(spare: string): Promise<void> {
+  async removeSpare(spare: string): Promise<void> {
     this.#seats.vacate(spare);
     await this.terminate(spare);
     this.#member(spare).container.mayLeave = false;
@@ -240,7 +240,7 @@ export class DockerCluster implements OwnCluster {
     await this.#member(member).container.terminate(TERMINATE_LIMIT_MS);
   }
 
-  async changeProgram(member: string, target: string | null): Promise<string> {
+  async setTarget(member: string, target: string | null): Promise<string> {
     const { images } = this.#options;
     const image = target === null ? images : images.others?.get(target);
     if (image === undefined) throw new Error(`the cluster was launched without ${target}`);
@@ -248,7 +248,7 @@ export class DockerCluster implements OwnCluster {
     return image.label;
   }
 
-  async emptyDisk(member: string, peerUrls: readonly string[]): Promise<void> {
+  async prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void> {
     await this.#change(member, { disks: (this.#lives.get(member)?.disks ?? 0) + 1, peerUrls });
     this.#seats.take(member);
   }
@@ -394,7 +394,7 @@ export class DockerCluster implements OwnCluster {
     return new LogFile(memberLogFile(runDir, name), this.#container(container), engine.dockerode.modem);
   }
 
-  #endpointsOf({ name }: MemberPlace): Omit<Spare, "peerUrl"> {
+  #endpointsOf({ name }: MemberPlace): Omit<SpareMember, "peerUrl"> {
     const { client, direct } = this.#options.published;
     const [proxied, past] = [client.get(name) as number, direct.get(name) as number];
     return { name, clientEndpoint: this.#url(proxied), directClientEndpoint: this.#url(past) };

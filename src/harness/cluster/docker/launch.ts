@@ -3,7 +3,7 @@ import { hostname } from "node:os";
 import { basename } from "node:path";
 import { assert } from "../../../base/assert.ts";
 import { Prng } from "../../../base/prng.ts";
-import { logEnd } from "../../host/managed-process.ts";
+import { describeLogTail } from "../../host/managed-process.ts";
 import { processStart } from "../../host/pid.ts";
 import { Ports } from "../../host/ports.ts";
 import type { LogLevel, Resources } from "../../model/plan.ts";
@@ -199,7 +199,7 @@ class Launch {
   }
 
   async lastWords(name: string): Promise<string> {
-    return logEnd(await this.#cluster.logOf(name));
+    return describeLogTail(await this.#cluster.logOf(name));
   }
 
   async #begin<T>(made: Promise<T>): Promise<T> {

@@ -1,6 +1,6 @@
 /** The crash signature of a member: the cause that its log names last, in one line. */
 import { statSync } from "node:fs";
-import { endOfLog } from "../../host/managed-process.ts";
+import { readLogEnd } from "../../host/managed-process.ts";
 
 /** A dying server may name the cause and then its consequences, with other lines between. It has survived what stands further up. */
 const LINES_BETWEEN_MAX = 20;
@@ -18,7 +18,7 @@ export class CrashReasons {
 
   /** To be called whenever a member's process has ended. Null: it did not crash, or its log is not there or does not say. */
   ended(logFile: string, crashed: boolean): string | null {
-    const reason = crashed ? reasonIn(endOfLog(logFile, this.#fromByte.get(logFile))) : null;
+    const reason = crashed ? crashSignature(readLogEnd(logFile, this.#fromByte.get(logFile))) : null;
     this.#fromByte.set(logFile, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
     return reason;
   }
@@ -36,7 +36,7 @@ export function foundNoCluster(reason: string | null): boolean {
  * The first of the fatal messages with which Go's runtime, etcd's loggers, Node or etcd-ts end `log`. A Go runtime
  * error is followed by the function that raised it, because one nil dereference reads like any other.
  */
-export function reasonIn(log: string): string | null {
+export function crashSignature(log: string): string | null {
   const lines = log.split("\n");
   let found: (Fatal & { readonly index: number }) | null = null;
   let between = 0;

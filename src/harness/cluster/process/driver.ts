@@ -8,7 +8,15 @@ import { isStopped } from "../../host/pid.ts";
 import type { ProcessRegistry } from "../../host/pid-registry.ts";
 import type { Ports } from "../../host/ports.ts";
 import type { LogLevel } from "../../model/plan.ts";
-import type { Builds, Cluster, ClusterMember, MemberFlags, OwnCluster, Spare } from "../cluster.ts";
+import type {
+  Cluster,
+  ClusterBuilds,
+  ClusterMember,
+  LaunchedCluster,
+  MemberExit,
+  MemberFlags,
+  SpareMember,
+} from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
 import type { DiskNeeds } from "../disk-faults.ts";
 import { TOLD_VARIABLE } from "../disks/disk-control.ts";
@@ -26,7 +34,7 @@ import {
   toldProgram,
 } from "../targets/command-line.ts";
 import { founding, joining } from "../targets/join-flags.ts";
-import { type MemberExit, Supervisor, TERMINATE_LIMIT_MS } from "./supervisor.ts";
+import { Supervisor, TERMINATE_LIMIT_MS } from "./supervisor.ts";
 
 export const PROXY_NAME = "toxiproxy";
 const MEMBER_GRACE_MS = 3000;
@@ -65,14 +73,14 @@ interface Member {
 }
 
 /** Members as processes on 127.0.0.1. It owns everything in its options from its construction to the end of `stop`. */
-export class ProcessCluster implements OwnCluster {
-  readonly own: this = this;
+export class ProcessCluster implements LaunchedCluster {
+  readonly launched: this = this;
   readonly proxyUrl: string;
   readonly proxyVersion: string;
-  readonly builds: Builds;
+  readonly builds: ClusterBuilds;
   readonly logins: Logins | undefined;
   readonly disks: ProcessDisks;
-  readonly spares: readonly Spare[];
+  readonly spares: readonly SpareMember[];
   readonly #options: ProcessClusterOptions;
   readonly #seats: Seats<MemberAddresses>;
   readonly #members: readonly Member[];
@@ -94,8 +102,8 @@ export class ProcessCluster implements OwnCluster {
     this.proxyUrl = options.proxyUrl;
     this.proxyVersion = options.proxyVersion;
     this.builds = {
-      ...{ own: options.target, others: options.others ?? new Map() },
-      whyNoTrouble: (trouble) => whyNoTrouble(options.target, trouble),
+      ...{ initial: options.target, others: options.others ?? new Map() },
+      whyNoDiskFault: (trouble) => whyNoTrouble(options.target, trouble),
     };
     const pidOf = (member: string): number | null => this.#member(member).supervisor.process?.pid ?? null;
     this.disks = new ProcessDisks({ ...options, pidOf, kill: (member) => this.kill(member) });
@@ -144,16 +152,16 @@ export class ProcessCluster implements OwnCluster {
     return this.#direct.revisions();
   }
 
-  appliedEntries(): ReturnType<Cluster["appliedEntries"]> {
-    return this.#direct.appliedEntries();
+  appliedIndexes(): ReturnType<Cluster["appliedIndexes"]> {
+    return this.#direct.appliedIndexes();
   }
 
   servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
     return this.#direct.servesLinearizable(member, timeoutMs);
   }
 
-  servesStrangers(): ReturnType<Cluster["servesStrangers"]> {
-    return this.#direct.servesStrangers();
+  servesUnauthenticated(): ReturnType<Cluster["servesUnauthenticated"]> {
+    return this.#direct.servesUnauthenticated();
   }
 
   hashes(revision: number): ReturnType<Cluster["hashes"]> {
@@ -176,15 +184,15 @@ export class ProcessCluster implements OwnCluster {
     return memberLogFile(this.#options.runDir, member);
   }
 
-  mayEnd(member: string, may: boolean): void {
+  allowCrash(member: string, may: boolean): void {
     this.#member(member).supervisor.mayEnd = may;
   }
 
-  mayLeave(spare: string): void {
+  expectRemoval(spare: string): void {
     this.#member(spare).supervisor.mayLeave = true;
   }
 
-  async vacate(spare: string): Promise<void> {
+  async removeSpare(spare: string): Promise<void> {
     this.#seats.vacate(spare);
     await this.terminate(spare);
     this.#member(spare).supervisor.mayLeave = false;
@@ -198,14 +206,14 @@ export class ProcessCluster implements OwnCluster {
     await this.#member(member).supervisor.terminate(TERMINATE_LIMIT_MS);
   }
 
-  async changeProgram(member: string, target: string | null): Promise<string> {
+  async setTarget(member: string, target: string | null): Promise<string> {
     const program = target === null ? this.#options.target : this.#options.others?.get(target);
     if (program === undefined) throw new Error(`the cluster was launched without ${target}`);
     this.#changed.set(member, program);
     return programLabel(program);
   }
 
-  async emptyDisk(member: string, peerUrls: readonly string[]): Promise<void> {
+  async prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void> {
     await this.disks.empty(member);
     this.#joining.set(member, peerUrls);
     this.#seats.take(member);
@@ -280,7 +288,7 @@ export class ProcessCluster implements OwnCluster {
     const { name } = member;
     const program = this.#changed.get(name) ?? target;
     const { command, environment } = memberStart(
-      disks?.told === true ? toldProgram(program) : program,
+      disks?.injectable === true ? toldProgram(program) : program,
       member,
       addresses,
       runDir,
@@ -295,7 +303,10 @@ export class ProcessCluster implements OwnCluster {
         ...(ownDisks?.enter ?? []),
         ...(joined === undefined ? founding(command, founders) : joining(command, joined)),
       ],
-      environment: { ...environment, ...(disks?.told === true ? { [TOLD_VARIABLE]: toldFile(runDir, name) } : {}) },
+      environment: {
+        ...environment,
+        ...(disks?.injectable === true ? { [TOLD_VARIABLE]: toldFile(runDir, name) } : {}),
+      },
       logFile: memberLogFile(runDir, name),
       registry,
     });
@@ -312,7 +323,7 @@ export class ProcessCluster implements OwnCluster {
   }
 }
 
-function endpointsOf({ name, proxiedClientPort, clientPort }: MemberAddresses): Omit<Spare, "peerUrl"> {
+function endpointsOf({ name, proxiedClientPort, clientPort }: MemberAddresses): Omit<SpareMember, "peerUrl"> {
   return { name, clientEndpoint: localUrl(proxiedClientPort), directClientEndpoint: localUrl(clientPort) };
 }
 

@@ -1,10 +1,10 @@
 import { mkdirSync } from "node:fs";
 import { Prng } from "../../../base/prng.ts";
-import { logEnd, logTail, ManagedProcess } from "../../host/managed-process.ts";
+import { describeLogTail, logTail, ManagedProcess } from "../../host/managed-process.ts";
 import { ProcessRegistry } from "../../host/pid-registry.ts";
 import { Ports } from "../../host/ports.ts";
 import type { LogLevel } from "../../model/plan.ts";
-import { LaunchError, type MemberFlags, type OwnCluster } from "../cluster.ts";
+import { LaunchError, type LaunchedCluster, type MemberFlags } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
 import type { DiskNeeds } from "../disk-faults.ts";
 import { OwnDisks } from "../disks/mounts.ts";
@@ -48,7 +48,7 @@ export interface LaunchOptions {
  * needs one, then the members n1 to nN, and waits until all serve through their proxies under one leader. When it rejects
  * (LaunchError, or the signal's reason), nothing is left running.
  */
-export async function launchCluster(options: LaunchOptions): Promise<OwnCluster> {
+export async function launchCluster(options: LaunchOptions): Promise<LaunchedCluster> {
   options.signal?.throwIfAborted();
   const { runDir, members, spares = 0 } = options;
   const registry = new ProcessRegistry(runDir, options);
@@ -81,7 +81,7 @@ export async function launchCluster(options: LaunchOptions): Promise<OwnCluster>
     const shared = { ownDisks, registry, ports, between, control, addresses, proxyUrl, proxyVersion, prng };
     cluster = new ProcessCluster({ ...options, ...shared });
     await cluster.startMembers();
-    const lastWords = (name: string): string => logEnd(memberLogFile(runDir, name));
+    const lastWords = (name: string): string => describeLogTail(memberLogFile(runDir, name));
     await membersServe({ cluster, prng, signal: options.signal, lastWords });
     if (options.logins !== undefined) await requireLogins(cluster, options.logins, prng);
     return cluster;
@@ -101,7 +101,7 @@ async function mountDisks(
   addresses: readonly MemberAddresses[],
   registry: ProcessRegistry,
 ): Promise<OwnDisks | null> {
-  if (disks?.megabytes === undefined && disks?.losesPower !== true) return null;
+  if (disks?.megabytes === undefined && disks?.powerLoss !== true) return null;
   const folders = addresses.map(({ name }) => memberDataDir(runDir, name));
   return await OwnDisks.mount(folders, disks, { logFile: memberLogFile(runDir, "own-disks"), registry });
 }

@@ -1,15 +1,7 @@
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { ManagedProcess, ProcessExit } from "../../host/managed-process.ts";
+import type { MemberExit } from "../cluster.ts";
 import { CrashReasons, foundNoCluster } from "./crash-reason.ts";
-
-/** One end of one member's process. */
-export interface MemberExit extends ProcessExit {
-  readonly member: string;
-  /** Somebody asked for it: a fault, a restart, the end of the run. */
-  readonly planned: boolean;
-  /** It ended by itself: an exit code of its own, an abort, a fault of its memory. Then it stays down. */
-  readonly crashed: boolean;
-}
 
 export interface SupervisorOptions {
   readonly member: string;

@@ -3,12 +3,12 @@ import { unreachable } from "../../../base/assert.ts";
 import { MEMBER_NODE_OPTIONS } from "../../../base/node-options.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import type { LogLevel } from "../../model/plan.ts";
-import type { Build, MemberFlags } from "../cluster.ts";
+import type { MemberFlags, ServerBuild } from "../cluster.ts";
 import { localUrl, type MemberAddresses } from "../proxies.ts";
 import { dialerEnvironment, peerAuthority } from "./dialer.ts";
 
 const HEARTBEAT_MS = 100;
-export const ELECTION_MS = 1000;
+export const ELECTION_TIMEOUT_MS = 1000;
 
 /** Programs are found as files beside this one: the harness imports nothing of the server (D10). */
 export const SOURCE_ROOT: string = join(import.meta.dirname, "..", "..", "..");
@@ -16,7 +16,7 @@ export const SOURCE_ROOT: string = join(import.meta.dirname, "..", "..", "..");
 /** A target as it is on this machine, ready to be started. `findProgram` (programs.ts) makes one. */
 export type Program =
   /** etcd-ts; this package's own server where nothing else is said. */
-  | { readonly kind: "ts"; readonly build?: ServerBuild }
+  | { readonly kind: "ts"; readonly build?: ScriptBuild }
   | {
       readonly kind: "etcd";
       /** A path, or a name on the PATH. */
@@ -30,7 +30,7 @@ export type Program =
     };
 
 /** Another etcd-ts than this package's own. */
-export interface ServerBuild {
+export interface ScriptBuild {
   /** What Node is to run, and what comes before the server's flags. */
   readonly script: readonly string[];
   /** For people: "etcd-ts 0.1.0 (f09421d)". */
@@ -65,18 +65,18 @@ export function toldProgram(program: Program): Program {
 }
 
 /** How many entries members keep for those that lag. Under this name it is left out where a release does not know it. */
-export const KEPT_ENTRIES_IF_KNOWN = "--snapshot-catchup-entries?";
+export const CATCHUP_ENTRIES_FLAG = "--snapshot-catchup-entries?";
 const KEPT_FLAG_FROM_MINOR = 6;
 
 /** Whether members can be told how many entries they keep for those that lag; all others keep 5,000. */
-export function canKeepFewEntries(build: Build): boolean {
+export function canKeepFewEntries(build: ServerBuild): boolean {
   if (build.kind === "ts") return isToldServer(build as Program);
   return Number(build.version?.split(".")[1]) >= KEPT_FLAG_FROM_MINOR;
 }
 
 /** As words of a command line. */
-export function flagWords(build: Build, flags: MemberFlags): readonly string[] {
-  const known = Object.entries(flags).filter(([name]) => name !== KEPT_ENTRIES_IF_KNOWN || canKeepFewEntries(build));
+export function flagWords(build: ServerBuild, flags: MemberFlags): readonly string[] {
+  const known = Object.entries(flags).filter(([name]) => name !== CATCHUP_ENTRIES_FLAG || canKeepFewEntries(build));
   return known.map(([name, value]) => `${name.replace("?", "")}=${value}`);
 }
 
@@ -192,7 +192,7 @@ export function etcdFlags(settings: EtcdSettings): readonly string[] {
     ["--initial-cluster-state", "new"],
     ["--initial-cluster-token", settings.token],
     ["--heartbeat-interval", String(HEARTBEAT_MS)],
-    ["--election-timeout", String(ELECTION_MS)],
+    ["--election-timeout", String(ELECTION_TIMEOUT_MS)],
   ].flat();
 }
 

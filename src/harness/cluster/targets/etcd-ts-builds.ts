@@ -28,7 +28,7 @@ export async function findServer(directory: string, options: AskOptions): Promis
   const main = join(root, "dist", "src", "etcd", "main.js");
   if (!existsSync(main)) throw new TargetError(`${root} is not built: run npm ci && npm run build there`);
   try {
-    await runCommand([process.execPath, main, "--version"], { ...options, limitMs: ASK_LIMIT_MS });
+    await runCommand([process.execPath, main, "--version"], { ...options, timeoutMs: ASK_LIMIT_MS });
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error;
     throw new TargetError(
@@ -57,6 +57,6 @@ function checkPackage(root: string): void {
 }
 
 /** Node says where and what before the error itself, and its own version after it. */
-function reasonOf({ said, message }: CommandFailure): string {
+function reasonOf({ stderr: said, message }: CommandFailure): string {
   return /^\w*Error\b.*$/m.exec(said)?.[0] ?? message;
 }

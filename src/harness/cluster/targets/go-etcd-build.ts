@@ -51,7 +51,7 @@ export async function buildEtcd(version: string, folder: string, options: BuildO
   const work = mkdtempSync(join(cache, `${BUILD_PREFIX}${version}-`));
   const environment = { ...options.environment, CGO_ENABLED: "0", GO111MODULE: "on", GOWORK: "off" };
   const go = async (...args: readonly string[]): Promise<void> => {
-    const command = { environment, folder: work, signal: options.signal, limitMs: BUILD_LIMIT_MS };
+    const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_LIMIT_MS };
     if ((await runCommand(["go", ...args], command)) === null)
       throw new TargetError(
         `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`,

@@ -30,7 +30,7 @@ export async function describeCheckout(root: string, options: GitOptions): Promi
   if (!existsSync(join(root, ".git"))) return null;
   const command = ["git", "-C", root, "describe", "--always", "--dirty", "--abbrev=64", "--exclude", "*"];
   try {
-    return (await runCommand(command, { ...options, limitMs: GIT_TIMEOUT_MS }))?.trim() ?? null;
+    return (await runCommand(command, { ...options, timeoutMs: GIT_TIMEOUT_MS }))?.trim() ?? null;
   } catch (error) {
     if (error instanceof CommandFailure) return null;
     throw error;

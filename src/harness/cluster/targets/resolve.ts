@@ -73,7 +73,7 @@ async function findRelease(source: EtcdSource & { kind: "version" }, options: Fi
 
 /** Null when there is no such program. */
 async function askVersion(binary: string, { environment, signal }: FindOptions): Promise<EtcdProgram | null> {
-  const output = await runCommand([binary, "--version"], { environment, signal, limitMs: VERSION_LIMIT_MS });
+  const output = await runCommand([binary, "--version"], { environment, signal, timeoutMs: VERSION_LIMIT_MS });
   if (output === null) return null;
   const version = /^etcd Version: (\S+)$/m.exec(output)?.[1];
   if (version === undefined) throw new TargetError(`${binary} does not say that it is etcd; ${ELSEWHERE}`);

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { belongs, everyName } from "../../cluster/cluster.ts";
+import { allMemberNames, isMember } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
 import { soonLeader } from "../members/leaders.ts";
 import { cutWay } from "../network/cut.ts";
@@ -19,7 +19,7 @@ export const BRIDGE: FaultKind<Separation> = {
     const { cluster, prng: chance, interrupted } = context;
     const leader = (await soonLeader(cluster, interrupted))?.member ?? "";
     const names = cluster.members.map(({ name }) => name);
-    const later = everyName(cluster).filter((name) => !belongs(cluster, name));
+    const later = allMemberNames(cluster).filter((name) => !isMember(cluster, name));
     const isolation = bridge(names, leader, chance, later);
     return await keepApart(isolation, how, `the halves of the cluster meet only in ${isolation.members[0]}`, context);
   },

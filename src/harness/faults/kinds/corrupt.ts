@@ -3,11 +3,11 @@
 import { z } from "zod";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { belongs } from "../../cluster/cluster.ts";
+import { isMember } from "../../cluster/cluster.ts";
 import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disk-faults.ts";
-import { reasonIn } from "../../cluster/process/crash-reason.ts";
+import { crashSignature } from "../../cluster/process/crash-reason.ts";
 import { isCrash } from "../../cluster/process/supervisor.ts";
-import { endOfLog } from "../../host/managed-process.ts";
+import { readLogEnd } from "../../host/managed-process.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember } from "../members/choose.ts";
@@ -42,8 +42,8 @@ export const CORRUPT: FaultKind<Corrupt> = {
   // The others keep a quorum if this one refuses, and hold the entries that it loses.
   minMembers: () => 3,
   memberFlags: ({ file = "snapshot" }) => (file === "snapshot" ? { "--snapshot-count": SNAPSHOT_COUNT } : {}),
-  refuse(_, { whyNoTrouble }) {
-    const why = whyNoTrouble?.("corrupt") ?? null;
+  refuse(_, { whyNoDiskFault }) {
+    const why = whyNoDiskFault?.("corrupt") ?? null;
     return why === null ? null : `no corruption: ${why}`;
   },
   async inject({ member: choice, file, damage }, context) {
@@ -52,7 +52,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
     const start = await keepDown(cluster, [member]);
     undo(async () => {
       await start();
-      const hasLeft = (): boolean => isDown(cluster, member) || !belongs(cluster, member);
+      const hasLeft = (): boolean => isDown(cluster, member) || !isMember(cluster, member);
       // A member that neither serves nor exits is left to the liveness check.
       await waitFor(context, async () => hasLeft() || (await cluster.servesLinearizable(member, SERVES_TIMEOUT_MS)));
     });
@@ -79,10 +79,10 @@ async function othersAreCurrent(member: string, { cluster }: FaultContext): Prom
 
 /** For the rest of the run, since a server may find the damage only when it reads that page. */
 function allowRefusal(member: string, { cluster, recordRefusal: refused }: FaultContext): void {
-  cluster.mayEnd(member, true);
+  cluster.allowCrash(member, true);
   cluster.onExit((exit) => {
     if (exit.member === member && exit.planned && isCrash(exit))
-      refused(member, reasonIn(endOfLog(cluster.logFile(member))));
+      refused(member, crashSignature(readLogEnd(cluster.logFile(member))));
   });
 }
 

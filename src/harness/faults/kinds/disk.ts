@@ -3,7 +3,7 @@ import { z } from "zod";
 import { readMetrics } from "../../../client/metrics.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { belongs } from "../../cluster/cluster.ts";
+import { isMember } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
@@ -65,10 +65,10 @@ export const DISK: FaultKind<DiskFault> = {
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: ({ is, megabytes = MEGABYTES }) => ({
     ...(is === "full" || is === undefined ? { megabytes } : {}),
-    ...(is === "full" ? {} : { told: true }),
+    ...(is === "full" ? {} : { injectable: true }),
   }),
-  refuse({ is }, { whyNoTrouble }) {
-    const why = whyNoTrouble?.(is) ?? null;
+  refuse({ is }, { whyNoDiskFault }) {
+    const why = whyNoDiskFault?.(is) ?? null;
     return why === null ? null : `no ${is} disk: ${why}`;
   },
   async inject({ is, member, syncMs = SYNC_MS }, context) {
@@ -91,9 +91,9 @@ type Trouble = (
 const full: Trouble = async (members, whose, { cluster, undo, metric: figure }) => {
   const { disks } = cluster;
   const makeRoom = async (member: string): Promise<void> => {
-    await disks.clear(member);
+    await disks.unfill(member);
     await revive(cluster, member);
-    cluster.mayEnd(member, false);
+    cluster.allowCrash(member, false);
   };
   undo(await hold(cluster, members, "full", makeRoom));
   let taken = 0;
@@ -101,7 +101,7 @@ const full: Trouble = async (members, whose, { cluster, undo, metric: figure }) 
     for (const member of members) taken += await disks.fill(member);
     figure({ name: "room taken", value: taken, unit: "bytes" });
   };
-  for (const member of members) cluster.mayEnd(member, true);
+  for (const member of members) cluster.allowCrash(member, true);
   await fill();
   const startMs = performance.now();
   return {
@@ -134,7 +134,7 @@ async function revive(cluster: FaultContext["cluster"], member: string): Promise
       const start = await keepDown(cluster, [member]);
       await start();
     }
-    return !belongs(cluster, member) || (await cluster.servesLinearizable(member, SERVES_LIMIT_MS));
+    return !isMember(cluster, member) || (await cluster.servesLinearizable(member, SERVES_LIMIT_MS));
   };
   await pollUntil(isDone, { clock: nodeClock, intervalMs: 50, timeoutMs: REVIVE_LIMIT_MS });
 }
@@ -170,8 +170,8 @@ const forgetful: Trouble = async (members, whose, { cluster, undo, metric: figur
   const { disks } = cluster;
   let start = async (): Promise<void> => undefined;
   undo(() => start());
-  undo(await hold(cluster, members, "forgetful", (member) => disks.forget(member, false)));
-  for (const member of members) await disks.forget(member, true);
+  undo(await hold(cluster, members, "forgetful", (member) => disks.dropUnsyncedWrites(member, false)));
+  for (const member of members) await disks.dropUnsyncedWrites(member, true);
   return {
     description: `${whose} forgets what is not synced, and it is killed in the end`,
     async sustain(ended) {
@@ -180,7 +180,7 @@ const forgetful: Trouble = async (members, whose, { cluster, undo, metric: figur
       await Promise.all(members.map((member) => cluster.kill(member)));
     },
     async verifyAtEnd() {
-      const lost = await Promise.all(members.map((member) => disks.forgottenBytes(member)));
+      const lost = await Promise.all(members.map((member) => disks.unsyncedBytes(member)));
       const idle = lost.indexOf(null);
       if (idle >= 0) return `${members[idle]} wrote nothing that could be forgotten`;
       figure({ name: "lost", value: lost.reduce((sum: number, bytes) => sum + (bytes ?? 0), 0), unit: "bytes" });

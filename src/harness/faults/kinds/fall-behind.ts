@@ -2,8 +2,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
-import { belongs, everyName, founderNames } from "../../cluster/cluster.ts";
-import { canKeepFewEntries, KEPT_ENTRIES_IF_KNOWN } from "../../cluster/targets/command-line.ts";
+import { allMemberNames, initialMemberNames, isMember } from "../../cluster/cluster.ts";
+import { CATCHUP_ENTRIES_FLAG, canKeepFewEntries } from "../../cluster/targets/command-line.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -53,11 +53,11 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
   settings,
   compacts: true,
   minMembers: () => 3,
-  memberFlags: () => ({ "--snapshot-count": SNAPSHOT_COUNT, [KEPT_ENTRIES_IF_KNOWN]: SNAPSHOT_COUNT }),
+  memberFlags: () => ({ "--snapshot-count": SNAPSHOT_COUNT, [CATCHUP_ENTRIES_FLAG]: SNAPSHOT_COUNT }),
   async inject({ member: choice, transferMs }, context) {
     const { cluster } = context;
     const operator = new Operator(context);
-    const member = await chooseMember(choice, context, founderNames(cluster));
+    const member = await chooseMember(choice, context, initialMemberNames(cluster));
     return {
       members: [member],
       description: `${choice} ${member} is away until it needs a snapshot`,
@@ -69,18 +69,18 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
 /** Resolves when it is back and was sent a snapshot, or the run has been interrupted. */
 async function keepAway(member: string, transferMs: number, operator: Operator, context: FaultContext): Promise<void> {
   const { cluster, undo, metric: figure } = context;
-  const others = founderNames(cluster).filter((name) => name !== member);
+  const others = initialMemberNames(cluster).filter((name) => name !== member);
   const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
   const hadSnapshot = async (): Promise<boolean> =>
     ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
   let untilMs: number | undefined;
-  const kept = canKeepFewEntries(cluster.builds.own) ? SNAPSHOT_COUNT : KEPT_ENTRIES;
+  const kept = canKeepFewEntries(cluster.builds.initial) ? SNAPSHOT_COUNT : KEPT_ENTRIES;
   // Members cut their logs behind what their disks hold, and nobody tells how far that is: fast writes can be well ahead of it.
   for (let behind = kept + 2 * SNAPSHOT_COUNT; ; behind *= 2) {
     const endTurn = await takeTurn(cluster);
     undo(async () => endTurn());
     untilMs ??= performance.now() + AWAY_LIMIT_MS;
-    if (!belongs(cluster, member)) throw new Error(`${member} has left the cluster`);
+    if (!isMember(cluster, member)) throw new Error(`${member} has left the cluster`);
     const start = await keepDown(cluster, [member]);
     undo(start);
     await cluster.terminate(member);
@@ -90,7 +90,7 @@ async function keepAway(member: string, transferMs: number, operator: Operator, 
       unit: "count",
     });
     const storeBytes = await compact(others.map((other) => operator.at(other)));
-    const toxics = narrowing(context.name, member, everyName(cluster), storeBytes / transferMs);
+    const toxics = narrowing(context.name, member, allMemberNames(cluster), storeBytes / transferMs);
     await addToxics(context, toxics);
     const startMs = performance.now();
     await start();

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
-import { everyName } from "../../cluster/cluster.ts";
+import { allMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { moment } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -78,7 +78,7 @@ export const LATENCY: FaultKind<Latency> = {
     const measure = await meterOf(latency, chosen, context);
     const look = (): Promise<RoundTrips> => measure(AbortSignal.timeout(LOOK_LIMIT_MS));
     measured("before", await look());
-    const lines = linesOf(latency, everyName(cluster), chosen);
+    const lines = linesOf(latency, allMemberNames(cluster), chosen);
     const toxics = toxicsOf(latency).map((toxic) => lines.map(placed(toxic, name)));
     for (const each of toxics) await addToxics(context, each);
     const lift = (): Promise<void> => removeToxics(context.toxiproxy, toxics.flat());

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { Prng } from "../../../base/prng.ts";
-import { type Builds, founderNames } from "../../cluster/cluster.ts";
+import { type ClusterBuilds, initialMemberNames } from "../../cluster/cluster.ts";
 import type { Fault } from "../../model/plan.ts";
 import { duration, moment } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
@@ -62,7 +62,7 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
       return typeof fault === "string" ? fault : null;
     },
     async inject({ kinds, eachMs, restMs }, { cluster, prng: chance, name, injectNested: also }) {
-      const members = founderNames(cluster);
+      const members = initialMemberNames(cluster);
       return {
         members,
         description: `faults drawn from the seed, ${eachMs} ms each`,
@@ -83,7 +83,7 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
 function draw(
   all: readonly FaultKind[],
   weights: Nemesis["kinds"],
-  { members, builds }: { readonly members: number; readonly builds: Builds },
+  { members, builds }: { readonly members: number; readonly builds: ClusterBuilds },
   chance: Prng,
 ): Fault | string {
   let reason: string | null = null;

@@ -8,9 +8,9 @@ export const POWER_LOSS: FaultKind<Downed> = {
     "Ends a member, or all of them, and its file system loses whatever was not synced; it starts on what is left when the fault is over.",
   settings: downed,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
-  diskNeeds: () => ({ losesPower: true }),
-  refuse(_, { whyNoTrouble }) {
-    const why = whyNoTrouble?.("power-loss") ?? null;
+  diskNeeds: () => ({ powerLoss: true }),
+  refuse(_, { whyNoDiskFault }) {
+    const why = whyNoDiskFault?.("power-loss") ?? null;
     return why === null ? null : `no loss of power: ${why}`;
   },
   inject: (settings, context) =>

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { founderNames } from "../../cluster/cluster.ts";
+import { initialMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember, inAnyOrder } from "../members/choose.ts";
@@ -24,7 +24,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   minMembers: () => 3,
   async inject({ member: choice, learner }, context) {
     const { cluster, prng: chance, interrupted, metric: figure } = context;
-    const names = founderNames(cluster);
+    const names = initialMemberNames(cluster);
     const members = choice === "all" ? inAnyOrder(names, chance) : [await chooseMember(choice, context, names)];
     const membership = new Membership(context);
     const replaced =

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { founderNames } from "../../cluster/cluster.ts";
+import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
 import { inAnyOrder } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
@@ -21,7 +21,7 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
   minMembers: ({ to = 2 }) => to + 1,
   async inject({ to: wanted }, context) {
     const { cluster, prng: chance, metric: figure } = context;
-    const all = founderNames(cluster);
+    const all = initialMemberNames(cluster);
     const to = wanted ?? Math.floor(all.length / 2) + 1;
     const leaving = inAnyOrder(all, chance).slice(to);
     const membership = new Membership(context);

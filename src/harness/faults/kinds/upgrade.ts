@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { type Build, founderNames } from "../../cluster/cluster.ts";
+import { initialMemberNames, type ServerBuild } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
 import { parseTarget } from "../../plan/target.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -36,13 +36,13 @@ export const UPGRADE: FaultKind<Upgrade> = {
   settings,
   minMembers: () => 1,
   programs: ({ to }) => [to],
-  refuse: ({ to, back }, { own, others }) => upgradeRefusal(own, others.get(to) as Build, back),
+  refuse: ({ to, back }, { initial: own, others }) => upgradeRefusal(own, others.get(to) as ServerBuild, back),
   async inject({ to, back }, context) {
     const { cluster, prng: chance, metric: figure } = context;
     // Spares come first, also those that are not there: none may join with a build that all others have left behind.
-    const members = [...cluster.spares.map(({ name }) => name), ...inAnyOrder(founderNames(cluster), chance)];
-    const { own, others } = cluster.builds;
-    const other = others.get(to) as Build;
+    const members = [...cluster.spares.map(({ name }) => name), ...inAnyOrder(initialMemberNames(cluster), chance)];
+    const { initial: own, others } = cluster.builds;
+    const other = others.get(to) as ServerBuild;
     return {
       members,
       description: `members restarted one by one with ${to}${back ? ", and back" : ""}: ${members.join(", ")}`,
@@ -61,8 +61,8 @@ export const UPGRADE: FaultKind<Upgrade> = {
 /** Resolves with the longest restart, in nanoseconds. Rejects when a member does not come back as what it should be. */
 async function goOver(
   members: readonly string[],
-  from: Build,
-  into: Build,
+  from: ServerBuild,
+  into: ServerBuild,
   target: string | null,
   context: FaultContext,
   ended: AbortSignal,
@@ -76,7 +76,7 @@ async function goOver(
     return {
       member,
       between: async () => {
-        label = await cluster.changeProgram(member, target);
+        label = await cluster.setTarget(member, target);
       },
       after: async () => {
         const version = await versionOf(member, context);

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { OwnCluster } from "../../cluster/cluster.ts";
+import type { LaunchedCluster } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
@@ -32,13 +32,13 @@ export async function takeDown(
 }
 
 /** Keeps other faults from starting members that the caller is about to end. Whoever lets go of one last starts it. */
-export function keepDown(cluster: OwnCluster, members: readonly string[]): Promise<Release> {
+export function keepDown(cluster: LaunchedCluster, members: readonly string[]): Promise<Release> {
   return hold(cluster, members, "down", async (member) => {
     if (isDown(cluster, member)) await cluster.restart(member);
   });
 }
 
 /** Whether it belongs to the cluster and has no process. */
-export function isDown(cluster: OwnCluster, member: string): boolean {
+export function isDown(cluster: LaunchedCluster, member: string): boolean {
   return cluster.members.some(({ name, pid }) => name === member && pid === null);
 }

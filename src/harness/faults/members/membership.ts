@@ -2,7 +2,7 @@ import type { EtcdClient } from "../../../client/client.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
-import { belongs, mayHaveQuorum, type Spare } from "../../cluster/cluster.ts";
+import { isMember, mayHaveQuorum, type SpareMember } from "../../cluster/cluster.ts";
 import type { FaultContext } from "../fault.ts";
 import type { Release } from "../holds.ts";
 import { keepDown } from "./down.ts";
@@ -47,7 +47,7 @@ export class Membership {
   async takeOut(member: string): Promise<void> {
     const { cluster } = this.#context;
     await this.#turn();
-    if (!belongs(cluster, member)) throw new Error(`${member} has left the cluster`);
+    if (!isMember(cluster, member)) throw new Error(`${member} has left the cluster`);
     const { id, peerUrls } = await this.#until(member, "found", async (client) => {
       const found = (await membersOf(client)).find(({ name }) => name === member);
       if (found === undefined) throw new Error("the cluster does not know it");
@@ -74,7 +74,7 @@ export class Membership {
   }
 
   /** Adds a spare, and resolves when it votes and serves. Waits for its turn as `takeOut` does. */
-  async letIn({ name, peerUrl }: Spare, asLearner: boolean): Promise<void> {
+  async letIn({ name, peerUrl }: SpareMember, asLearner: boolean): Promise<void> {
     await this.#turn();
     const start = await keepDown(this.#context.cluster, [name]);
     const seat: Seat = { peerUrls: [peerUrl], oldId: null, newId: null, start };
@@ -87,14 +87,14 @@ export class Membership {
   async sendAway(): Promise<void> {
     const { cluster } = this.#context;
     for (const [member, seat] of [...this.#guests].reverse()) {
-      cluster.mayLeave(member);
+      cluster.expectRemoval(member);
       await this.#until(member, "removed", async (client) => {
         // Its addition may have been done and never answered.
         const id = seat.newId ?? (await membersOf(client)).find((each) => isAt(seat, each))?.id;
         if (id !== undefined) await remove(client, id);
       });
       const release = await keepDown(cluster, [member]);
-      await cluster.vacate(member);
+      await cluster.removeSpare(member);
       await Promise.all([release(), seat.start()]);
       this.#guests.delete(member);
     }
@@ -141,7 +141,7 @@ export class Membership {
     });
     if (members === null) return;
     const joins = members.flatMap((each) => each.peerUrls);
-    await this.#context.cluster.emptyDisk(member, joins);
+    await this.#context.cluster.prepareToJoin(member, joins);
     seat.newId = members.find((each) => isAt(seat, each))?.id ?? null;
   }
 

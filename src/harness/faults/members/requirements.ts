@@ -16,7 +16,7 @@ export function allNeeds(all: readonly DiskNeeds[]): DiskNeeds {
   const sizes = all.flatMap(({ megabytes }) => (megabytes === undefined ? [] : [megabytes]));
   return {
     ...(sizes.length === 0 ? {} : { megabytes: Math.max(...sizes) }),
-    ...(all.some(({ told }) => told) ? { told: true } : {}),
-    ...(all.some(({ losesPower }) => losesPower) ? { losesPower: true } : {}),
+    ...(all.some(({ injectable }) => injectable) ? { injectable: true } : {}),
+    ...(all.some(({ powerLoss }) => powerLoss) ? { powerLoss: true } : {}),
   };
 }

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { belongs } from "../../cluster/cluster.ts";
+import { isMember } from "../../cluster/cluster.ts";
 import type { FaultContext } from "../fault.ts";
 import { isHeld } from "../holds.ts";
 import { keepDown } from "./down.ts";
@@ -44,7 +44,7 @@ export async function restartInTurn(
     await start();
     await comeBack(member, { cluster, interrupted });
     longestMs = Math.max(longestMs, performance.now() - downMs);
-    if (!interrupted.aborted && belongs(cluster, member)) await after?.();
+    if (!interrupted.aborted && isMember(cluster, member)) await after?.();
   }
   return Math.round(longestMs * 1e6);
 }
@@ -61,7 +61,7 @@ export async function comeBack(
   let startedMs = beganMs;
   const isBack = async (): Promise<boolean> => {
     if (await cluster.servesLinearizable(member, SERVES_LIMIT_MS)) return true;
-    if (interrupted.aborted || !belongs(cluster, member)) return true;
+    if (interrupted.aborted || !isMember(cluster, member)) return true;
     if (isHeld(cluster, member, "down")) startedMs = performance.now();
     else if (cluster.members.some(({ name, hasCrashed }) => name === member && hasCrashed))
       throw new Error(`${member} ended when it was started again`);

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { everyName, type OwnCluster } from "../../cluster/cluster.ts";
+import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
 
 /** Sending a small store takes some milliseconds, and somebody waits for the first of them. */
@@ -10,7 +10,7 @@ const PIECE_BYTES = 64 * 1024;
 const SENDS = /\b(?:start to send|sending) database snapshot\b(?! to client)/;
 
 export interface SnapshotWatchOptions {
-  readonly cluster: Pick<OwnCluster, "members" | "spares" | "logFile">;
+  readonly cluster: Pick<LaunchedCluster, "members" | "spares" | "logFile">;
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
@@ -20,7 +20,7 @@ export interface SnapshotWatchOptions {
 
 /** Reads in the members' logs, from their beginning on, when one begins to send a snapshot to another, and records it. */
 export async function watchSnapshots({ cluster, nowNs, record, signal }: SnapshotWatchOptions): Promise<void> {
-  const logs = everyName(cluster).map((name) => ({ name, log: new GrowingFile(cluster.logFile(name)) }));
+  const logs = allMemberNames(cluster).map((name) => ({ name, log: new GrowingFile(cluster.logFile(name)) }));
   try {
     while (!signal.aborted) {
       for (const { name, log } of logs)

@@ -1,4 +1,4 @@
-import type { Build } from "../../cluster/cluster.ts";
+import type { ServerBuild } from "../../cluster/cluster.ts";
 
 /** The first whose members can be told to get ready for an older release. */
 const DOWNGRADES_FROM = 6;
@@ -8,7 +8,7 @@ const DOWNGRADES_FROM = 6;
  * own rules: a member refuses data of a cluster whose version is above its own, a cluster's version is that of its oldest member, it moves
  * by one minor version at a time, and down only where a member can rewrite its data for the older release.
  */
-export function upgradeRefusal(from: Build, to: Build, back: boolean): string | null {
+export function upgradeRefusal(from: ServerBuild, to: ServerBuild, back: boolean): string | null {
   if (from.kind !== to.kind)
     return "the data of Go etcd and of etcd-ts are different: members cannot go over from one to the other";
   if (from.kind === "ts" || from.version === undefined || to.version === undefined) return null;
@@ -22,7 +22,7 @@ export function upgradeRefusal(from: Build, to: Build, back: boolean): string | 
 }
 
 /** Whether members have to be told first that an older release follows: its version as etcd's request wants it, "3.6.0"; null: they need not. */
-export function announcedDowngrade(from: Build, to: Build): string | null {
+export function announcedDowngrade(from: ServerBuild, to: ServerBuild): string | null {
   if (from.version === undefined || to.version === undefined || minorOf(to.version) >= minorOf(from.version))
     return null;
   return `3.${minorOf(to.version)}.0`;

@@ -1,5 +1,5 @@
 import type { Prng } from "../../../base/prng.ts";
-import { everyName } from "../../cluster/cluster.ts";
+import { allMemberNames } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultContext } from "../fault.ts";
 import { chooseMember, inAnyOrder } from "../members/choose.ts";
@@ -33,7 +33,7 @@ export async function isolate(
   const apart = choice === "majority";
   // Who joins during the cut must not reach across it.
   const pairs = members.flatMap((inside) =>
-    everyName(context.cluster)
+    allMemberNames(context.cluster)
       .filter((other) => other !== inside && (apart || !members.includes(other)))
       .flatMap((other) => [
         ...(way === "in" ? [] : [[inside, other] as const]),

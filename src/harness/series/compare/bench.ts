@@ -21,7 +21,7 @@ import { RunError } from "../../run/error.ts";
 import { livenessOptionsOf } from "../../run/evaluate.ts";
 import type { Interruption, Progress } from "../../run/hooks.ts";
 import { Journal } from "../../run/journal.ts";
-import { launchMembers, type Subject } from "../../run/launch.ts";
+import { launchMembers, type SystemUnderTest } from "../../run/launch.ts";
 import { type LoadResult, runLoad } from "../../run/load.ts";
 import type { Runtime } from "../../run/runtime.ts";
 import { headerOf } from "../../run/write.ts";
@@ -45,7 +45,7 @@ export interface Loaded {
 export class Bench {
   readonly folder: string;
   readonly #interruption: Interruption;
-  #subject: Subject | null = null;
+  #subject: SystemUnderTest | null = null;
   #journal: Journal | null = null;
 
   constructor(folder: string, interruption: Interruption) {

@@ -1,5 +1,5 @@
 import type { Prng } from "../../../base/prng.ts";
-import type { Builds } from "../../cluster/cluster.ts";
+import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import { FAULT_KINDS } from "../../faults/catalogue.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { CORRUPT } from "../../faults/kinds/corrupt.ts";
@@ -36,7 +36,7 @@ export interface Avoided {
    */
   readonly faults?: readonly string[];
   /** What is hunted on: faults that it cannot have are left out. Absent: it can have all. */
-  readonly builds?: Builds;
+  readonly builds?: ClusterBuilds;
 }
 
 /** To measure a latency takes some answers that come late. */

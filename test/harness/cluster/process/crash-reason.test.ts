@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CrashReasons, reasonIn } from "../../../../src/harness/cluster/process/crash-reason.ts";
+import { CrashReasons, crashSignature } from "../../../../src/harness/cluster/process/crash-reason.ts";
 import { temporaryDirectory } from "../support.ts";
 
 const info = (msg: string): string => JSON.stringify({ level: "info", ts: "2026-12-24T02:55:27.9Z", msg });
@@ -23,7 +23,7 @@ test("each kind of server says in its own way why it ends", () => {
     ["a bug: Error: it was not there", ["etcd-ts: a bug: Error: it was not there", "    at f (file.js:1:2)", ""]],
     ["Reached heap limit", ["", "FATAL ERROR: Reached heap limit", " 1: 0xb76db1 node::Abort()", ""]],
   ];
-  for (const [reason, lines] of said) assert.ok(reasonIn(lines.join("\n"))?.endsWith(reason), reason);
+  for (const [reason, lines] of said) assert.ok(crashSignature(lines.join("\n"))?.endsWith(reason), reason);
 });
 
 const NIL = "runtime error: invalid memory address or nil pointer dereference";
@@ -52,9 +52,9 @@ function jobPanic(panic: string, origin: string): string {
 
 test("a panic that etcd's scheduler recovered is named by its cause, and a runtime error by its function too", () => {
   const compact = "go.etcd.io/etcd/server/v3/storage/mvcc.(*store).compact";
-  assert.equal(reasonIn(jobPanic("failed to recover store", compact)), "failed to recover store");
-  assert.equal(reasonIn(jobPanic(NIL, compact)), `${NIL} in mvcc.(*store).compact`);
-  assert.equal(reasonIn(jobPanic(NIL, "go.etcd.io/bbolt.(*Tx).Bucket")), `${NIL} in bbolt.(*Tx).Bucket`);
+  assert.equal(crashSignature(jobPanic("failed to recover store", compact)), "failed to recover store");
+  assert.equal(crashSignature(jobPanic(NIL, compact)), `${NIL} in mvcc.(*store).compact`);
+  assert.equal(crashSignature(jobPanic(NIL, "go.etcd.io/bbolt.(*Tx).Bucket")), `${NIL} in bbolt.(*Tx).Bucket`);
 });
 
 test("a runtime error is named by the function that raised it, not by one that recovered it or by addresses", () => {
@@ -76,16 +76,16 @@ test("a runtime error is named by the function that raised it, not by one that r
       "main.other()",
     ].join("\n");
   for (const address of ["0xc000123", "0xd4e5f6"])
-    assert.equal(reasonIn(log(address)), `${NIL} in etcdserver.(*EtcdServer).IsLearner`);
+    assert.equal(crashSignature(log(address)), `${NIL} in etcdserver.(*EtcdServer).IsLearner`);
 });
 
 test("a reason is found however much is written after it, and is not something that the server had survived", () => {
   const lines = (count: number): string => Array.from({ length: count }, () => info("going on")).join("\n");
-  assert.equal(reasonIn(`panic: it broke\n${lines(10)}`), "it broke");
-  assert.equal(reasonIn(`panic: it broke\n${lines(100)}`), "it broke");
-  assert.equal(reasonIn(`${fatal("dpanic", "odd")}\n${lines(100)}\npanic: it broke`), "it broke");
-  assert.equal(reasonIn(lines(3)), null);
-  assert.equal(reasonIn(""), null);
+  assert.equal(crashSignature(`panic: it broke\n${lines(10)}`), "it broke");
+  assert.equal(crashSignature(`panic: it broke\n${lines(100)}`), "it broke");
+  assert.equal(crashSignature(`${fatal("dpanic", "odd")}\n${lines(100)}\npanic: it broke`), "it broke");
+  assert.equal(crashSignature(lines(3)), null);
+  assert.equal(crashSignature(""), null);
 });
 
 test("a member is never given the reason of an earlier process", (t) => {
@@ -102,7 +102,7 @@ test("a member is never given the reason of an earlier process", (t) => {
 });
 
 test("long and strange words come as one short line", () => {
-  const reason = reasonIn(`panic: \u{1b}[31mred\tand ${"long ".repeat(100)}`) ?? "";
+  const reason = crashSignature(`panic: \u{1b}[31mred\tand ${"long ".repeat(100)}`) ?? "";
   assert.ok(reason.startsWith("[31mred and long"), reason);
   assert.ok(reason.length < 210 && reason.endsWith("..."));
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { peerProxy } from "../../../../src/harness/cluster/proxies.ts";
 import type { Program } from "../../../../src/harness/cluster/targets/command-line.ts";
@@ -35,8 +35,8 @@ async function find(binary: string): Promise<Program | null> {
   return await findProgram({ kind: "etcd", source: { kind: "binary", binary } }, options).catch(() => null);
 }
 
-async function launch(t: TestContext, target: Program): Promise<{ cluster: OwnCluster; runDir: string }> {
-  let cluster: OwnCluster | null = null;
+async function launch(t: TestContext, target: Program): Promise<{ cluster: LaunchedCluster; runDir: string }> {
+  let cluster: LaunchedCluster | null = null;
   const directory = temporaryDirectory(t, () => cluster?.stop());
   const runDir = join(directory, "run-1");
   cluster = await launchCluster({ members: 3, runDir, target, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false });

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import type { EtcdClient } from "../../../../src/client/client.ts";
-import { LaunchError, type OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
+import { LaunchError, type LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { MemberProbe } from "../../../../src/harness/cluster/probe.ts";
 import { type LaunchOptions, launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
-import type { MemberExit } from "../../../../src/harness/cluster/process/supervisor.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { processStart } from "../../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../../src/harness/host/pid-registry.ts";
@@ -24,8 +24,8 @@ function optionsIn(runDir: string): LaunchOptions {
   return { members: 3, runDir, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false };
 }
 
-async function launch(t: TestContext): Promise<{ cluster: OwnCluster; runDir: string }> {
-  let cluster: OwnCluster | null = null;
+async function launch(t: TestContext): Promise<{ cluster: LaunchedCluster; runDir: string }> {
+  let cluster: LaunchedCluster | null = null;
   const runDir = join(
     temporaryDirectory(t, () => cluster?.stop()),
     "run-1",

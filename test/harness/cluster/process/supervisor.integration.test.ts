@@ -1,12 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import {
-  isCrash,
-  type MemberExit,
-  RESTART_DELAY_MS,
-  Supervisor,
-} from "../../../../src/harness/cluster/process/supervisor.ts";
+import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
+import { isCrash, RESTART_DELAY_MS, Supervisor } from "../../../../src/harness/cluster/process/supervisor.ts";
 import { logTail, ManagedProcess } from "../../../../src/harness/host/managed-process.ts";
 import { ProcessRegistry } from "../../../../src/harness/host/pid-registry.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
+import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
 import { type Corruption, DAMAGES } from "../../../../src/harness/cluster/disk-faults.ts";
 import { corruptFile } from "../../../../src/harness/cluster/disks/corrupt-file.ts";
-import type { MemberExit } from "../../../../src/harness/cluster/process/supervisor.ts";
 import { begin, fakeCluster, mortal } from "../support.ts";
 
 const WAL = "member/wal/0000000000000002-0000000000000010.wal";
@@ -61,7 +61,7 @@ async function corruptible(t: TestContext) {
   const damaged: string[] = [];
   const listeners: ((exit: MemberExit) => void)[] = [];
   const cluster = Object.assign(mortal(fake), {
-    mayEnd: () => undefined,
+    allowCrash: () => undefined,
     logFile: () => join(dataDir(t, {}), "none.log"),
     onExit: (listener: (exit: MemberExit) => void) => listeners.push(listener),
     disks: {

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { whyNoOwnDisks } from "../../../../src/harness/cluster/disks/mounts.ts";
 import { whyNoTrouble } from "../../../../src/harness/cluster/disks/process-disks.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
@@ -20,11 +20,11 @@ const PATIENT = { timeoutMs: timeout };
 const folder = mkdtempSync(join(tmpdir(), "faultline-"));
 const whyNotFull = whyNoOwnDisks();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-let cluster: OwnCluster;
+let cluster: LaunchedCluster;
 
 before(async () => {
   const options = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
-  const disks = { told: true, ...(whyNotFull === null ? { megabytes: 24 } : {}) };
+  const disks = { injectable: true, ...(whyNotFull === null ? { megabytes: 24 } : {}) };
   cluster = await launchCluster({ ...options, runDir: join(folder, "run-1"), disks });
 });
 after(async () => {
@@ -102,7 +102,7 @@ test("what a target cannot have is refused before the run, with the reason", () 
   const refusal = (own: typeof etcd | typeof other, is: string): string =>
     kind?.refuse?.(
       { is, member: "leader" },
-      { own, others: new Map(), whyNoTrouble: (each) => whyNoTrouble(own, each) },
+      { initial: own, others: new Map(), whyNoDiskFault: (each) => whyNoTrouble(own, each) },
     ) ?? "none";
   assert.match(refusal(etcd, "forgetful"), /^no forgetful disk: .*only this package's etcd-ts/);
   assert.match(refusal(other, "slow"), /^no slow disk: the etcd-ts of another checkout/);

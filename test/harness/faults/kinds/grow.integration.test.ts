@@ -1,12 +1,12 @@
 /** Real members that join a cluster of one, and leave it again. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
-import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import type { LaunchedCluster, MemberExit } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
-import type { MemberExit } from "../../../../src/harness/cluster/process/supervisor.ts";
 import { keepDown } from "../../../../src/harness/faults/members/down.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { clientOf, eventually } from "../../cluster/support.ts";
@@ -17,7 +17,7 @@ const PATIENT = { timeoutMs: timeout };
 const folder = mkdtempSync(join(tmpdir(), "faultline-"));
 const key = Buffer.from("k");
 const unplanned: MemberExit[] = [];
-let cluster: OwnCluster;
+let cluster: LaunchedCluster;
 
 before(async () => {
   const options = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
@@ -97,7 +97,7 @@ test("learners come to vote, and one that is down when it is removed is not star
 test("a learner that was added and could not be started is removed when the fault is undone", {
   timeout,
 }, async (t) => {
-  t.mock.method(cluster, "emptyDisk", () => Promise.reject(new Error("no disk")));
+  t.mock.method(cluster, "prepareToJoin", () => Promise.reject(new Error("no disk")));
   const { effect, heal } = begin({ kind: "grow", by: 1, learner: true }, cluster);
   await assert.rejects(async () => await (await effect).sustain?.(AbortSignal.abort()), /no disk/);
   await heal();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { EMBEDDED_TOXIPROXY, proxyProgram } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { roundTripMs } from "../../../../src/harness/faults/network/round-trips.ts";
@@ -63,8 +63,8 @@ test("a latency lies on the ways it is meant for, and on no others", { timeout }
   assert.equal((await ways({ between: "clients" })).length, 6);
 });
 
-async function launch(t: TestContext, members: number, proxy = EMBEDDED_TOXIPROXY): Promise<OwnCluster> {
-  let cluster: OwnCluster | null = null;
+async function launch(t: TestContext, members: number, proxy = EMBEDDED_TOXIPROXY): Promise<LaunchedCluster> {
+  let cluster: LaunchedCluster | null = null;
   const runDir = join(
     temporaryDirectory(t, () => cluster?.stop()),
     "run",
@@ -77,7 +77,7 @@ async function launch(t: TestContext, members: number, proxy = EMBEDDED_TOXIPROX
 const shortestMs = ({ trips }: Begun, when: string): number =>
   Math.min(...Object.values(trips.get(when) ?? {}).map((ns) => (ns ?? Number.NaN) / 1e6));
 
-async function measureAll(cluster: OwnCluster): Promise<void> {
+async function measureAll(cluster: LaunchedCluster): Promise<void> {
   const revisions = await cluster.revisions();
   // A bandwidth is proven with 50 ms of it, of which half is sure.
   const cases: readonly (readonly [settings: Partial<Fault>, soonestMs: number])[] = [

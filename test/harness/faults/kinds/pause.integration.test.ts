@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { request } from "node:http";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { logTail, ManagedProcess } from "../../../../src/harness/host/managed-process.ts";
 import { isStopped } from "../../../../src/harness/host/pid.ts";
 import { ProcessRegistry } from "../../../../src/harness/host/pid-registry.ts";
@@ -18,11 +18,11 @@ require("node:http").createServer((_, answer) => answer.end("7")).listen(0, "127
   console.log(this.address().port);
 });`;
 
-const pause = (cluster: OwnCluster, member: MemberChoice, interrupted?: AbortSignal): Begun =>
+const pause = (cluster: LaunchedCluster, member: MemberChoice, interrupted?: AbortSignal): Begun =>
   begin({ kind: "pause", member }, cluster, 1, interrupted);
 
 /** Three members, of which n2 leads and is a process of its own; the others are only names. */
-async function scene(t: TestContext): Promise<{ cluster: OwnCluster; answers: () => Promise<boolean> }> {
+async function scene(t: TestContext): Promise<{ cluster: LaunchedCluster; answers: () => Promise<boolean> }> {
   let child: ManagedProcess | null = null;
   const runDir = temporaryDirectory(t, () => child?.kill());
   const registry = new ProcessRegistry(runDir, { keepData: false });
@@ -42,7 +42,7 @@ async function scene(t: TestContext): Promise<{ cluster: OwnCluster; answers: ()
     pause: async (name: string) => (name === "n2" ? n2.pause() : undefined),
     resume: async (name: string) => (name === "n2" ? n2.resume() : undefined),
     isPaused: async (name: string) => name !== "n2" || isStopped(n2.pid),
-  } as unknown as OwnCluster;
+  } as unknown as LaunchedCluster;
   return { cluster, answers: async () => (await ask(port, timeout)) === 7 };
 }
 

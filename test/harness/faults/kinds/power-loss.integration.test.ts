@@ -30,7 +30,7 @@ describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") 
   before(async () => {
     runDir = mkdtempSync(join(tmpdir(), "faultline it's "));
     const options = { members: 1, target, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false, runDir };
-    cluster = (await launchCluster({ ...options, disks: { losesPower: true, megabytes: 48 } })) as ProcessCluster;
+    cluster = (await launchCluster({ ...options, disks: { powerLoss: true, megabytes: 48 } })) as ProcessCluster;
   });
   after(async () => {
     await cluster?.stop();
@@ -74,7 +74,7 @@ describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") 
     assert.equal(await cluster.disks.freeBytes("n1"), 0);
     await onDisk((folder) => writeFileSync(join(folder, "ballast"), "\0", { flag: "r+", flush: true }));
     await cluster.disks.cutPower(["n1"]);
-    await cluster.disks.clear("n1");
+    await cluster.disks.unfill("n1");
     await cluster.disks.cutPower(["n1"]);
     assert.ok((await cluster.disks.freeBytes("n1")) > 1e6);
   });
@@ -89,7 +89,7 @@ describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") 
 });
 
 test("where there is none, a nemesis that has nothing else to draw is refused before the run", () => {
-  const builds = { own: target, others: new Map(), whyNoTrouble: () => "no root" };
+  const builds = { initial: target, others: new Map(), whyNoDiskFault: () => "no root" };
   const refusal = (kinds: object) => FAULT_KINDS.find(({ name }) => name === "nemesis")?.refuse?.({ kinds }, builds);
   assert.equal(refusal({ "power-loss": 1 }), "no loss of power: no root");
   assert.equal(refusal({ "power-loss": 1, kill: 1 }), null);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { Build, OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import type { LaunchedCluster, ServerBuild } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import type { Program } from "../../../../src/harness/cluster/targets/command-line.ts";
 import { announcedDowngrade, upgradeRefusal } from "../../../../src/harness/faults/members/upgrades.ts";
@@ -16,7 +16,7 @@ import { begin } from "../support.ts";
 
 const timeout = 90_000;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const etcd = (version: string): Build => ({ kind: "etcd", version });
+const etcd = (version: string): ServerBuild => ({ kind: "etcd", version });
 
 test("Go etcd moves by one minor version, and down only where a member can rewrite its data", () => {
   const allowed = (from: string, to: string, back: boolean): boolean =>
@@ -53,13 +53,13 @@ checks: [converged]
   const others = otherTargets(plan, BUILT_IN);
   const builds = new Map([...others].map(([name, target]) => [name, buildOf(target)]));
   assert.deepEqual(builds, new Map([["etcd@3.7.3", etcd("3.7.3")]]));
-  const refused = (own: Build): void => refuseBuilds(plan, BUILT_IN, { own, others: builds });
+  const refused = (own: ServerBuild): void => refuseBuilds(plan, BUILT_IN, { initial: own, others: builds });
   assert.throws(() => refused(etcd("3.5.9")), /^RunError: fault upgrade-etcd-3-7-3: etcd moves by one minor version/);
   refused(etcd("3.6.17"));
 });
 
-async function launch(t: TestContext, others: ReadonlyMap<string, Program>): Promise<OwnCluster> {
-  let cluster: OwnCluster | null = null;
+async function launch(t: TestContext, others: ReadonlyMap<string, Program>): Promise<LaunchedCluster> {
+  let cluster: LaunchedCluster | null = null;
   const runDir = join(
     temporaryDirectory(t, () => cluster?.stop()),
     "run-1",

@@ -10,7 +10,7 @@ test("a member is replaced and promoted though the first who is asked hears of n
   fake.claims.servesLinearizable = true;
   const cluster = mortal(fake);
   const emptied: string[] = [];
-  cluster.emptyDisk = async (member) => void emptied.push(member);
+  cluster.prepareToJoin = async (member) => void emptied.push(member);
   const old = [1, 2, 3].map((n) => ({ id: BigInt(n), name: `n${n}`, peerUrls: [`http://n${n}`], isLearner: false }));
   let members = old;
   const current = {

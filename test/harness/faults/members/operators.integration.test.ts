@@ -8,7 +8,7 @@ import { Prng } from "../../../../src/base/prng.ts";
 import { EtcdClient } from "../../../../src/client/client.ts";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../../src/env/node/streams.ts";
-import type { OwnCluster } from "../../../../src/harness/cluster/cluster.ts";
+import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import type { Fault } from "../../../../src/harness/model/plan.ts";
@@ -20,10 +20,10 @@ const timeout = 90_000;
 const KEYS = 150;
 const folder = mkdtempSync(join(tmpdir(), "faultline-"));
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-let cluster: OwnCluster;
+let cluster: LaunchedCluster;
 let client: EtcdClient;
 
-const clientOf = (members: OwnCluster["members"]) =>
+const clientOf = (members: LaunchedCluster["members"]) =>
   new EtcdClient({
     ...{ endpoints: members.map(({ directClientEndpoint }) => directClientEndpoint) },
     ...{ network: nodeStreams, clock: nodeClock, prng: new Prng(1) },
@@ -122,7 +122,7 @@ test("a member that stopped and could not be removed comes back with what it sto
   const deserted = new Proxy(cluster, {
     get(target, name) {
       if (name === "members") return target.members.map((member) => (isDeserted ? { ...member, pid: null } : member));
-      if (name === "emptyDisk") return async (member: string) => void emptied.push(member);
+      if (name === "prepareToJoin") return async (member: string) => void emptied.push(member);
       if (name === "terminate")
         return async (member: string) => {
           await target.terminate(member);
@@ -153,7 +153,7 @@ test("a snapshot that never ends does not outlive an interrupted run", { timeout
   const [member] = cluster.members;
   const members = [{ ...member, directClientEndpoint: `http://${silent.address}` }];
   const interrupted = new AbortController();
-  const deaf = { members, proxyUrl: cluster.proxyUrl } as unknown as OwnCluster;
+  const deaf = { members, proxyUrl: cluster.proxyUrl } as unknown as LaunchedCluster;
   const { effect, heal } = begin({ kind: "save-snapshots", everyMs: 1 }, deaf, 1, interrupted.signal);
   const { sustain: goOn } = await effect;
   const going = assert.rejects(goOn?.(interrupted.signal) ?? Promise.resolve(), /no snapshot was done: /);

@@ -3,7 +3,7 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ClusterMember } from "../../../../src/harness/cluster/cluster.ts";
-import { flagWords, KEPT_ENTRIES_IF_KNOWN } from "../../../../src/harness/cluster/targets/command-line.ts";
+import { CATCHUP_ENTRIES_FLAG, flagWords } from "../../../../src/harness/cluster/targets/command-line.ts";
 import { watchSnapshots } from "../../../../src/harness/faults/members/snapshots.ts";
 import { Moments } from "../../../../src/harness/faults/moments.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
@@ -52,7 +52,7 @@ test("a member's log tells when it begins to send a snapshot, and that is a mome
 });
 
 test("members are told to keep few entries only where they know how", () => {
-  const flags = { "--snapshot-count": 3, [KEPT_ENTRIES_IF_KNOWN]: 4 };
+  const flags = { "--snapshot-count": 3, [CATCHUP_ENTRIES_FLAG]: 4 };
   const few = ["--snapshot-count=3", "--snapshot-catchup-entries=4"];
   assert.deepEqual(flagWords({ kind: "ts" }, flags), few);
   assert.deepEqual(flagWords({ kind: "etcd", version: "3.6.0" }, flags), few);

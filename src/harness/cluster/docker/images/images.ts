@@ -103,7 +103,7 @@ async function makeLocalBase(wanted: string, refused: string, options: ImageOpti
   say(`${wanted} cannot be pulled (${refused}): making ${LOCAL_BASE_IMAGE} from this machine's Node`);
   try {
     const command = ["sh", join(packageRoot(), "docker", "local-base"), LOCAL_BASE_IMAGE];
-    await runCommand(command, { environment, signal, limitMs: LOCAL_BASE_LIMIT_MS });
+    await runCommand(command, { environment, signal, timeoutMs: LOCAL_BASE_LIMIT_MS });
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof CommandFailure)) throw error;
@@ -251,7 +251,7 @@ ENTRYPOINT ["/usr/local/bin/etcd"]
 /** Empty for a program that is linked statically. */
 async function librariesOf(path: string, { environment, signal }: ImageOptions): Promise<readonly string[]> {
   try {
-    const output = await runCommand(["ldd", path], { environment, signal, limitMs: LDD_LIMIT_MS });
+    const output = await runCommand(["ldd", path], { environment, signal, timeoutMs: LDD_LIMIT_MS });
     return [...new Set([...(output ?? "").matchAll(/(\/\S+) \(0x/g)].map((match) => match[1] as string))];
   } catch (error) {
     signal.throwIfAborted();

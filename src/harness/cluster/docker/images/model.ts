@@ -1,6 +1,6 @@
 import type Dockerode from "dockerode";
 import type { BuildIdentity } from "../../../model/build.ts";
-import type { Build } from "../../cluster.ts";
+import type { ServerBuild } from "../../cluster.ts";
 
 export interface ImageOptions {
   readonly dockerode: Dockerode;
@@ -28,7 +28,7 @@ export class ImageError extends Error {
 }
 
 /** A target's program in an image. */
-export interface MemberImage extends Build {
+export interface MemberImage extends ServerBuild {
   /** Its entry point takes etcd's flags and may write in DATA_DIR. */
   readonly member: string;
   /** What its entry point wants before them. */
