@@ -1,4 +1,6 @@
-/** Both backends, and the write buffer above them, against a slow twin: the same answers, one commit's state after any crash. */
+/**
+ * Tests both backends and the write buffer against a reference model: reads agree, and a crash leaves one whole commit.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -26,11 +28,11 @@ import { MemoryDisk } from "../../support/disk.ts";
 import fc from "../../support/fast-check.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-/** So long the first change of a commit waits for others. */
+/** The write buffer's default commit interval. */
 const COMMIT_MS = 100;
 
-/** Every key and value, in no order: everything is looked for and sorted when it is asked for. */
-type Twin = readonly { readonly bucket: Bucket; readonly key: string; readonly value: string }[];
+/** The reference model: an unordered list of all records, searched and sorted on every read. */
+type Model = readonly { readonly bucket: Bucket; readonly key: string; readonly value: string }[];
 
 type Step =
   | { readonly kind: "write"; readonly changes: readonly Change[] }
@@ -41,8 +43,8 @@ type Step =
 interface Opener {
   readonly name: string;
   readonly runs: number;
-  /** A new place; `open` opens the same files each time, or the copy. */
-  readonly place: () => { readonly open: (copy: boolean) => Promise<Backend>; readonly copyName: string };
+  /** Creates a fresh location. Its `open` reopens the same database each time, or the copy. */
+  readonly createLocation: () => { readonly open: (copy: boolean) => Promise<Backend>; readonly copyName: string };
 }
 
 const folders: string[] = [];
@@ -54,7 +56,7 @@ const OPENERS: readonly Opener[] = [
   {
     name: "memory",
     runs: 200,
-    place: () => {
+    createLocation: () => {
       const disk = new MemoryDisk();
       return { open: (copy) => openMemoryBackend(disk, copy ? "copy" : "db"), copyName: "copy" };
     },
@@ -62,7 +64,7 @@ const OPENERS: readonly Opener[] = [
   {
     name: "LMDB",
     runs: 40,
-    place: () => {
+    createLocation: () => {
       const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
       folders.push(folder);
       return { open: (copy) => openLmdbBackend(join(folder, copy ? "copy" : "db")), copyName: "copy" };
@@ -71,7 +73,7 @@ const OPENERS: readonly Opener[] = [
 ];
 
 const bucket = fc.constantFrom(...BUCKETS);
-/** Few, so that they meet: empty ones, prefixes of each other, the lowest and the highest bytes. */
+/** A small key space, so that keys collide: empty keys, prefixes of each other, and the lowest and highest bytes. */
 const key = fc.array(fc.constantFrom(0, 1, 0x61, 0xff), { maxLength: 3 }).map((bytes) => Uint8Array.from(bytes));
 const value = fc.oneof(
   { weight: 5, arbitrary: fc.uint8Array({ maxLength: 20 }) },
@@ -98,17 +100,17 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 const steps = fc.array(step, { minLength: 1, maxLength: 40 });
 
-for (const { name, runs, place } of OPENERS) {
-  test(`${name}: through the write buffer, commits, restarts and copies every read is the slow twin's`, async () => {
+for (const { name, runs, createLocation } of OPENERS) {
+  test(`${name}: reads through the write buffer match the reference model across commits, restarts and copies`, async () => {
     await fc.assert(
       fc.asyncProperty(steps, fc.integer({ min: 1, max: 12 }), async (all, maxOperations) => {
-        const { open, copyName } = place();
+        const { open, copyName } = createLocation();
         const clock = new ManualClock();
         let buffer = bufferAbove(await open(false), clock, maxOperations);
-        let twin: Twin = [];
+        let model: Model = [];
         let base: LogBase | null = null;
         const defragmented: Promise<void>[] = [];
-        let copied: { readonly twin: Twin; readonly base: LogBase } | null = null;
+        let copied: { readonly model: Model; readonly base: LogBase } | null = null;
         for (const [number, each] of all.entries()) {
           if (each.kind === "write") {
             for (const { bucket, key, value } of each.changes) {
@@ -117,19 +119,19 @@ for (const { name, runs, place } of OPENERS) {
             }
             base = baseOf(number + 1);
             buffer.applied(base);
-            twin = each.changes.reduce(changed, twin);
+            model = each.changes.reduce(changed, model);
           } else if (each.kind === "get") {
             const found = buffer.get(each.bucket, each.key);
-            const wanted = twin.find((one) => one.bucket === each.bucket && one.key === hexOf(each.key));
-            assert.equal(found === null ? undefined : hexOf(found), wanted?.value);
+            const expected = model.find((one) => one.bucket === each.bucket && one.key === hexOf(each.key));
+            assert.equal(found === null ? undefined : hexOf(found), expected?.value);
             const peeked = buffer.peek(each.bucket, each.key);
-            assert.equal(peeked === null ? undefined : hexOf(peeked), wanted?.value);
+            assert.equal(peeked === null ? undefined : hexOf(peeked), expected?.value);
           } else if (each.kind === "range") {
-            const wanted = rangeOf(twin, each.bucket, each.range);
-            assert.deepEqual(readRange(buffer, each.bucket, each.range), wanted);
+            const expected = rangeOf(model, each.bucket, each.range);
+            assert.deepEqual(readRange(buffer, each.bucket, each.range), expected);
             const visited = scanned(buffer, each.bucket, each.range);
-            assert.deepEqual(visited, wanted.slice(0, visited.length));
-            assert.equal(visited.length === 0, wanted.length === 0, "a scan gets on");
+            assert.deepEqual(visited, expected.slice(0, visited.length));
+            assert.equal(visited.length === 0, expected.length === 0, "a scan makes progress");
           } else if (each.kind === "timer") {
             clock.advance(COMMIT_MS);
           } else if (each.kind === "defragment") {
@@ -141,27 +143,27 @@ for (const { name, runs, place } of OPENERS) {
             buffer = bufferAbove(backend, clock, maxOperations);
             assert.deepEqual(buffer.durableBase, base);
           } else if (copied === null && base !== null) {
-            copied = { twin, base: await buffer.copyTo(copyName) };
-            assert.deepEqual(copied.base, base, "what was applied before is in the copy");
+            copied = { model, base: await buffer.copyTo(copyName) };
+            assert.deepEqual(copied.base, base, "the copy includes everything applied before it");
           }
         }
         assert.equal(buffer.appliedIndex, base?.index ?? 0);
         await buffer.close();
         await Promise.all(defragmented);
         const again = await open(false);
-        assert.deepEqual([again.base, contents(again)], [base, sorted(twin)]);
+        assert.deepEqual([again.base, contents(again)], [base, sorted(model)]);
         await again.close();
         if (copied === null) return;
         const copy = await open(true);
-        assert.deepEqual([copy.base, contents(copy)], [copied.base, sorted(copied.twin)]);
+        assert.deepEqual([copy.base, contents(copy)], [copied.base, sorted(copied.model)]);
         await copy.close();
       }),
       { numRuns: runs },
     );
   });
 
-  test(`${name}: a copy made while commits go on holds exactly the commit it names`, async () => {
-    const { open, copyName } = place();
+  test(`${name}: a copy made during commits holds exactly the commit that it reports`, async () => {
+    const { open, copyName } = createLocation();
     const backend = await open(false);
     const commitAt = (index: number): Promise<void> =>
       backend.commit(
@@ -180,13 +182,13 @@ for (const { name, runs, place } of OPENERS) {
   });
 }
 
-test("memory: after a power cut at any step the file is one commit's whole state, no older than what was durable", async () => {
-  /** Over and over, until most of the file is of no use. */
+test("memory: a power loss at any step leaves one whole commit, no older than the last durable one", async () => {
+  /** Overwrites one key with large values, so that the file fills with garbage and is rewritten. */
   const large = fc.integer({ min: 2000, max: 4000 }).map((size): Change => {
     return { bucket: "meta", key: Uint8Array.of(1), value: new Uint8Array(size).fill(size) };
   });
   const writes = fc.array(fc.array(fc.oneof(change, large), { maxLength: 5 }), { minLength: 1, maxLength: 12 });
-  /** Before a sync there is something to tear. */
+  /** Crash at any disk call, or just before a sync, where there is an unsynced write to tear. */
   const stops = fc.oneof(
     fc.record({ calls: fc.constant("all" as const), stop: fc.nat(40) }),
     fc.record({ calls: fc.constant("syncs" as const), stop: fc.nat(12) }),
@@ -206,12 +208,12 @@ test("memory: after a power cut at any step the file is one commit's whole state
         cut();
         return new Promise(() => {});
       };
-      const states: Twin[] = [[]];
+      const states: Model[] = [[]];
       let durable = 0;
       const run = async (): Promise<void> => {
         const backend = await openMemoryBackend(disk, "db");
         for (const [number, changes] of all.entries()) {
-          states.push(changes.reduce(changed, states.at(-1) as Twin));
+          states.push(changes.reduce(changed, states.at(-1) as Model));
           const committed = backend.commit(changes, baseOf(number + 1));
           void committed.durable.then(() => {
             durable = number + 1;
@@ -227,21 +229,21 @@ test("memory: after a power cut at any step the file is one commit's whole state
       const found = await openMemoryBackend(crashed, "db");
       const index = found.base?.index ?? 0;
       assert.ok(index >= durable, `commit ${durable} was durable, found ${index}`);
-      assert.deepEqual(contents(found), sorted(states[index] as Twin));
-      // Behind a torn end nothing is written: the next commit is found again.
+      assert.deepEqual(contents(found), sorted(states[index] as Model));
+      // A new commit must not be appended after a torn one, where it would be lost.
       await found.commit([], baseOf(100)).durable;
       const again = await openMemoryBackend(
         crashed.crash(() => false),
         "db",
       );
-      assert.deepEqual([again.base, contents(again)], [baseOf(100), sorted(states[index] as Twin)]);
+      assert.deepEqual([again.base, contents(again)], [baseOf(100), sorted(states[index] as Model)]);
     }),
     { numRuns: 300 },
   );
   assert.ok(replaced > 10 && torn > 10, `replaced ${replaced} times, torn ${torn} times`);
 });
 
-test("a commit is due at its time, its operations or its bytes, one is under way at a time, and it takes whole entries", async () => {
+test("a commit starts on its time, operation or byte limit, runs alone, and contains whole entries", async () => {
   const commits: { readonly changes: readonly Change[]; readonly base: LogBase; readonly end: () => void }[] = [];
   let committed: LogBase | null = null;
   const backend: Backend = {
@@ -285,7 +287,7 @@ test("a commit is due at its time, its operations or its bytes, one is under way
   put(4, 2);
   await turn();
   assert.equal(commits.length, 1, "one at a time");
-  assert.equal(buffer.get("key", Uint8Array.of(1, 0))?.length, 1, "what is being committed is read");
+  assert.equal(buffer.get("key", Uint8Array.of(1, 0))?.length, 1, "changes in flight are readable");
   commits[0]?.end();
   await turn();
   assert.deepEqual(
@@ -300,7 +302,7 @@ test("a commit is due at its time, its operations or its bytes, one is under way
   await turn();
   put(5, 1, 1000);
   await turn();
-  assert.deepEqual(commits.at(-1)?.base.index, 5, "due by its bytes");
+  assert.deepEqual(commits.at(-1)?.base.index, 5, "the byte limit starts a commit");
   put(6, 19);
   assert.ok(!buffer.isFull);
   put(7, 1);
@@ -310,7 +312,7 @@ test("a commit is due at its time, its operations or its bytes, one is under way
   assert.ok(!buffer.isFull);
 });
 
-test("a defragmentation finds all that was applied before committed, and has its turn when the next commit is always due", async () => {
+test("defragmentation commits pending changes first, and is not starved by continuous commits", async () => {
   const clock = new ManualClock();
   const backend = await openMemoryBackend(new MemoryDisk(), "db");
   const buffer = bufferAbove(backend, clock, 1);
@@ -321,7 +323,7 @@ test("a defragmentation finds all that was applied before committed, and has its
   };
   const { commit } = backend;
   backend.commit = (...args) => {
-    // While one commit is under way the next comes together.
+    // Keep the next commit due while this one is in flight.
     if (index < 50) setImmediate(put);
     const { visible } = commit.apply(backend, args);
     return { visible: visible.then(turn).then(turn), durable: visible };
@@ -341,7 +343,7 @@ test("a defragmentation finds all that was applied before committed, and has its
   await buffer.close();
 });
 
-test("a backend that fails is told once, and nothing counts as durable afterwards", async () => {
+test("a backend failure is reported once, and nothing becomes durable afterwards", async () => {
   const disk = new MemoryDisk();
   const failures: Error[] = [];
   const backend = await openMemoryBackend(disk, "db");
@@ -365,8 +367,8 @@ test("a backend that fails is told once, and nothing counts as durable afterward
   await assert.rejects(buffer.copyTo("copy"), error);
 });
 
-test("the hash is of what is stored, wherever it lies, and of all of it", async () => {
-  const lmdb = OPENERS[1]?.place() ?? assert.fail();
+test("the hash covers all stored data, and is the same for both backends and for buffered changes", async () => {
+  const lmdb = OPENERS[1]?.createLocation() ?? assert.fail();
   const buffers = [
     bufferAbove(await openMemoryBackend(new MemoryDisk(), "db"), new ManualClock(), 1000),
     bufferAbove(await lmdb.open(false), new ManualClock(), 7),
@@ -374,10 +376,10 @@ test("the hash is of what is stored, wherever it lies, and of all of it", async 
   const hashes = async (): Promise<readonly number[]> => [
     ...new Set(await Promise.all(buffers.map((buffer) => hashWhile(buffer, true)))),
   ];
-  const hashWhile = async (buffer: WriteBuffer, isThere: boolean): Promise<number> => {
+  const hashWhile = async (buffer: WriteBuffer, shouldContinue: boolean): Promise<number> => {
     const hash = await hashBuckets(buffer, async () => {
       await turn();
-      return isThere;
+      return shouldContinue;
     });
     return hash ?? Number.NaN;
   };
@@ -392,7 +394,7 @@ test("the hash is of what is stored, wherever it lies, and of all of it", async 
       buffer.applied(baseOf(index));
     }
     const now = await hashes();
-    assert.equal(now.length, 1, "both have one hash");
+    assert.equal(now.length, 1, "both backends have the same hash");
     assert.ok(!seen.has(now[0] as number), `${change}`);
     seen.add(now[0] as number);
   };
@@ -400,11 +402,11 @@ test("the hash is of what is stored, wherever it lies, and of all of it", async 
   await write("lease", 3, null);
   await write("lease", 4, 3);
   await write("meta", 0, 9);
-  for (const buffer of buffers) assert.ok(Number.isNaN(await hashWhile(buffer, false)), "gone in the middle of it");
+  for (const buffer of buffers) assert.ok(Number.isNaN(await hashWhile(buffer, false)), "the pause aborts the hash");
   for (const buffer of buffers) await buffer.close();
 });
 
-test("memory: a file whose first commit is damaged is refused", async () => {
+test("memory: a file whose first commit is corrupt is rejected", async () => {
   const disk = new MemoryDisk();
   const backend = await openMemoryBackend(disk, "db");
   await backend.commit([{ bucket: "key", key: Uint8Array.of(1), value: Uint8Array.of(2) }], baseOf(1)).durable;
@@ -419,11 +421,11 @@ test("memory: a file whose first commit is damaged is refused", async () => {
   }
 });
 
-test("LMDB: what is deleted becomes free, defragmented the file is small again; reads and writes go on meanwhile, over and over", async () => {
+test("LMDB: repeated defragmentation shrinks the file after deletes, while reads and writes continue", async () => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
   folders.push(folder);
   const path = join(folder, "db");
-  // What a killed process may leave.
+  // A leftover from a process that was killed while defragmenting.
   writeFileSync(`${path}.tmp`, "half a copy");
   const buffer = bufferAbove(await openLmdbBackend(path), new ManualClock(), 1_000_000);
   const nameAt = (n: number): Uint8Array => Uint8Array.of(n >> 8, n & 255);
@@ -464,14 +466,14 @@ test("LMDB: what is deleted becomes free, defragmented the file is small again; 
   await again.close();
 });
 
-test("LMDB: a copy that cannot be made leaves the database as it was", async () => {
+test("LMDB: a failed defragmentation leaves the database unchanged", async () => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
   folders.push(folder);
   const buffer = bufferAbove(await openLmdbBackend(join(folder, "db")), new ManualClock(), 10);
   buffer.put("key", Uint8Array.of(1), Uint8Array.of(2));
   buffer.applied(baseOf(1));
   await buffer.flush();
-  // In the way of the copy, and no file.
+  // A non-empty directory at the copy's path makes the copy fail.
   mkdirSync(join(folder, "db.tmp", "not empty"), { recursive: true });
   await assert.rejects(buffer.defragment());
   buffer.put("key", Uint8Array.of(2), Uint8Array.of(3));
@@ -484,7 +486,7 @@ test("LMDB: a copy that cannot be made leaves the database as it was", async () 
   await buffer.close();
 });
 
-test("LMDB: a file that is no database, or cut, is refused with its name", async () => {
+test("LMDB: an invalid or truncated file is rejected with its path", async () => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
   folders.push(folder);
   const path = join(folder, "db");
@@ -518,7 +520,7 @@ test("LMDB: a file that is no database, or cut, is refused with its name", async
 });
 
 for (const valueBytes of [310, 1200])
-  test(`changes of ${valueBytes} bytes that come in order leave full pages on the disk, whatever the other buckets hold`, () =>
+  test(`sequential ${valueBytes}-byte changes leave pages full, even when other buckets have records`, () =>
     fillInOrder(valueBytes));
 
 async function fillInOrder(valueBytes: number): Promise<void> {
@@ -546,21 +548,21 @@ function bufferAbove(backend: Backend, clock: Clock, maxOperations: number): Wri
   return new WriteBuffer({ backend, clock, maxOperations, failed: (error) => assert.fail(error) });
 }
 
-function changed(twin: Twin, { bucket, key, value }: Change): Twin {
-  const others = twin.filter((one) => one.bucket !== bucket || one.key !== hexOf(key));
+function changed(model: Model, { bucket, key, value }: Change): Model {
+  const others = model.filter((one) => one.bucket !== bucket || one.key !== hexOf(key));
   return value === null ? others : [...others, { bucket, key: hexOf(key), value: hexOf(value) }];
 }
 
-function sorted(twin: Twin): Twin {
-  return BUCKETS.flatMap((bucket) => rangeOf(twin, bucket, {}).map(([key, value]) => ({ bucket, key, value })));
+function sorted(model: Model): Model {
+  return BUCKETS.flatMap((bucket) => rangeOf(model, bucket, {}).map(([key, value]) => ({ bucket, key, value })));
 }
 
 function rangeOf(
-  twin: Twin,
+  model: Model,
   bucket: Bucket,
   { from, to, limit, maxBytes }: Range,
 ): readonly (readonly [string, string])[] {
-  return twin
+  return model
     .filter((one) => one.bucket === bucket)
     .filter(({ key }) => (from === undefined || key >= hexOf(from)) && (to === undefined || key < hexOf(to)))
     .sort((a, b) => (a.key < b.key ? -1 : 1))
@@ -580,7 +582,7 @@ function scanned(reader: BucketReader, bucket: Bucket, range: Range): readonly (
   return found;
 }
 
-function contents(reader: BucketReader): Twin {
+function contents(reader: BucketReader): Model {
   return BUCKETS.flatMap((bucket) => readRange(reader, bucket, {}).map(([key, value]) => ({ bucket, key, value })));
 }
 
@@ -593,7 +595,7 @@ function baseOf(index: number): LogBase {
   return { index: index as LogIndex, term: (index * 2) as Term, configuration };
 }
 
-/** Lets what is ready go on. */
+/** Yields to the event loop once. */
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

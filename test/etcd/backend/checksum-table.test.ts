@@ -1,10 +1,10 @@
-/** The table of checksums against a map. */
+/** Tests the checksum table against a Map as reference model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChecksumTable } from "../../../src/etcd/backend/checksum-table.ts";
 import fc from "../../support/fast-check.ts";
 
-/** Runs of neighbouring keys split and merge chunks; zeros and tails of any length meet the padding. */
+/** Runs of adjacent keys split and merge chunks. Zero bytes and tails of varying length exercise the key padding. */
 const run = fc.record({
   first: fc.nat(600),
   count: fc.oneof(fc.nat(3), fc.nat(200)),
@@ -16,11 +16,11 @@ const run = fc.record({
   ),
   checksum: fc.option(fc.integer({ min: 0, max: 2 ** 32 - 1 }), { freq: 2 }),
   forks: fc.boolean(),
-  /** Zeros in front: the number then lies within a key's rank, at its end, or behind it. */
+  /** Number of leading zero bytes, which puts the counter at the start of the 8-byte rank, at its end, or after it. */
   indent: fc.constantFrom(0, 6, 6, 9),
 });
 
-test("a table holds what a map does, in the order of bytes, and a fork leaves the earlier one as it was", () => {
+test("the table matches a Map in byte order, and changes to a fork do not affect the original", () => {
   fc.assert(
     fc.property(fc.array(run, { maxLength: 25 }), fc.uint8Array({ maxLength: 3 }), (runs, from) => {
       let [table, model] = [new ChecksumTable(), new Map<string, number>()];

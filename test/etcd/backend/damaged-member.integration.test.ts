@@ -1,4 +1,7 @@
-/** A real member whose store is damaged stops with one line that says what to do, whichever way the damage is reached. */
+/**
+ * A real member with a corrupt store exits with one line that says what to do, whichever operation finds the
+ * corruption.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { EtcdClient } from "../../../src/client/client.ts";
@@ -10,14 +13,14 @@ import { unpackFixture } from "./fixtures.ts";
 const KEY = Buffer.from("leased");
 const LAST_LINE = /^etcd-ts: .*snap\/db: damaged: .*checksum mismatch.*replace this member .* restore a backup$/;
 
-test("at the start", async (context) => {
+test("a member exits on corruption found at start-up", async (context) => {
   const { server, path } = await memberOf(context);
   damageAt(path, KEY, flipBit);
   server.start();
   await assertStopped(server);
 });
 
-const WAYS: Readonly<Record<string, (client: EtcdClient, url: string) => Promise<unknown>>> = {
+const TRIGGERS: Readonly<Record<string, (client: EtcdClient, url: string) => Promise<unknown>>> = {
   "by a range": (client) => client.kv.range({ key: Buffer.from("k"), rangeEnd: Buffer.from("m") }),
   "while an entry is applied, which gets no result": (client) => client.kv.put({ key: KEY, prevKv: true }),
   "by HashKV": (client) => client.maintenance.hashKv(),
@@ -29,18 +32,18 @@ const WAYS: Readonly<Record<string, (client: EtcdClient, url: string) => Promise
   },
 };
 
-for (const [way, ask] of Object.entries(WAYS))
-  test(way, async (context) => {
+for (const [when, request] of Object.entries(TRIGGERS))
+  test(`a member exits on corruption found ${when}`, async (context) => {
     const { server, path } = await memberOf(context);
     const client = clientOf([server.endpoint]);
     context.after(() => client.close());
     server.start();
     await server.ready();
     damageAt(path, KEY, flipBit);
-    const refused = assert.rejects(ask(client, server.clientUrl));
+    const rejected = assert.rejects(request(client, server.clientUrl));
     await assertStopped(server);
     client.close();
-    await refused;
+    await rejected;
   });
 
 async function memberOf(context: TestContext): Promise<{ server: ServerProcess; path: string }> {

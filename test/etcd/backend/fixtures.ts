@@ -1,9 +1,9 @@
-/** Data directories as real members left them, one per format (formats/). Each file lies there as in the directory, gzipped. */
+/** Unpacks the data directories in formats/, which real members wrote, one per storage format. Each file is gzipped. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 
-/** Returns the path of the store's file. */
+/** Returns the path of the unpacked database file. */
 export function unpackFixture(fixture: string, dataDirectory: string): string {
   const from = join("test/etcd/backend/formats", fixture);
   for (const name of readdirSync(from, { recursive: true, encoding: "utf8" })) {

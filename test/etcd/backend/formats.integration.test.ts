@@ -1,7 +1,7 @@
 /**
- * Every format of the data directory opens whole. The fixtures are one directory at three moments: written by release 2d1094b
- * (format-1), then by the first build of format 2 (format-2), then by 2d1094b again (format-2-rolled-back). Each added its format to
- * the key `writers`.
+ * Every data directory format opens with all its data. The fixtures are one directory at three times: written by
+ * release 2d1094b (format-1), then by the first build of format 2 (format-2), then by 2d1094b again
+ * (format-2-rolled-back). Each writer appended its format to the key `writers`.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -47,18 +47,18 @@ for (const [fixture, writers, revision, migrations] of [
     assert.equal(server.log.split("added checksums").length - 1, migrations);
   });
 
-  test(`${fixture}: it is migrated at most once, no record changes, and from then on damage is found`, async (context) => {
+  test(`${fixture}: migration runs at most once, changes no record, and makes corruption detectable`, async (context) => {
     const path = unpackFixture(fixture, folderOf(context));
     const records = await recordsOf(path);
     assert.equal((await migrationsOf(path)) + (await migrationsOf(path)), migrations);
-    // Earlier releases, which may get it as a snapshot, read everything but the manifest.
+    // The records must not change, because earlier releases may receive this file as a snapshot.
     assert.deepEqual(await recordsOf(path), records);
     damageAt(path, "value-30-", flipBit);
     await assert.rejects(openLmdbBackend(path), /damaged: checksum mismatch in bucket key$/);
   });
 }
 
-test("a migration that crashed before its meta page was written is done again", async (context) => {
+test("a migration that crashed before its meta page was written is repeated", async (context) => {
   const path = unpackFixture("format-1", folderOf(context));
   const [before, records] = [readFileSync(path), await recordsOf(path)];
   await migrationsOf(path);
@@ -66,7 +66,7 @@ test("a migration that crashed before its meta page was written is done again", 
   assert.deepEqual([await migrationsOf(path), await recordsOf(path)], [1, records]);
 });
 
-test("format 1 has no checksums, but a damaged page is refused and not migrated", async (context) => {
+test("format 1 has no checksums, but a corrupt page is rejected and not migrated", async (context) => {
   const path = unpackFixture("format-1", folderOf(context));
   damageAt(path, "value-30-", (file, at) => file.fill(0, at - (at % PAGE_BYTES), at - (at % PAGE_BYTES) + PAGE_BYTES));
   await assert.rejects(openLmdbBackend(path), /damaged: page \d+ has a wrong header$/);
@@ -84,7 +84,7 @@ async function migrationsOf(path: string): Promise<number> {
   return count;
 }
 
-/** As LMDB itself reads them, without the manifest. */
+/** Returns all records except the manifest, read directly with LMDB. */
 async function recordsOf(path: string): Promise<readonly string[]> {
   const database = open<Buffer, Buffer>({
     path,

@@ -1,4 +1,4 @@
-/** Large commits on an LMDB file whose list of free pages is empty, as it is in every copy without them. */
+/** Tests large commits on an LMDB file with an empty free list, as every compacted copy has. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, statSync, truncateSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,18 +10,18 @@ import type { Backend, Change } from "../../../src/etcd/backend/backend.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
 
-/** Four fill a page. */
+/** Four of these entries fill a page. */
 const ENTRIES = 4000;
 const VALUE = new Uint8Array(1000).fill(7);
 
-test("defragmented, a store takes a commit that deletes nearly all of it, and opens again", async (context) => {
+test("a defragmented store survives a commit that deletes nearly everything, and reopens", async (context) => {
   const path = join(folderOf(context), "db");
   const backend = await filled(path);
   await backend.defragment();
   await deleteNearlyAll(backend, path);
 });
 
-test("a copy of a defragmented store takes such a commit from anybody, as from an earlier version that gets it as a snapshot", async (context) => {
+test("a copy of a defragmented store survives a mass delete by plain LMDB, as in an earlier release", async (context) => {
   const folder = folderOf(context);
   const backend = await filled(join(folder, "db"));
   await backend.defragment();
@@ -42,11 +42,11 @@ test("a copy of a defragmented store takes such a commit from anybody, as from a
   await copy.close();
 });
 
-test("a file that an earlier version left defragmented opens whole and takes such a commit", async (context) => {
+test("a file that an earlier release defragmented opens with all data and survives a mass delete", async (context) => {
   const folder = folderOf(context);
   const backend = await filled(join(folder, "before"));
   await backend.close();
-  // All that the earlier version did: LMDB's copy, in the database's place.
+  // Defragment as the earlier release did: use LMDB's compacted copy as it is.
   const before = open({ path: join(folder, "before"), noSubdir: true });
   await before.backup(join(folder, "db"), true);
   await before.close();
@@ -55,13 +55,13 @@ test("a file that an earlier version left defragmented opens whole and takes suc
   await deleteNearlyAll(opened, join(folder, "db"));
 });
 
-test("a file that ends before pages which a commit took and gave back is whole; one that lacks what is stored is cut", async (context) => {
+test("a file may lack trailing pages that were never written, but not pages with data", async (context) => {
   const path = join(folderOf(context), "db");
   const key = nameAt(0);
   const backend = await openLmdbBackend(path);
   const taken: Change = { bucket: "key", key: nameAt(1), value: new Uint8Array(20_000) };
   for (let index = 1; index <= 7; index++) {
-    // When the small pages that are free suffice for the rest of it.
+    // By the fifth commit, existing free pages suffice for everything but the large value.
     const changes: readonly Change[] = index === 5 ? [taken, { ...taken, value: null }] : [];
     await backend.commit([...changes, { bucket: "key", key, value: VALUE }], baseOf(index)).durable;
   }
@@ -89,7 +89,7 @@ async function filled(path: string): Promise<Backend> {
   return backend;
 }
 
-/** LMDB ends the process when it goes wrong: then no test of this file passes. */
+/** The bug crashes the process inside LMDB, which fails every test in this file. */
 async function deleteNearlyAll(backend: Backend, path: string): Promise<void> {
   await backend.commit(changesOf(1, null), baseOf(3)).durable;
   await backend.close();

@@ -1,4 +1,4 @@
-/** The LMDB backend finds damage that leaves the file well-formed, when it opens the file and while it has it open. */
+/** The LMDB backend detects corruption that leaves the file well-formed, both when it opens the file and afterwards. */
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,11 +14,11 @@ import { removedWithUs } from "../../support/resources.ts";
 import { damageAt, flipBit, PAGE_BYTES } from "./damage.ts";
 
 const RECORDS = 100;
-/** In a page's header: twice the number of its records. */
+/** Offset of `lower` in a page header, which is twice the page's record count. */
 const LOWER = 20;
 
 for (const bucket of BUCKETS)
-  test(`a flipped bit in a key or a value of the bucket ${bucket} is refused, and the file is left as it is`, async (context) => {
+  test(`a flipped bit in a key or value of bucket ${bucket} is rejected, and the file is not modified`, async (context) => {
     const { path, backend } = await filled(context);
     await backend.close();
     const whole = readFileSync(path);
@@ -31,7 +31,7 @@ for (const bucket of BUCKETS)
     }
   });
 
-test("a damaged applied index or manifest is refused, and never taken for an earlier release's work", async (context) => {
+test("a corrupt applied index or manifest is rejected, not mistaken for a write by an earlier release", async (context) => {
   const { path, backend } = await filled(context);
   await backend.close();
   const whole = readFileSync(path);
@@ -47,11 +47,11 @@ test("a damaged applied index or manifest is refused, and never taken for an ear
   }
 });
 
-test("a write that the disk lost, of any one page, is refused or leaves exactly one commit's state", async (context) => {
+test("a lost write of any one page is rejected, or leaves exactly one commit's state", async (context) => {
   const { path, backend } = await filled(context);
   const states = new Map<number, unknown>();
   let before = Buffer.alloc(0);
-  // Pages are reused after some commits: then a lost write leaves a well-formed page of an earlier one.
+  // Pages are reused after a few commits, so a lost write then leaves a well-formed page of an earlier commit.
   for (let index = 2; index <= 8; index++) {
     before = readFileSync(path);
     await backend.commit([changeOf("auth", 50, `round ${index}`)], baseOf(index)).durable;
@@ -65,14 +65,14 @@ test("a write that the disk lost, of any one page, is refused or leaves exactly 
     if (stale.equals(after.subarray(at, at + PAGE_BYTES))) continue;
     writeFileSync(path, Buffer.concat([after.subarray(0, at), stale, after.subarray(at + PAGE_BYTES)]));
     const opened = await openLmdbBackend(path).catch((error: unknown) => assert.ok(error instanceof DamageError));
-    outcomes.add(opened === undefined ? "refused" : `commit ${opened.base?.index}`);
+    outcomes.add(opened === undefined ? "rejected" : `commit ${opened.base?.index}`);
     if (opened !== undefined) assert.deepEqual(contentsOf(opened), states.get(opened.base?.index ?? 0));
     await opened?.close();
   }
-  assert.ok(outcomes.has("refused") && outcomes.has("commit 7"), [...outcomes].join());
+  assert.ok(outcomes.has("rejected") && outcomes.has("commit 7"), [...outcomes].join());
 });
 
-test("a store of a later format is refused as that, not as damaged", async (context) => {
+test("a store of a later format is rejected as too new, not as corrupt", async (context) => {
   const { path, backend } = await filled(context);
   await backend.close();
   damageAt(path, "\0\0manifest", (file, at) => {
@@ -100,7 +100,7 @@ const READS: Readonly<Record<string, (backend: Backend) => unknown>> = {
 };
 
 for (const [damage, inflict] of Object.entries(DAMAGES))
-  test(`${damage}, while the store is open, fails every way of reading it and is reported once`, async (context) => {
+  test(`${damage} in an open store fails every kind of read and is reported once`, async (context) => {
     for (const [name, read] of Object.entries(READS)) {
       const { path, backend, reported } = await filled(context);
       inflict(path);
@@ -112,7 +112,7 @@ for (const [damage, inflict] of Object.entries(DAMAGES))
     }
   });
 
-test("a commit that rewrites a damaged page does not make the damage valid", async (context) => {
+test("a commit that rewrites a corrupt page does not hide the corruption", async (context) => {
   const { path, backend } = await filled(context);
   damageAt(path, "key-value-50", flipBit);
   await backend.commit([changeOf("key", 49, "new"), changeOf("key", 51, "new")], baseOf(2)).durable;
@@ -120,7 +120,7 @@ test("a commit that rewrites a damaged page does not make the damage valid", asy
   await assert.rejects(openLmdbBackend(path), /checksum mismatch in bucket key$/);
 });
 
-test("until a commit is visible, reads and views are of the commit before", async (context) => {
+test("reads and views see the previous commit until the new one is visible", async (context) => {
   const { backend, reported } = await filled(context);
   for (let index = 2; index < 12; index++) {
     const before = contentsOf(backend);

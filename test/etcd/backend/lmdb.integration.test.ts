@@ -1,4 +1,6 @@
-/** The LMDB backend through generated lives of a store. The seed and the number of runs: test/support/fast-check.ts. */
+/**
+ * Property test of the LMDB backend with generated scenarios. For seed and run count, see test/support/fast-check.ts.
+ */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
@@ -9,15 +11,15 @@ import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import fc from "../../support/fast-check.ts";
 import { endsWithUs, removedWithUs } from "../../support/resources.ts";
-import type { Step, Story, Stretch } from "./lmdb-story.ts";
+import type { KeyRun, Scenario, Step } from "./lmdb-scenario.ts";
 
 const KEYS = 3000;
-/** A story that fails is made shorter for so long: each try may take a second, and there would be hundreds. */
-const SHORTENING_MS = 60_000;
-/** Of one stretch. */
+/** Time limit for shrinking a failing scenario: each attempt may take a second, and there would be hundreds. */
+const SHRINK_TIMEOUT_MS = 60_000;
+/** Maximum total size of one run of keys. */
 const BYTES_MAX = 2 * 1024 * 1024;
 
-/** Lists of free pages grow long when much is replaced or deleted at once; values above 2 kB have pages of their own. */
+/** Free lists grow long when much is replaced or deleted at once. Values above 2 kB use overflow pages. */
 const bytes = fc.oneof(
   { weight: 2, arbitrary: fc.nat(100) },
   { weight: 3, arbitrary: fc.integer({ min: 500, max: 2000 }) },
@@ -25,7 +27,7 @@ const bytes = fc.oneof(
   { weight: 1, arbitrary: fc.integer({ min: 20_000, max: 1_000_000 }) },
   { weight: 4, arbitrary: fc.constant(null) },
 );
-const stretch: fc.Arbitrary<Stretch> = fc
+const keyRun: fc.Arbitrary<KeyRun> = fc
   .record({ from: fc.nat(KEYS - 1), count: fc.oneof(fc.integer({ min: 1, max: 5 }), fc.nat(KEYS)), bytes })
   .map(({ from, count, bytes }) => ({
     from,
@@ -37,7 +39,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     weight: 6,
     arbitrary: fc.record({
       kind: fc.constant("commit" as const),
-      stretches: fc.array(stretch, { minLength: 1, maxLength: 4 }),
+      keyRuns: fc.array(keyRun, { minLength: 1, maxLength: 4 }),
     }),
   },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("reopen" as const), isCopy: fc.boolean() }) },
@@ -47,21 +49,21 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-test("whatever is committed, defragmented, copied and opened again, the store holds what a map does", async (context) => {
-  const teller = new Teller(context);
+test("the store matches the reference model across commits, defragmentation, copies and reopening", async (context) => {
+  const runner = new ScenarioRunner(context);
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 30 }), (story) => teller.tell(story)),
+    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 30 }), (scenario) => runner.run(scenario)),
     { numRuns: 20 },
   );
 });
 
-/** Has stories lived in another process, and in a new one after that has ended. */
-class Teller {
+/** Runs scenarios in a child process, and starts a new one after a crash. */
+class ScenarioRunner {
   #child: ChildProcess | null = null;
-  /** After that every story goes well; in the beginning there is no end. */
+  /** The deadline for shrinking, set at the first failure. After it, every scenario passes without running. */
   #endMs = Number.POSITIVE_INFINITY;
-  /** Where that makes its files: what a signal ends cannot remove them. */
-  readonly #folder = mkdtempSync(join(tmpdir(), "faultline-stories-"));
+  /** The child's temporary directory. The parent removes it, because a crashed child cannot. */
+  readonly #folder = mkdtempSync(join(tmpdir(), "faultline-scenarios-"));
 
   constructor(context: TestContext) {
     const remove = removedWithUs(this.#folder);
@@ -75,42 +77,42 @@ class Teller {
     });
   }
 
-  /** Rejects with what went wrong. */
-  async tell(story: Story): Promise<void> {
+  /** Rejects if the scenario fails or the child crashes. */
+  async run(scenario: Scenario): Promise<void> {
     if (nodeClock.monotonicMs() > this.#endMs) return;
     try {
-      await this.#tell(story);
+      await this.#tell(scenario);
     } catch (error) {
-      this.#endMs = Math.min(this.#endMs, nodeClock.monotonicMs() + SHORTENING_MS);
+      this.#endMs = Math.min(this.#endMs, nodeClock.monotonicMs() + SHRINK_TIMEOUT_MS);
       throw error;
     }
   }
 
-  async #tell(story: Story): Promise<void> {
+  async #tell(scenario: Scenario): Promise<void> {
     const child = this.#child ?? this.#start();
-    let said = "";
-    const hear = (text: Buffer): void => {
-      said += text.toString();
+    let stderr = "";
+    const collect = (text: Buffer): void => {
+      stderr += text.toString();
     };
-    child.stderr?.on("data", hear);
+    child.stderr?.on("data", collect);
     await new Promise<void>((resolve, reject) => {
       const ended = (code: number | null, signal: string | null): void => {
         this.#child = null;
-        reject(new Error(`the process ended by ${signal ?? code}: ${said}`));
+        reject(new Error(`the process ended by ${signal ?? code}: ${stderr}`));
       };
       child.once("close", ended);
       child.once("message", ({ error }: { readonly error: string | null }) => {
         child.off("close", ended);
-        child.stderr?.off("data", hear);
+        child.stderr?.off("data", collect);
         if (error === null) resolve();
-        else reject(new Error(`${error}\n${said}`));
+        else reject(new Error(`${error}\n${stderr}`));
       });
-      child.send(story);
+      child.send(scenario);
     });
   }
 
   #start(): ChildProcess {
-    const program = fileURLToPath(new URL("./lmdb-story.js", import.meta.url));
+    const program = fileURLToPath(new URL("./lmdb-scenario.js", import.meta.url));
     const env = { ...process.env, TMPDIR: this.#folder };
     this.#child = fork(program, {
       env,

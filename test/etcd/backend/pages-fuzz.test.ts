@@ -1,4 +1,7 @@
-/** Fuzzes the parser that reads a store or a received snapshot before LMDB may: any bytes are accepted or refused, nothing else. */
+/**
+ * Fuzzes the page parser that validates a database or snapshot before LMDB opens it. It must accept or cleanly reject
+ * any file.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,7 +15,7 @@ import { removedWithUs } from "../../support/resources.ts";
 import { PAGE_BYTES } from "./damage.ts";
 import { unpackFixture } from "./fixtures.ts";
 
-/** Page numbers (so cycles), counts and lengths at their extremes, where pages have headers and nodes. */
+/** Writes small page numbers (to create cycles) and extreme counts and lengths into page headers and nodes. */
 const edit = fc.record({
   page: fc.noBias(fc.nat()),
   offset: fc
@@ -25,13 +28,13 @@ const edit = fc.record({
   bytes: fc.constantFrom(2, 4, 8),
 });
 
-test("whatever fields hold, the parser ends, and reads no more than the file has", async (context) => {
+test("the parser terminates on any field values, and reads no more than the file's size", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-pages-"));
   context.after(removedWithUs(folder));
   const path = unpackFixture("format-2", folder);
   const whole = readFileSync(path);
   const outcomes = new Set<string>();
-  const refused = (error: unknown): void => {
+  const rejected = (error: unknown): void => {
     if (!(error instanceof BackendError)) throw error;
     outcomes.add(error.message.replace(/\d+/g, ""));
   };
@@ -48,8 +51,8 @@ test("whatever fields hold, the parser ends, and reads no more than the file has
       await readRecords(path, (key, value) => {
         read += key.length + value.length;
         assert.ok(read <= file.length && value.buffer.byteLength <= file.length);
-      }).catch(refused);
-      await verifyLmdbFile(path).catch(refused);
+      }).catch(rejected);
+      await verifyLmdbFile(path).catch(rejected);
     }),
     { numRuns: 1000 },
   );

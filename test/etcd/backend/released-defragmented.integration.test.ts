@@ -1,6 +1,7 @@
 /**
- * A data directory that a member of release 0.1.0 (commit f09421d) left: 300 keys, each written twice, compacted and defragmented at
- * once. There the member ended by a signal, and so did each later one, when it opened the directory. It opens whole.
+ * The fixture is a data directory from release 0.1.0 (commit f09421d): 300 keys, each written twice, then compacted and
+ * immediately defragmented. That release crashed on it, at the time and at every later start. It must open with all its
+ * data.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
@@ -15,7 +16,7 @@ import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { removedWithUs } from "../../support/resources.ts";
 import { unpackFixture } from "./fixtures.ts";
 
-test("a data directory that no member of the release could open any more has all its keys", async (context) => {
+test("a defragmented data directory that crashed release 0.1.0 opens with all its keys", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
   context.after(removedWithUs(folder));
   unpackFixture("format-1-defragmented", folder);
@@ -34,7 +35,7 @@ test("a data directory that no member of the release could open any more has all
       kvs.map((kv) => [kv.version, Buffer.from(kv.value).equals(Buffer.alloc(3000, 1))]),
       Array.from({ length: 300 }, () => [2, true]),
     );
-    // What the release could not do.
+    // This compaction crashed the release.
     await client.kv.compact({ revision: 7, physical: true }).catch((error: Error) => {
       assert.match(error.message, /required revision has been compacted/);
     });

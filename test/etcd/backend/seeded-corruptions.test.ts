@@ -1,5 +1,6 @@
 /**
- * Seeded corruptions of a small member's files: it refuses them, or holds exactly what was written. 200 by default, and 1,000 with
+ * Applies seeded corruptions to a small member's files. The member must reject them, or hold exactly what was written.
+ * Runs 200 cases by default, and 1,000 with:
  *
  *   FAULTLINE_SEED=1x5 node --test dist/test/etcd/backend/seeded-corruptions.test.js
  */
@@ -23,7 +24,7 @@ import { removedWithUs } from "../../support/resources.ts";
 import { flipBit, PAGE_BYTES } from "./damage.ts";
 
 const [MEMBER, TERM] = [1n as MemberId, 2 as Term];
-/** The log is compacted at the first index, the store is committed up to the second, and the log ends at the third. */
+/** The log is compacted at COMPACTED and ends at LAST; the store is committed up to APPLIED. */
 const [COMPACTED, APPLIED, LAST] = [40, 60, 70];
 
 const TARGETS = ["database", "wal", "snapshot"] as const;
@@ -31,7 +32,7 @@ const KINDS = ["bit flip", "zeroed page", "truncation"] as const;
 type Target = (typeof TARGETS)[number];
 type Kind = (typeof KINDS)[number];
 
-test("after a bit flip, a zeroed page or a truncation in the database, the log or a snapshot no wrong value is held", async (context) => {
+test("a bit flip, zeroed page or truncation in the database, WAL or snapshot never yields a wrong value", async (context) => {
   const folder = folderOf(context);
   const states = await writeMember(join(folder, "member"));
   await writeFollower(join(folder, "follower"), readFileSync(join(folder, "member/snap/db")));
@@ -52,11 +53,11 @@ test("after a bit flip, a zeroed page or a truncation in the database, the log o
   );
   for (const [name, count] of [...counts].sort()) context.diagnostic(`${name}: ${count}`);
   for (const target of TARGETS)
-    for (const kind of KINDS) assert.ok(counts.has(`${target}, ${kind}: refused`), `${target}, ${kind}`);
+    for (const kind of KINDS) assert.ok(counts.has(`${target}, ${kind}: rejected`), `${target}, ${kind}`);
   assert.ok([...counts.keys()].some((name) => name.endsWith("intact")));
 });
 
-test("a snapshot that arrives damaged, or is not the announced one, is refused and leaves the follower's store", async (context) => {
+test("a received snapshot that is corrupt or has the wrong index is rejected, and the follower keeps its store", async (context) => {
   const folder = folderOf(context);
   await writeMember(join(folder, "member"));
   const whole = readFileSync(join(folder, "member/snap/db"));
@@ -75,13 +76,13 @@ test("a snapshot that arrives damaged, or is not the announced one, is refused a
   await follower.close();
 });
 
-/** Fails when anything is held that was not written. */
+/** Opens the member and classifies the outcome. Fails if it holds anything that was not written. */
 async function outcomeOf(folder: string, states: ReadonlyMap<number, string>, last: number): Promise<string> {
   let storage: Storage;
   try {
     storage = await open(folder);
   } catch (error) {
-    if (error instanceof WalError || error instanceof BackendError) return "refused";
+    if (error instanceof WalError || error instanceof BackendError) return "rejected";
     throw error;
   }
   const [begins, applied] = [storage.base?.index ?? 0, storage.buffer.appliedIndex];
@@ -91,7 +92,7 @@ async function outcomeOf(folder: string, states: ReadonlyMap<number, string>, la
   assert.deepEqual(storage.hardState, { term: TERM, vote: MEMBER, commit: ends });
   for (const [at, entry] of storage.entries.entries())
     assert.deepEqual({ ...entry, data: Buffer.from(entry.data) }, entryOf(begins + 1 + at));
-  // Damage to the free list would show only when pages are reused.
+  // Keep writing: a corrupt free list shows only when pages are reused.
   for (let index = applied + 1; index <= LAST; index++) await apply(storage, index, index % 4 === 0);
   await storage.buffer.flush();
   assert.equal(stateOf(storage), states.get(LAST));
@@ -99,12 +100,12 @@ async function outcomeOf(folder: string, states: ReadonlyMap<number, string>, la
   return ends === last ? "intact" : "tail lost";
 }
 
-/** Returns whether the file is nothing but zeros from the damage on, which is also what a crash leaves. */
+/** Returns whether the file is all zeros or cut off from the corruption on, which a crash can also cause. */
 function corrupt(path: string, kind: Kind, prng: Prng): boolean {
   const file = readFileSync(path);
   const page = prng.below(Math.ceil(file.length / PAGE_BYTES)) * PAGE_BYTES;
   const end = Math.min(page + PAGE_BYTES, file.length);
-  // Half of the flips hit the start of a page, where LMDB has its structure.
+  // Half of the flips hit the start of a page, where LMDB keeps its metadata.
   const at = page + prng.below(Math.min(end - page, pick(prng, [168, PAGE_BYTES])));
   if (kind === "bit flip") flipBit(file, at, prng.below(8));
   if (kind === "zeroed page") file.fill(0, page, end);
@@ -138,7 +139,7 @@ async function writeMember(folder: string): Promise<ReadonlyMap<number, string>>
     states.set(index, stateOf(storage));
     if (index === COMPACTED) await new Promise((resolve) => storage.compact(null, resolve));
   }
-  // Closing would commit the last entries.
+  // Keep the database as it is now, because closing would commit the last entries.
   const store = readFileSync(join(folder, "snap/db"));
   await storage.close();
   writeFileSync(join(folder, "snap/db"), store);
@@ -146,7 +147,7 @@ async function writeMember(folder: string): Promise<ReadonlyMap<number, string>>
   return states;
 }
 
-/** A follower that stopped after it had logged the leader's snapshot and before it installed it. */
+/** Creates a follower that stopped after recording the leader's snapshot in the WAL, but before installing it. */
 async function writeFollower(folder: string, snapshot: Uint8Array): Promise<void> {
   const storage = await open(folder);
   const receiver = await storage.receiveSnapshot(baseOf(APPLIED), snapshot.length);
@@ -156,7 +157,7 @@ async function writeFollower(folder: string, snapshot: Uint8Array): Promise<void
   await storage.close();
 }
 
-/** Puts, replaces and deletes in every bucket, now and then a value with pages of its own. */
+/** Puts, overwrites and deletes across the buckets, sometimes with a value that needs overflow pages. */
 async function apply({ buffer }: Storage, index: number, commits: boolean): Promise<void> {
   for (let n = 0; n < 4; n++)
     buffer.put("key", Uint8Array.of(index, n), Buffer.alloc(index % 15 === n ? 5000 : 150, `entry ${index} `));

@@ -1,6 +1,5 @@
 /**
- * Backups in one process: what goes into etcd's buckets and comes back from them, and what is refused with nothing left
- * behind.
+ * In-process backup and restore: round trips through etcd's buckets, and failed restores that leave no files behind.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -41,7 +40,7 @@ function put(revision: number, key: string, value = "v"): readonly [Uint8Array, 
   ];
 }
 
-/** As `snapshot save` leaves it, with what etcd's buckets hold. */
+/** Writes a backup file with these bbolt buckets and a trailing SHA-256, as `snapshot save` does. */
 async function write(path: string, rows: Rows): Promise<void> {
   const buckets = Object.entries(rows).map(([name, all]) => ({
     name,
@@ -73,7 +72,7 @@ async function read(path: string): Promise<Rows> {
 }
 
 const latin = (bytes: string | Uint8Array): string => Buffer.from(bytes).toString("latin1");
-/** As `read` has them. */
+/** Converts rows to latin-1 strings, as `read` returns them. */
 const inLatin = (rows: Rows[string]): Rows[string] => rows.map(([key, value]) => [latin(key), latin(value)]);
 
 async function saveStore(dataDir: string, path: string): Promise<void> {
@@ -96,8 +95,8 @@ function restoreTo(dataDir: string, path: string, options: Options = {}): Promis
   return restore(path, { flags: new Map(all), skipHashCheck, bumpRevision });
 }
 
-/** Of a cluster that was restored itself, with its revision raised to 1000, and has written nothing since. */
-const RAISED = {
+/** A backup of a cluster that was itself restored with its revision bumped to 1000, and has had no writes since. */
+const BUMPED = {
   alarm: [[AlarmMember.encode({ memberId: 7n, alarm: AlarmType.NOSPACE }), ""]],
   auth: [
     ["authEnabled", Uint8Array.of(1)],
@@ -120,19 +119,19 @@ const RAISED = {
   what_comes_later: [["x", "y"]],
 } satisfies Rows;
 
-test("what a new cluster takes over comes back from a backup of it; the rest is its own", async (context) => {
+test("restored data survives another backup; membership and metadata are the new cluster's own", async (context) => {
   const folder = folderOf(context);
   const [first, second, dataDir] = ["first", "second", "data"].map((name) => join(folder, name)) as [
     string,
     string,
     string,
   ];
-  await write(first, RAISED);
+  await write(first, BUMPED);
   assert.deepEqual(await restoreTo(dataDir, first), { dataDir, revision: 1000 });
   await saveStore(dataDir, second);
   const { cluster, meta, members, members_removed, ...rows } = await read(second);
   for (const [bucket, kept] of Object.entries(rows))
-    assert.deepEqual(kept, inLatin(RAISED[bucket as keyof typeof RAISED]), bucket);
+    assert.deepEqual(kept, inLatin(BUMPED[bucket as keyof typeof BUMPED]), bucket);
   assert.deepEqual(Object.keys(rows), ["alarm", "auth", "authRoles", "authUsers", "key", "lease"]);
   assert.deepEqual(
     [cluster, members, members_removed, meta?.map(([name]) => name)],
@@ -143,13 +142,13 @@ test("what a new cluster takes over comes back from a backup of it; the rest is 
       ["consistent_index", "finishedCompactRev", "scheduledCompactRev", "storageVersion", "term"],
     ],
   );
-  assert.deepEqual(meta?.slice(1, 3), inLatin(RAISED.meta.slice(0, 2)));
+  assert.deepEqual(meta?.slice(1, 3), inLatin(BUMPED.meta.slice(0, 2)));
 });
 
-test("a revision is raised above the newest that there is, each time", async (context) => {
+test("each revision bump adds to the backup's newest revision", async (context) => {
   const folder = folderOf(context);
   const path = join(folder, "snap");
-  await write(path, RAISED);
+  await write(path, BUMPED);
   for (const [name, revision] of [
     ["a", 1500],
     ["b", 2000],
@@ -163,13 +162,13 @@ test("a revision is raised above the newest that there is, each time", async (co
   }
 });
 
-test("what cannot be restored says why, and nothing is left of it", async (context) => {
+test("a failed restore reports its cause and leaves no files", async (context) => {
   const folder = folderOf(context);
   const path = join(folder, "snap");
   const dataDir = join(folder, "data");
-  await write(path, RAISED);
+  await write(path, BUMPED);
   const whole = readFileSync(path);
-  const refuses = async (reason: RegExp, bytes: Uint8Array = whole, options: Options = {}): Promise<void> => {
+  const rejects = async (reason: RegExp, bytes: Uint8Array = whole, options: Options = {}): Promise<void> => {
     writeFileSync(path, bytes);
     await assert.rejects(restoreTo(dataDir, path, options), (error: Error) => {
       assert.match(error.message, reason);
@@ -177,27 +176,27 @@ test("what cannot be restored says why, and nothing is left of it", async (conte
     });
     assert.deepEqual(readdirSync(folder), ["snap"]);
   };
-  const asItIs = { skipHashCheck: true };
+  const skipHash = { skipHashCheck: true };
   const [damaged, sum] = [Buffer.from(whole), whole.subarray(-32)];
   damaged.writeUInt8(1, 5000);
-  await refuses(/snap: damaged: sha256 mismatch$/, damaged);
-  await refuses(/snap: no trailing SHA-256: .* --skip-hash-check to restore it anyway$/, whole.subarray(0, -32));
-  await refuses(/snap: truncated: \d+ of \d+ bytes$/, whole.subarray(0, -4128), asItIs);
-  await refuses(/snap: empty$/, Buffer.alloc(0), asItIs);
-  await refuses(/snap: damaged: not an LMDB database \(meta page 0\)$/, sum, asItIs);
-  await refuses(/^--wal-dir: not supported; the WAL is always in --data-dir$/, whole, { flags: { "wal-dir": "x" } });
-  await refuses(/^--initial-cluster has no entry for --name n2/, whole, {
+  await rejects(/snap: damaged: sha256 mismatch$/, damaged);
+  await rejects(/snap: no trailing SHA-256: .* --skip-hash-check to restore it anyway$/, whole.subarray(0, -32));
+  await rejects(/snap: truncated: \d+ of \d+ bytes$/, whole.subarray(0, -4128), skipHash);
+  await rejects(/snap: empty$/, Buffer.alloc(0), skipHash);
+  await rejects(/snap: damaged: not an LMDB database \(meta page 0\)$/, sum, skipHash);
+  await rejects(/^--wal-dir: not supported; the WAL is always in --data-dir$/, whole, { flags: { "wal-dir": "x" } });
+  await rejects(/^--initial-cluster has no entry for --name n2/, whole, {
     flags: { name: "n2", "initial-cluster": "n1=http://127.0.0.1:1" },
   });
-  const refusesRows = async (reason: RegExp, rows: Rows): Promise<void> => {
-    await write(path, { ...RAISED, ...rows });
-    await refuses(reason, readFileSync(path));
+  const rejectsRows = async (reason: RegExp, rows: Rows): Promise<void> => {
+    await write(path, { ...BUMPED, ...rows });
+    await rejects(reason, readFileSync(path));
   };
-  await refusesRows(/snap: a key in bucket auth is longer than 1000 bytes$/, {
+  await rejectsRows(/snap: a key in bucket auth is longer than 1000 bytes$/, {
     authUsers: [["a".repeat(1001), ""]],
   });
   for (const row of [[put(2, "a")[0], "no message"], put(2, ""), ["short", put(2, "a")[1]]] as const)
-    await refusesRows(/snap: damaged: record [0-9a-f]+ of bucket key is not a valid key-value$/, { key: [row] });
+    await rejectsRows(/snap: damaged: record [0-9a-f]+ of bucket key is not a valid key-value$/, { key: [row] });
   await assert.rejects(restoreTo(dataDir, join(folder, "absent")), /ENOENT/);
   await assert.rejects(
     restoreTo(dataDir, folder),
@@ -206,10 +205,10 @@ test("what cannot be restored says why, and nothing is left of it", async (conte
   assert.deepEqual(readdirSync(folder), ["snap"]);
 });
 
-test("a folder that holds anything is left as it is; an empty one is taken, and stays when nothing comes of it", async (context) => {
+test("restore rejects a non-empty directory, accepts an empty one, and keeps it after a failure", async (context) => {
   const folder = folderOf(context);
   const [path, dataDir] = [join(folder, "snap"), join(folder, "data")];
-  await write(path, RAISED);
+  await write(path, BUMPED);
   mkdirSync(dataDir);
   await assert.rejects(restoreTo(dataDir, path, { skipHashCheck: false, flags: { name: "=" } }));
   await assert.rejects(restoreTo(dataDir, join(folder, "absent")));
@@ -218,11 +217,13 @@ test("a folder that holds anything is left as it is; an empty one is taken, and 
   assert.deepEqual(readdirSync(dataDir), ["member"]);
   writeFileSync(join(folder, "file"), "");
   for (const taken of ["data", "file"])
-    await assert.rejects(restoreTo(join(folder, taken), path), /is not empty, and is left as it is|ENOTDIR/);
+    await assert.rejects(restoreTo(join(folder, taken), path), /is not empty: choose another --data-dir|ENOTDIR/);
   assert.deepEqual([readdirSync(dataDir), readFileSync(join(folder, "file"), "utf8")], [["member"], ""]);
 });
 
-test("a disk that is too small is named, and gets back what was taken", { skip: whyNoSmallDisk }, async (context) => {
+test("a restore on a full disk reports it and frees the space that it used", {
+  skip: whyNoSmallDisk,
+}, async (context) => {
   const path = join(folderOf(context), "snap");
   await write(path, { key: Array.from({ length: 40 }, (_, i) => put(i + 2, `k${i}`, "v".repeat(1024 ** 2))) });
   const disk = smallDisk(24);
@@ -238,7 +239,7 @@ test("a disk that is too small is named, and gets back what was taken", { skip: 
   }
 });
 
-test("a backup is of one moment, whatever is committed, defragmented and read slowly beside it", async (context) => {
+test("a backup is a point-in-time copy, despite concurrent commits and defragmentation", async (context) => {
   const folder = folderOf(context);
   const backend = await openLmdbBackend(join(folder, "db"));
   let revision = 1;

@@ -1,6 +1,6 @@
 /**
- * A snapshot that etcdctl-ts of release 0.1.0 (commit f09421d) saved from its server: k1 to k8 put, k3, k4 and k5 changed or deleted
- * afterwards, a key with a lease, compacted at revision 8. It was LMDB's file then.
+ * The fixture is a snapshot that etcdctl-ts 0.1.0 (commit f09421d) saved, in the LMDB format of that release. It has k1
+ * to k8 (k3, k4 and k5 were then changed or deleted) and a key with a lease, and is compacted at revision 8.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { removedWithUs } from "../../support/resources.ts";
 
-test("a snapshot of the release has the status that it had, and is restored", async (context) => {
+test("a snapshot from release 0.1.0 keeps its status and can be restored", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
   context.after(removedWithUs(folder));
   const path = join(folder, "released.snap");
@@ -36,8 +36,5 @@ test("a snapshot of the release has the status that it had, and is restored", as
   const { hash, compactRevision } = await client.maintenance.hashKv({});
   assert.deepEqual([hash, compactRevision], [4176432333, 8]);
   const { keys } = await client.lease.timeToLive({ id: 0x2973a28a4ed51b02n, keys: true });
-  assert.deepEqual(
-    keys.map(String),
-    keys.map(() => "108,101,97,115,101,100"),
-  );
+  assert.deepEqual(keys.map(String), ["108,101,97,115,101,100"]);
 });

@@ -1,3 +1,4 @@
+/** Round trips through the bbolt writer and reader. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeMeta } from "../../../src/etcd/bolt/format.ts";
@@ -5,12 +6,12 @@ import { BoltError } from "../../../src/etcd/bolt/read.ts";
 import fc from "../../support/fast-check.ts";
 import { contentsOf, fileOf, open } from "./files.ts";
 
-test("the checksum of a meta is bbolt's", () => {
+test("the meta page checksum matches bbolt's", () => {
   const meta = Buffer.from(encodeMeta({ pageBytes: 4096, root: 4, pages: 5, transaction: 2n }));
   assert.equal(meta.subarray(56).readBigUInt64LE().toString(16), "297699d171b17580");
 });
 
-test("what was written is read back, whatever the sizes", async () => {
+test("rows of any size are read back as written", async () => {
   const row = fc.record(
     {
       key: fc.uint8Array({ minLength: 1, maxLength: 40 }),
@@ -35,7 +36,7 @@ test("what was written is read back, whatever the sizes", async () => {
   );
 });
 
-test("a tree of three levels", async () => {
+test("a three-level tree is read back as written", async () => {
   const rows = Array.from({ length: 40_000 }, (_, i) => {
     const key = Buffer.alloc(17);
     key.writeUInt32BE(i);
@@ -45,7 +46,7 @@ test("a tree of three levels", async () => {
   assert.deepEqual((await contentsOf(bytes))["key"], rows);
 });
 
-test("what is damaged is an error of its own, never another answer", async () => {
+test("a truncated file throws BoltError, a foreign file is not opened, and one torn meta page is tolerated", async () => {
   const rows = Array.from({ length: 300 }, (_, i) => ({
     key: Uint8Array.of(1, i >> 8, i & 255),
     value: new Uint8Array(50),
@@ -53,10 +54,10 @@ test("what is damaged is an error of its own, never another answer", async () =>
   const bytes = await fileOf({ key: rows });
   await assert.rejects(
     contentsOf(bytes.subarray(0, bytes.length - 4096)),
-    (error: Error) => error instanceof BoltError && /^cut off/.test(error.message),
+    (error: Error) => error instanceof BoltError && /^truncated/.test(error.message),
   );
   assert.equal(await open(Buffer.alloc(8192)), null);
-  // The first meta is torn: the second one tells the same.
+  // If the first meta page is torn, the reader uses the second.
   const torn = Buffer.from(bytes);
   torn.fill(0, 0, 512);
   assert.equal((await contentsOf(torn))["key"]?.length, 300);

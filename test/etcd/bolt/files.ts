@@ -1,4 +1,4 @@
-/** bbolt files in memory, written from rows and read back. */
+/** Helpers that write bbolt files to memory and read them back. */
 import assert from "node:assert/strict";
 import { BoltReader } from "../../../src/etcd/bolt/read.ts";
 import { type BoltRow, boltFileOf } from "../../../src/etcd/bolt/write.ts";

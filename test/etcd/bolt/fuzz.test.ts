@@ -12,12 +12,12 @@ import { contentsOf, fileOf } from "./files.ts";
 const rowsOf = (count: number, keyBytes: number, valueBytes: number) =>
   Array.from({ length: count }, (_, i) => ({ key: Buffer.alloc(keyBytes, i + 1), value: Buffer.alloc(valueBytes) }));
 
-/** Reads bucket `key` to its end or to a `BoltError`, checking what is read and returned on the way. */
+/** Reads bucket `key` to its end or to a `BoltError`, and asserts limits on the bytes read and returned. */
 async function readBounded(file: Buffer): Promise<void> {
   let [readBytes, returnedBytes] = [0, 0];
   const read = async (offset: number, length: number): Promise<Uint8Array> => {
     readBytes += length;
-    // The tree of buckets and the bucket's own; the first part of a page with overflow is read twice.
+    // The factor allows for two trees (the root and the bucket), and for rereading the first page of an overflow run.
     assert.ok(readBytes <= 8 * file.length, "reads are bounded by the file's size");
     return file.subarray(offset, offset + length);
   };
@@ -36,7 +36,7 @@ async function readBounded(file: Buffer): Promise<void> {
   assert.ok(returnedBytes <= file.length, "no more is returned than the file holds");
 }
 
-test("random damage to page headers and elements", async () => {
+test("random corruption of page headers and elements causes only BoltError and bounded work", async () => {
   const whole = await fileOf({ key: [...rowsOf(24, 900, 700), { key: Buffer.of(255), value: Buffer.alloc(20_000) }] });
   const pages = whole.length / PAGE_BYTES;
   const word = fc.oneof(fc.nat(pages + 1), fc.nat(PAGE_BYTES), fc.constantFrom(0x7fff, 0xffff));
@@ -44,14 +44,14 @@ test("random damage to page headers and elements", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(damage, { minLength: 1, maxLength: 6 }), async (damages) => {
       const file = Buffer.from(whole);
-      for (const [page, place, value] of damages) file.writeUInt16LE(value, page * PAGE_BYTES + 2 * place);
+      for (const [page, wordIndex, value] of damages) file.writeUInt16LE(value, page * PAGE_BYTES + 2 * wordIndex);
       await readBounded(file);
     }),
     { numRuns: 1000 },
   );
 });
 
-test("a branch whose children are all one huge empty leaf", async () => {
+test("a branch whose children all point to one huge empty leaf is rejected", async () => {
   const file = await fileOf({ key: rowsOf(100, 1, 3000) });
   const branch = 102 * PAGE_BYTES;
   assert.deepEqual([file.readUInt16LE(branch + 8), file.readUInt16LE(branch + 10)], [1, 100]);
@@ -64,7 +64,7 @@ test("a branch whose children are all one huge empty leaf", async () => {
   await assert.rejects(contentsOf(file), /no children/);
 });
 
-test("a leaf whose values all cover the rest of its page", async () => {
+test("a leaf with overlapping values is rejected", async () => {
   const file = await fileOf({ key: rowsOf(100, 1, 0) });
   for (let row = 0; row < 100; row++) file.writeUInt32LE(2000, 2 * PAGE_BYTES + 16 + 16 * row + 12);
   await assert.rejects(contentsOf(file), /overlap/);

@@ -1,4 +1,7 @@
-/** Written trees against what bbolt's consistency check and its rebalancing require, at the sizes where a level splits. */
+/**
+ * Checks written trees against the invariants of bbolt's consistency check and rebalancing, at sizes where a level
+ * splits.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PAGE_BYTES, PageSequence, TreeWriter } from "../../../src/etcd/bolt/tree.ts";
@@ -62,17 +65,17 @@ function heightsFor(from: number, to: number, keyBytes: number): number[] {
   return [...heights];
 }
 
-test("every size up to six levels, with four children per branch", () => {
+test("trees of every size up to six levels are valid, with four children per branch", () => {
   assert.deepEqual(heightsFor(0, 125, 1000), [1, 2, 3, 4, 5, 6]);
 });
 
-test("revision keys, 123 per branch: every size around the splits of the second and third level", () => {
+test("trees of revision keys (123 per branch) are valid around the splits of the second and third level", () => {
   assert.deepEqual(heightsFor(120, 127, 17), [2, 3]);
   assert.deepEqual(heightsFor(243, 249, 17), [3]);
   assert.deepEqual(heightsFor(122 * 123, 122 * 123 + 3, 17), [3, 4]);
 });
 
-test("keys of any length, also too long for two to share a page", () => {
+test("trees are valid for any key length, including keys too long to share a page", () => {
   const length = fc.oneof(fc.integer({ min: 4, max: 1500 }), fc.constantFrom(2023, 2024, 2025, 4064, 4065, 9000));
   fc.assert(fc.property(fc.array(length, { maxLength: 60 }), (lengths) => void checkedHeight(keysOf(lengths))));
 });

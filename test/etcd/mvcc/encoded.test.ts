@@ -1,4 +1,4 @@
-/** What is passed on as it is stored is what its codec would have written. */
+/** `EncodedKeyValues` produces the same bytes as the protobuf codec. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EncodedKeyValues } from "../../../src/etcd/mvcc/encoded.ts";
@@ -15,10 +15,12 @@ const keyValue = fc.record({
     fc.constantFrom(127, 128, 16_383, 16_384, 200_000).map((size) => new Uint8Array(size)),
   ),
   lease: fc.bigInt({ min: 0n, max: 2n ** 63n - 1n }),
-  ...{ created: number, main: number, version: number },
+  created: number,
+  main: number,
+  version: number,
 });
 
-test("key-values gathered as stored, or by their keys alone, are the field kvs of an answer", () => {
+test("stored and keys-only key-values encode as the kvs field of a RangeResponse", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(keyValue, fc.boolean())), (all) => {
       const table = new KeyTable();
@@ -39,7 +41,7 @@ test("key-values gathered as stored, or by their keys alone, are the field kvs o
       const expected = RangeResponse.encode(RangeResponse.create({ kvs }));
       assert.equal(gathered.length, expected.length);
       assert.equal(Buffer.compare(gathered.take(), expected), 0);
-      assert.equal(gathered.take().length, 0, "the next begins with nothing");
+      assert.equal(gathered.take().length, 0, "take resets the buffer");
     }),
   );
 });

@@ -1,6 +1,7 @@
 /**
- * The store on every storage against its slow twin: writes, compactions removed in steps, restarts and crashes in any order. What may
- * be read is what was written; what is removed is what nobody may read; the hash is etcd's.
+ * Tests the MVCC store on both backends against a reference model, with writes, stepwise compaction, restarts and
+ * crashes in any order. Reads return what was written, compaction removes exactly the unreadable versions, and the hash
+ * is etcd's.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -26,13 +27,13 @@ after(() => {
   for (const folder of folders) rmSync(folder, { recursive: true, force: true });
 });
 
-interface Place {
+interface Location {
   open(): Promise<Backend>;
-  /** Loses what a power cut would, where that can be told: false elsewhere. */
+  /** Simulates a power loss. Returns false if this backend cannot simulate one. */
   crash(keeps: () => boolean): boolean;
 }
 
-const PLACES: readonly { readonly name: string; readonly runs: number; readonly make: () => Place }[] = [
+const BACKENDS: readonly { readonly name: string; readonly runs: number; readonly make: () => Location }[] = [
   {
     name: "memory",
     runs: 200,
@@ -87,45 +88,45 @@ const step = fc.oneof(
 );
 type Step = typeof step extends fc.Arbitrary<infer Each> ? Each : never;
 
-for (const { name, runs, make } of PLACES) {
-  test(`${name}: whatever is written, compacted, removed and lost, the store holds what its twin does`, async () => {
+for (const { name, runs, make } of BACKENDS) {
+  test(`${name}: the store matches the reference model across writes, compactions, restarts and crashes`, async () => {
     const steps = fc.array(step, { minLength: 1, maxLength: 60 });
     await fc.assert(
       fc.asyncProperty(steps, async (all) => {
-        const life = await Life.begin(make());
+        const driver = await StoreDriver.begin(make());
         for (const each of all) {
-          await life.take(each);
-          life.check();
+          await driver.take(each);
+          driver.check();
         }
-        await life.end();
+        await driver.end();
       }),
       { numRuns: runs },
     );
   });
 }
 
-/** One store through its restarts, beside its twin. */
-class Life {
-  readonly #place: Place;
+/** Drives one store across restarts, in step with the reference model. */
+class StoreDriver {
+  readonly #place: Location;
   readonly #store: MvccStore;
   #buffer: WriteBuffer;
   #twin: StoreTwin = new StoreTwin();
-  /** By index of the entry that led there. */
+  /** The model's state after each entry, by log index. */
   #twins: readonly StoreTwin[] = [this.#twin.copy()];
   #unpin: (() => void) | null = null;
-  /** When the pin was taken; null: there is none, or it is of before a restart, which no reader outlives. */
+  /** The model's state when the pin was taken. Null if there is no pin, or after a restart, which ends all readers. */
   #pinned: StoreTwin | null = null;
   #restarts = 0;
   readonly #hashes: Promise<void>[] = [];
 
-  constructor(place: Place, backend: Backend) {
-    this.#place = place;
+  constructor(location: Location, backend: Backend) {
+    this.#place = location;
     this.#buffer = bufferAbove(backend);
     this.#store = new MvccStore(this.#buffer);
   }
 
-  static async begin(place: Place): Promise<Life> {
-    return new Life(place, await place.open());
+  static async begin(location: Location): Promise<StoreDriver> {
+    return new StoreDriver(location, await location.open());
   }
 
   async take(each: Step): Promise<void> {
@@ -157,29 +158,29 @@ class Life {
   }
 
   check(): void {
-    const [store, twin] = [this.#store, this.#twin];
-    assert.deepEqual([store.revision, store.compactedRevision], [twin.revision, twin.compacted]);
-    this.#checkReads(twin);
+    const [store, model] = [this.#store, this.#twin];
+    assert.deepEqual([store.revision, store.compactedRevision], [model.revision, model.compacted]);
+    this.#checkReads(model);
     if (this.#pinned !== null) this.#checkReads(this.#pinned);
-    const from = Math.max(2, twin.compacted);
+    const from = Math.max(2, model.compacted);
     for (const limit of [1, 3, 1000])
-      assert.deepEqual(this.#history(from, limit), twin.historyFrom(from).map(plainTwin));
+      assert.deepEqual(this.#history(from, limit), model.historyFrom(from).map(plainOfModel));
   }
 
-  /** At every revision that could be read then. */
-  #checkReads(twin: StoreTwin): void {
+  /** Checks reads at every revision that is readable in `model`. */
+  #checkReads(model: StoreTwin): void {
     const store = this.#store;
-    for (let at = Math.max(1, twin.compacted); at <= twin.revision; at++) {
-      const expected = twin.range("", null, at).map(plainTwin);
+    for (let at = Math.max(1, model.compacted); at <= model.revision; at++) {
+      const expected = model.range("", null, at).map(plainOfModel);
       assert.deepEqual(store.range({ from: "", to: null }, { at: at as Revision, limit: 0 }).kvs.map(plain), expected);
       for (const name of ["a", "b", "c"]) {
-        const held = twin.get(name, at);
-        assert.deepEqual(plain(store.get(Buffer.from(name), at as Revision)), held && plainTwin(held));
+        const held = model.get(name, at);
+        assert.deepEqual(plain(store.get(Buffer.from(name), at as Revision)), held && plainOfModel(held));
       }
     }
   }
 
-  /** Removes all there is to remove; then nothing is left that need not be. */
+  /** Finishes compaction, and checks that only the required versions remain. */
   async end(): Promise<void> {
     this.#unpin?.();
     await Promise.all(this.#hashes);
@@ -191,32 +192,32 @@ class Life {
     );
     let isRemoved = false;
     this.#store.whenCompacted(this.#twin.compacted, () => (isRemoved = true));
-    assert.ok(isRemoved, "and whoever waits for it is told");
+    assert.ok(isRemoved, "the waiter is notified");
     await this.#restart([]);
     this.check();
-    assert.equal(this.#store.compactStep(), false, "and it stays removed");
+    assert.equal(this.#store.compactStep(), false, "no compaction work remains after a restart");
     await this.#buffer.close();
   }
 
   #write(keys: readonly (readonly [string, number])[]): void {
-    const twin = this.#twin;
+    const model = this.#twin;
     for (const [name, value] of keys) {
       if (value === 0) {
         this.#store.deleteRange({ from: name, to: `${name}\0` });
-        twin.delete(name);
+        model.delete(name);
       } else {
         this.#store.put(Buffer.from(name), Buffer.from("x".repeat(value)), BigInt(value));
-        twin.put(name, "x".repeat(value), BigInt(value));
+        model.put(name, "x".repeat(value), BigInt(value));
       }
     }
     this.#store.commit();
-    twin.commit();
+    model.commit();
   }
 
   #compact(revision: number): void {
     const result = this.#twin.compact(revision);
-    const refusal = result === "compacted" ? ETCD_ERRORS.compacted : ETCD_ERRORS.futureRevision;
-    assert.equal(this.#store.compact(revision), result === null ? null : refusal);
+    const error = result === "compacted" ? ETCD_ERRORS.compacted : ETCD_ERRORS.futureRevision;
+    assert.equal(this.#store.compact(revision), result === null ? null : error);
   }
 
   #applied(): void {
@@ -224,21 +225,24 @@ class Life {
     this.#buffer.applied(baseOf(this.#twins.length - 1));
   }
 
-  /** Answers for the moment it is asked, whatever is written and compacted while it runs; unless a restart took that moment away. */
+  /**
+   * The hash must match the state at the time of the call, despite concurrent writes and compactions. A restart voids
+   * the check.
+   */
   async #hash(revision: number): Promise<void> {
-    const [twin, restarts] = [this.#twin.copy(), this.#restarts];
+    const [model, restarts] = [this.#twin.copy(), this.#restarts];
     const result = await this.#store.hashByRevision(revision, turn);
     if (restarts !== this.#restarts) return;
     if (isEtcdError(result)) {
-      const isCompacted = revision > 0 && revision < twin.compacted;
+      const isCompacted = revision > 0 && revision < model.compacted;
       assert.equal(result, isCompacted ? ETCD_ERRORS.compacted : ETCD_ERRORS.futureRevision);
-      assert.ok(isCompacted || revision > twin.revision);
+      assert.ok(isCompacted || revision > model.revision);
       return;
     }
     const { hash, compactedRevision, hashRevision } = result;
-    const expected = revision === 0 ? twin.revision : revision;
-    assert.deepEqual([compactedRevision, hashRevision], [twin.compacted, expected]);
-    assert.equal(hash, twin.hash(hashRevision));
+    const expected = revision === 0 ? model.revision : revision;
+    assert.deepEqual([compactedRevision, hashRevision], [model.compacted, expected]);
+    assert.equal(hash, model.hash(hashRevision));
   }
 
   async #restart(keeps: readonly boolean[]): Promise<void> {
@@ -276,7 +280,7 @@ function plain(kv: StoredKeyValue | null): unknown {
   return [keyName(key), keyName(value), createRevision, modRevision, version, Number(lease)];
 }
 
-function plainTwin({ key, value, created, main, version, lease }: TwinChange): unknown {
+function plainOfModel({ key, value, created, main, version, lease }: TwinChange): unknown {
   return [key, value, created, main, version, Number(lease)];
 }
 

@@ -1,4 +1,4 @@
-/** Where keys and their changes are found: the table, the hash index and both with the tree, against maps and lists. */
+/** Tests the key table, the hash index and the combined key index against maps and lists. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HashIndex } from "../../../src/etcd/mvcc/hash-index.ts";
@@ -9,71 +9,71 @@ import fc from "../../support/fast-check.ts";
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 const FIRST: KeyVersion = { main: 1, sub: 0, created: 1, version: 1 };
 
-test("the hash index finds what a map does, whatever comes and goes, also where keys end alike", () => {
+test("the hash index matches a Map under adds and removes, also for keys with a common suffix", () => {
   const names = fc.integer({ min: 0, max: 1500 }).map((n) => `${n}/same ending`);
   fc.assert(
     fc.property(fc.array(fc.tuple(names, fc.integer({ min: 0, max: 3 })), { maxLength: 3000 }), (changes) => {
       const keys: string[] = [];
       const index = new HashIndex((slot, key) => keys[slot] === Buffer.from(key).toString("latin1"));
-      const twin = new Map<string, Slot>();
+      const model = new Map<string, Slot>();
       for (const [name, kind] of changes) {
-        const slot = twin.get(name);
+        const slot = model.get(name);
         if (slot === undefined) {
           const added = (keys.push(name) - 1) as Slot;
           index.add(bytes(name), added);
-          twin.set(name, added);
+          model.set(name, added);
         } else if (kind === 0) {
           index.remove(bytes(name), slot);
-          twin.delete(name);
+          model.delete(name);
         }
       }
       for (let n = 0; n <= 1500; n++) {
         const name = `${n}/same ending`;
-        assert.equal(index.get(bytes(name)), twin.get(name) ?? null);
+        assert.equal(index.get(bytes(name)), model.get(name) ?? null);
       }
     }),
     { numRuns: 50 },
   );
 });
 
-test("names come and go in any order: they are found by key and in order, each with its slot, and slots are used again", () => {
-  // Of any length, so that the buffer of a chunk's names moves.
+test("the key index supports lookup and ordered iteration under adds and removes, and reuses slots", () => {
+  // Keys of varying length make the chunk's key arena reallocate.
   const name = fc.tuple(fc.integer({ min: 0, max: 400 }), fc.integer({ min: 0, max: 6 }));
   fc.assert(
     fc.property(fc.array(fc.tuple(name, fc.boolean()), { maxLength: 2500 }), (changes) => {
       const names = new KeyIndex();
-      const twin = new Map<string, Slot>();
+      const model = new Map<string, Slot>();
       for (const [[n, size], remove] of changes) {
         const text = String.fromCharCode(n & 0xff) + String(n).repeat(size ** 2);
-        const slot = twin.get(text);
-        if (slot === undefined) twin.set(text, names.add(bytes(text), FIRST));
+        const slot = model.get(text);
+        if (slot === undefined) model.set(text, names.add(bytes(text), FIRST));
         else if (remove) {
           names.remove(slot);
-          twin.delete(text);
+          model.delete(text);
         }
       }
-      const sorted = [...twin.keys()].sort((a, b) => (a < b ? -1 : 1));
+      const sorted = [...model.keys()].sort((a, b) => (a < b ? -1 : 1));
       const walked: string[] = [];
       names.ascend("", null, (slot) => walked.push(names.table.name(slot)) > 0);
       assert.deepEqual(walked, sorted);
-      assert.equal(names.size, twin.size);
-      for (const [text, slot] of twin) {
+      assert.equal(names.size, model.size);
+      for (const [text, slot] of model) {
         assert.equal(names.get(bytes(text)), slot);
         assert.deepEqual(names.table.key(slot), bytes(text));
       }
       assert.equal(names.get(bytes("absent")), null);
-      assert.ok([...twin.values()].every((slot) => slot < 2500));
+      assert.ok([...model.values()].every((slot) => slot < 2500));
     }),
     { numRuns: 50 },
   );
 });
 
-interface Life {
+interface KeyHistory {
   readonly slot: Slot;
   changes: readonly KeyVersion[];
 }
 
-/** The slow twin's answers, from the list of a key's changes. */
+/** The reference model: this and the next two functions work on a plain list of a key's changes. */
 function changeIn(changes: readonly KeyVersion[], revision: number): KeyVersion | null {
   return changes.findLast(({ main }) => main <= revision) ?? null;
 }
@@ -90,35 +90,35 @@ function nextIn(changes: readonly KeyVersion[], main: number, wants: "put" | "de
   return { main, sub: 0, created: version > 0 ? created : main, version: version + 1 };
 }
 
-test("the table answers at every revision as a list of changes does, before and after compaction, keys of more than a chunk", () => {
+test("the key table matches the reference model at every revision, before and after compaction, across chunks", () => {
   const change = fc.tuple(fc.integer({ min: 0, max: 2200 }), fc.constantFrom("put", "put", "delete"));
-  // Few keys among many, so that some have many changes.
+  // A few hot keys, so that some keys have many changes.
   const few = fc.tuple(fc.constantFrom(0, 1, 1023, 1024, 2200), fc.constantFrom("put", "put", "delete"));
   fc.assert(
     fc.property(fc.array(fc.oneof(change, few, few), { maxLength: 300 }), fc.nat(300), (changes, compacted) => {
       const table = new KeyTable();
-      const lives: Life[] = Array.from({ length: 2201 }, (_, n) => ({
+      const histories: KeyHistory[] = Array.from({ length: 2201 }, (_, n) => ({
         slot: table.add(bytes(`key ${n}`), FIRST),
         changes: [FIRST],
       }));
       for (const [at, [n, wants]] of changes.entries()) {
-        const life = lives[n] as Life;
-        const next = nextIn(life.changes, at + 2, wants as "put" | "delete");
+        const history = histories[n] as KeyHistory;
+        const next = nextIn(history.changes, at + 2, wants as "put" | "delete");
         if (next === null) continue;
-        if (next.version === 0) table.tombstone(life.slot, next.main, 0);
-        else table.put(life.slot, next.main, 0);
-        life.changes = [...life.changes, next];
+        if (next.version === 0) table.tombstone(history.slot, next.main, 0);
+        else table.put(history.slot, next.main, 0);
+        history.changes = [...history.changes, next];
       }
-      for (const each of lives.filter((life) => life.changes.length > 1)) {
+      for (const each of histories.filter((history) => history.changes.length > 1)) {
         check(table, each, changes.length + 2);
         const kept = keptIn(each.changes, compacted);
         const obsolete = table.obsoleteAt(each.slot, compacted);
         assert.equal(obsolete, each.changes.length - kept.length);
-        const told: KeyVersion[] = [];
-        table.dropOldest(each.slot, obsolete, (dropped) => told.push(dropped));
-        // The newest stays until its key is removed.
+        const removed: KeyVersion[] = [];
+        table.dropOldest(each.slot, obsolete, (dropped) => removed.push(dropped));
+        // The newest change stays until the key itself is removed.
         const left = kept.length === 0 ? each.changes.slice(-1) : kept;
-        assert.deepEqual(told, each.changes.slice(0, each.changes.length - left.length));
+        assert.deepEqual(removed, each.changes.slice(0, each.changes.length - left.length));
         check(table, { slot: each.slot, changes: left }, changes.length + 2);
       }
     }),
@@ -126,7 +126,7 @@ test("the table answers at every revision as a list of changes does, before and 
   );
 });
 
-function check(table: KeyTable, { slot, changes }: Life, end: number): void {
+function check(table: KeyTable, { slot, changes }: KeyHistory, end: number): void {
   assert.equal(table.changes(slot), changes.length);
   assert.deepEqual(table.newest(slot), changes.at(-1));
   for (let revision = 0; revision <= end; revision++) {
@@ -137,7 +137,7 @@ function check(table: KeyTable, { slot, changes }: Life, end: number): void {
   }
 }
 
-test("revisions of a key only ascend, only a living key is deleted, and a name is not added twice to a place", () => {
+test("the key table rejects non-ascending revisions, deleting a deleted key, and removing a key twice", () => {
   const table = new KeyTable();
   const slot = table.add(bytes("a"), { main: 5, sub: 1, created: 5, version: 1 });
   assert.throws(() => table.put(slot, 5, 1), /revisions of a key ascend/);
@@ -145,10 +145,10 @@ test("revisions of a key only ascend, only a living key is deleted, and a name i
   table.tombstone(slot, 5, 2);
   assert.throws(() => table.tombstone(slot, 6, 0), /only a live key/);
   table.remove(slot);
-  assert.throws(() => table.remove(slot), /only a name that is there/);
+  assert.throws(() => table.remove(slot), /a deleted key is present/);
 });
 
-test("a key that takes a slot over knows nothing of the one before", () => {
+test("a reused slot keeps nothing of its previous key", () => {
   const table = new KeyTable();
   const slot = table.add(bytes("a long one"), FIRST);
   table.put(slot, 2, 0);

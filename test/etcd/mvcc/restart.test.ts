@@ -1,4 +1,4 @@
-/** A store with many keys on LMDB: what a restart finds is what was there, wherever removal had got to; a list of all changes is the twin. */
+/** Restarts a large LMDB-backed store at different stages of compaction, and compares it with a reference model. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,7 +20,7 @@ import { StoreTwin, type TwinChange } from "../../support/reference-store.ts";
 
 const KEYS = 20_000;
 const CHANGES_A_REVISION = 50;
-/** More than one step of removal takes away. */
+/** Changes to one hot key: more than one compaction step removes. */
 const CHANGES_OF_BUSY = 600;
 const SEED = 20;
 const ALL = { from: "", to: null };
@@ -36,9 +36,9 @@ function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** A store that is stopped and started, and what should be in it. */
+/** A store that can be restarted, together with its reference model. */
 class Restarted {
-  readonly twin: StoreTwin = new StoreTwin();
+  readonly model: StoreTwin = new StoreTwin();
   readonly #prng = new Prng(SEED);
   store: MvccStore;
   #buffer: WriteBuffer;
@@ -54,9 +54,9 @@ class Restarted {
     return new Restarted(await openBuffer());
   }
 
-  /** With all that was changed or removed so far. */
+  /** Restarts cleanly, keeping all changes and removals so far. */
   async restart(): Promise<void> {
-    // Writes what it still holds.
+    // Closing commits the buffered changes.
     await this.#buffer.close();
     this.#buffer = await openBuffer();
     this.store = new MvccStore(this.#buffer);
@@ -67,10 +67,10 @@ class Restarted {
     };
     await this.store.load(this.#buffer, { pause: turn, changed });
     const sorted = (entries: Map<string, bigint>) => [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
-    const held = this.twin
+    const held = this.model
       .range("", null, NEWEST)
       .flatMap(({ key, lease }) => (lease === 0n ? [] : [[key, lease] as const]));
-    assert.deepEqual(sorted(leases), held, "keys hang on the leases of their newest versions");
+    assert.deepEqual(sorted(leases), held, "keys are attached to the leases of their newest versions");
   }
 
   async close(): Promise<void> {
@@ -80,18 +80,18 @@ class Restarted {
   async put(key: string, value: string): Promise<void> {
     const lease = BigInt(this.#prng.below(3));
     this.store.put(bytes(key), bytes(value), lease);
-    this.twin.put(key, value, lease);
+    this.model.put(key, value, lease);
     await this.#changed();
   }
 
   async delete(key: string): Promise<void> {
     const gone = this.store.deleteRange(keyRange(bytes(key), bytes("")));
-    const was = this.twin.delete(key);
+    const was = this.model.delete(key);
     assert.equal(gone, was ? 1 : 0);
     if (was) await this.#changed();
   }
 
-  /** A key that may be there. */
+  /** Returns a random key, which may or may not exist. */
   someKey(): string {
     return keyAt(this.#prng.below(KEYS));
   }
@@ -99,47 +99,47 @@ class Restarted {
   async commit(): Promise<void> {
     this.#changes = 0;
     this.store.commit();
-    this.twin.commit();
+    this.model.commit();
     const configuration = { voters: [1n] as MemberId[], learners: [] };
     this.#buffer.applied({ index: ++this.#index as LogIndex, term: 1 as Term, configuration });
     if (this.#buffer.isFull) await this.#buffer.commit();
   }
 
   compact(revision: Revision): void {
-    assert.deepEqual([this.store.compact(revision), this.twin.compact(revision)], [null, null]);
+    assert.deepEqual([this.store.compact(revision), this.model.compact(revision)], [null, null]);
   }
 
   async #changed(): Promise<void> {
     if (++this.#changes === CHANGES_A_REVISION) await this.commit();
   }
 
-  /** All that can be asked for is as the twin has it; what only this store can say, to be compared later. */
+  /** Checks all reads against the model. Returns the hashes and revisions, to compare across restarts. */
   async contents(revisions: readonly Revision[]): Promise<unknown> {
-    const { store, twin } = this;
-    const living = twin.range("", null, NEWEST);
-    same(store.range(ALL, { at: NEWEST, limit: 0 }).kvs, living);
-    const bare = living.map((change) => ({ ...change, value: "", lease: 0n }));
-    same(store.range(ALL, { at: NEWEST, limit: 0, keysOnly: true }).kvs, bare);
+    const { store, model } = this;
+    const live = model.range("", null, NEWEST);
+    assertSame(store.range(ALL, { at: NEWEST, limit: 0 }).kvs, live);
+    const bare = live.map((change) => ({ ...change, value: "", lease: 0n }));
+    assertSame(store.range(ALL, { at: NEWEST, limit: 0, keysOnly: true }).kvs, bare);
     const hashes = [];
     for (const at of revisions) {
-      const older = twin.range("", null, at);
+      const older = model.range("", null, at);
       assert.equal(store.count(ALL, at), older.length);
-      same(store.range(ALL, { at, limit: 500 }).kvs, older.slice(0, 500));
+      assertSame(store.range(ALL, { at, limit: 500 }).kvs, older.slice(0, 500));
       hashes.push(await store.hashByRevision(at, turn));
     }
     const from = revisions[0] as Revision;
-    const told = twin.historyFrom(from);
+    const history = model.historyFrom(from);
     const { changes } = store.changesFrom(from, { changes: 500, bytes: 1e6 });
-    assert.ok(changes.length >= Math.min(told.length, 500));
-    same(changes, told.slice(0, changes.length));
+    assert.ok(changes.length >= Math.min(history.length, 500));
+    assertSame(changes, history.slice(0, changes.length));
     const { compactedRevision, revision } = store;
     return { hashes, compactedRevision, revision };
   }
 
-  /** What lies on the disk is what must be kept and nothing else. */
-  holdsOnlyWhatMust(): void {
+  /** Asserts that the storage holds exactly the versions that compaction must keep. */
+  assertFullyCompacted(): void {
     const found = this.#buffer.range(KEY_BUCKET, { from: new Uint8Array(0) });
-    const left = this.twin.kept();
+    const left = this.model.kept();
     assert.deepEqual(
       found.map(({ key }) => Buffer.from(key).toString("hex")),
       left.map(({ main, sub, version }) =>
@@ -149,8 +149,8 @@ class Restarted {
   }
 }
 
-/** One by one: to compare all of them at once takes seconds. */
-function same(found: readonly StoredKeyValue[], expected: readonly TwinChange[]): void {
+/** Compares field by field, because `deepEqual` on the whole lists takes seconds. */
+function assertSame(found: readonly StoredKeyValue[], expected: readonly TwinChange[]): void {
   assert.equal(found.length, expected.length);
   for (const [i, kv] of found.entries()) {
     const { key, main, created, version, value, lease } = expected[i] as TwinChange;
@@ -170,12 +170,12 @@ async function openBuffer(): Promise<WriteBuffer> {
   return new WriteBuffer({ backend, clock: new ManualClock(), failed: (error) => assert.fail(error) });
 }
 
-/** In another order than they are numbered: revisions and keys must not go together. */
+/** Permutes the keys, so that key order differs from revision order. */
 function keyAt(number: number): string {
   return `registry/pods/${((number * 7919) % KEYS).toString(36).padStart(8, "0")}`;
 }
 
-/** Returns the revisions after the first changes and after all of them, which ends with deletions. */
+/** Writes two rounds of changes, the second with deletions. Returns the revision after each. */
 async function fill(restarted: Restarted): Promise<readonly [Revision, Revision]> {
   for (let i = 0; i < KEYS; i++) await restarted.put(keyAt(i), `value ${i}`);
   for (let i = 0; i < KEYS / 10; i++) await restarted.put(restarted.someKey(), `changed ${i}`);
@@ -192,7 +192,7 @@ async function fill(restarted: Restarted): Promise<readonly [Revision, Revision]
   return [early, restarted.store.revision];
 }
 
-test("restarts with many keys, changed, deleted and compacted, find what was there, also while removal is under way", async () => {
+test("a restart preserves a large store's contents, also in the middle of a compaction", async () => {
   const restarted = await Restarted.open();
   const [early, late] = await fill(restarted);
   const whole = await restarted.contents([early, late]);
@@ -200,7 +200,7 @@ test("restarts with many keys, changed, deleted and compacted, find what was the
   assert.deepEqual(await restarted.contents([early, late]), whole, "before any compaction");
 
   restarted.compact(late);
-  // Once in the middle of one key's changes, once in the middle of the keys.
+  // Restart once in the middle of one key's versions, and once in the middle of the key space.
   for (const steps of [1, 5]) {
     for (let step = 0; step < steps; step++) assert.ok(restarted.store.compactStep());
     await restarted.put(`registry/later/${steps}`, "while it is removed");
@@ -213,21 +213,21 @@ test("restarts with many keys, changed, deleted and compacted, find what was the
 
   const half = await restarted.contents([late]);
   while (restarted.store.compactStep());
-  assert.deepEqual(await restarted.contents([late]), half, "removal shows nowhere");
-  restarted.holdsOnlyWhatMust();
+  assert.deepEqual(await restarted.contents([late]), half, "finishing the compaction changes no read");
+  restarted.assertFullyCompacted();
   await restarted.put("registry/last", "behind all removal");
   await restarted.commit();
   const removed = await restarted.contents([late]);
   await restarted.restart();
   assert.ok(!restarted.store.compactStep(), "nothing is left to remove");
-  assert.deepEqual(await restarted.contents([late]), removed, "behind all removal");
+  assert.deepEqual(await restarted.contents([late]), removed, "after the compaction has finished");
 
   for (let i = 0; i < KEYS / 10; i++) await restarted.put(keyAt(i), "goes on");
   await restarted.commit();
   const last = restarted.store.revision;
   restarted.compact(last);
   while (restarted.store.compactStep());
-  restarted.holdsOnlyWhatMust();
+  restarted.assertFullyCompacted();
   await restarted.contents([last]);
   await restarted.close();
 });

@@ -1,4 +1,4 @@
-/** The store's own contract; its answers as a whole are compared with a twin in test/etcd/apply. */
+/** Unit tests of the MVCC store. test/etcd/apply compares whole responses with a reference model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
@@ -25,7 +25,7 @@ function storeOf(...keys: readonly string[]): MvccStore {
   return store;
 }
 
-test("string order of key names is byte order, and a range holds what its request's bytes select", () => {
+test("key strings sort like their bytes, and a key range selects what its request does", () => {
   const key = fc.uint8Array({ minLength: 1, maxLength: 4 });
   fc.assert(
     fc.property(key, key, fc.oneof(fc.uint8Array({ maxLength: 3 }), fc.constant(new Uint8Array(1))), (a, b, end) => {
@@ -40,14 +40,14 @@ test("string order of key names is byte order, and a range holds what its reques
   );
 });
 
-test("a limit cuts the key-values, not the count", () => {
+test("a limit truncates the key-values, but not the count", () => {
   const store = storeOf("a", "b", "c");
   const { kvs, count } = store.range(ALL, { at: NEWEST, limit: 2 });
   assert.deepEqual([kvs.map((kv) => keyName(kv.key)), count], [["a", "b"], 3]);
   assert.equal(store.range(ALL, { at: 2 as Revision, limit: 0 }).count, 1);
 });
 
-test("keys only brings the revisions and neither value nor lease", () => {
+test("a keys-only range returns revisions, but no value or lease", () => {
   const store = new MvccStore(new MemoryBuckets());
   store.put(bytes("a"), bytes("x"), 7n);
   store.commit();
@@ -55,7 +55,7 @@ test("keys only brings the revisions and neither value nor lease", () => {
   assert.deepEqual(rest, { createRevision: 2, modRevision: 2, version: 1, value: new Uint8Array(0), lease: 0n });
 });
 
-test("a change is seen by reads at once, counted in writeRevision, and becomes a revision with its commit", () => {
+test("a change is readable at once, counts in writeRevision, and becomes a revision on commit", () => {
   const store = storeOf("a");
   store.put(bytes("b"), bytes("x"), 0n);
   store.deleteRange({ from: "a", to: "b" });
@@ -95,12 +95,12 @@ test("the hash of an empty store is the one that etcd gives", async () => {
   assert.deepEqual(result, { hash: 1_084_519_789, compactedRevision: -1, hashRevision: 1 });
 });
 
-test("the hash of a negative revision is that of nothing, as in etcd", async () => {
+test("the hash of a negative revision is the empty hash, as in etcd", async () => {
   const { hash } = (await storeOf("a").hashByRevision(-1, async () => {})) as { hash: number };
   assert.equal(hash, 1_084_519_789);
 });
 
-test("a key that is read again and again, changed and deleted in between, is always read as it is", () => {
+test("the cache of recent versions never returns a stale value across puts and deletes", () => {
   const store = new MvccStore(new MemoryBuckets());
   const read = (): unknown => store.get(bytes("k"), NEWEST)?.version ?? null;
   const seen: unknown[] = [];
@@ -118,7 +118,7 @@ test("a key that is read again and again, changed and deleted in between, is alw
   assert.deepEqual(seen, [1, 1, 1, 2, 2, 2, null, 1, 1, 1, 2, 2, 2, null]);
 });
 
-test("what is kept of recent versions is bounded, and what was let go is read again", () => {
+test("the cache of recent versions is bounded by key count and by bytes", () => {
   const recent = new RecentCache();
   const slots = Array.from({ length: 20_000 }, (_, n) => n as Slot);
   const kvOf = (n: number, size: number): StoredKeyValue => ({
@@ -133,36 +133,36 @@ test("what is kept of recent versions is bounded, and what was let go is read ag
   const kept = slots.filter((slot) => recent.get(slot, slot) !== null);
   assert.ok(kept.length >= 8192 && kept.length < 17_000 && kept.includes(slots.at(-1) as Slot));
   for (const slot of slots.slice(0, 20)) recent.keep(slot, kvOf(slot, 1024 ** 2));
-  assert.ok(slots.filter((slot) => recent.get(slot, slot) !== null).length <= 8, "and by their bytes");
+  assert.ok(slots.filter((slot) => recent.get(slot, slot) !== null).length <= 8, "the byte limit holds");
 });
 
-test("the hash is of the moment it was asked, whatever is written and compacted meanwhile", async () => {
+test("the hash reflects the time of the call, despite concurrent writes and compaction", async () => {
   const store = storeOf("a", "b", "c");
   const before = await store.hashByRevision(0, async () => {});
   const during = await store.hashByRevision(0, async () => {
     store.put(bytes("a"), bytes("x"), 0n);
     store.commit();
     store.compact(store.revision);
-    assert.equal(store.compactStep(), false, "nothing is removed that is being read");
+    assert.equal(store.compactStep(), false, "pinned versions are not removed");
   });
   assert.deepEqual(during, before);
   assert.equal(store.compactStep(), false);
   assert.deepEqual(await store.hashByRevision(3, async () => {}), ETCD_ERRORS.compacted);
 });
 
-test("what a revision replaced of itself is never told, neither before nor after it is removed", () => {
+test("a change superseded within the compacted revision is not reported, before or after its removal", () => {
   const store = new MvccStore(new MemoryBuckets());
   store.put(bytes("a"), bytes("x"), 0n);
   store.deleteRange(ALL);
   store.commit();
   store.compact(2);
-  const told = (): unknown => store.changesAt(2 as Revision).map(({ version }) => version);
-  assert.deepEqual(told(), [0]);
+  const reported = (): unknown => store.changesAt(2 as Revision).map(({ version }) => version);
+  assert.deepEqual(reported(), [0]);
   while (store.compactStep()) {}
-  assert.deepEqual(told(), [0]);
+  assert.deepEqual(reported(), [0]);
 });
 
-test("a pin holds the removal off, and its end tells that there is work", () => {
+test("a pin delays compaction, and releasing it signals new work", () => {
   let works = 0;
   const store = new MvccStore(new MemoryBuckets(), { onCompaction: () => works++ });
   for (let n = 0; n < 3; n++) {
@@ -180,7 +180,7 @@ test("a pin holds the removal off, and its end tells that there is work", () => 
   assert.deepEqual([store.compactStep(), isDone], [false, true]);
 });
 
-test("readers that come after a compaction do not hold off what it removes, however many there are", () => {
+test("pins taken after a compaction do not delay it", () => {
   const store = storeOf("a", "a", "a");
   assert.equal(store.compact(4), null);
   store.pin();
@@ -190,7 +190,7 @@ test("readers that come after a compaction do not hold off what it removes, howe
   assert.ok(isDone);
 });
 
-test("what was replaced before the compacted revision is not told any more, removed or not", () => {
+test("a previous version below the compacted revision is not returned, even before its removal", () => {
   const store = storeOf("a", "a", "a");
   const [newest = assert.fail()] = store.changesAt(4 as Revision);
   assert.equal(store.previousOf(newest)?.version, 2);
@@ -198,7 +198,7 @@ test("what was replaced before the compacted revision is not told any more, remo
   assert.equal(store.previousOf(newest), null);
 });
 
-test("what a compaction has finished removing is not looked for again after a restart; what it has not is", async () => {
+test("a restart resumes an unfinished compaction, but not a finished one", async () => {
   for (const isFinished of [true, false]) {
     const buckets = new MemoryBuckets();
     const before = new MvccStore(buckets);
@@ -217,7 +217,7 @@ test("what a compaction has finished removing is not looked for again after a re
   }
 });
 
-test("keys are counted while they live, also after a restart", async () => {
+test("the count of live keys is correct, also after a restart", async () => {
   const buckets = new MemoryBuckets();
   const store = new MvccStore(buckets);
   for (const key of ["a", "b", "b", "c"]) {
@@ -242,7 +242,7 @@ test("keys are counted while they live, also after a restart", async () => {
   assert.deepEqual(again.counts, { keys: 1, puts: 0, deletes: 0 });
 });
 
-test("between two storages nothing can be read", async () => {
+test("a detached store rejects reads and writes until it is loaded", async () => {
   const store = storeOf("a");
   store.detach();
   assert.throws(() => store.get(bytes("a"), NEWEST), /is loaded before it is used/);
@@ -252,7 +252,7 @@ test("between two storages nothing can be read", async () => {
   assert.deepEqual([store.revision, store.get(bytes("a"), NEWEST)], [1, null]);
 });
 
-test("a value of another revision than the index says is passed on by nobody", () => {
+test("a stored value whose revision differs from the index is never returned", () => {
   const storage = new MemoryBuckets();
   const store = new MvccStore(storage);
   for (const key of ["a", "b"]) {

@@ -1,11 +1,11 @@
-/** The B+tree against a sorted array. */
+/** Tests the B+tree against a sorted array. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Slot } from "../../../src/etcd/mvcc/key-table.ts";
 import { TreeIndex } from "../../../src/etcd/mvcc/tree-index.ts";
 import fc from "../../support/fast-check.ts";
 
-/** A tree whose slots are numbered as their keys are first seen. */
+/** A tree with string keys, which assigns slots in order of first use. */
 class NamedTree {
   readonly #slots = new Map<string, Slot>();
   readonly #names: string[] = [];
@@ -57,7 +57,7 @@ function bytes(name: string): Uint8Array {
 
 const key = fc.string({ unit: fc.constantFrom("a", "b", "\0", "\xff"), minLength: 1, maxLength: 5 });
 
-test("a walk over any range of the tree visits what a sorted array holds there, whatever the order of insertion", () => {
+test("range iteration matches a sorted array for any insertion order", () => {
   fc.assert(
     fc.property(
       fc.uniqueArray(key, { maxLength: 600 }),
@@ -80,7 +80,7 @@ test("a walk over any range of the tree visits what a sorted array holds there, 
   );
 });
 
-test("whatever comes and goes, in any order, the tree holds what a sorted set does", () => {
+test("the tree matches a sorted set under adds and removes", () => {
   const change = fc.record({ name: key, add: fc.boolean() });
   fc.assert(
     fc.property(fc.array(change, { maxLength: 1500 }), fc.tuple(key, fc.option(key)), (changes, range) => {
@@ -103,7 +103,7 @@ test("whatever comes and goes, in any order, the tree holds what a sorted set do
   );
 });
 
-test("20,000 keys removed in any order leave a tree that still finds the others, and at last an empty one", () => {
+test("removing 20,000 keys in any order keeps the rest intact and ends with an empty tree", () => {
   const names = Array.from({ length: 20_000 }, (_, index) => String(index).padStart(5, "0"));
   const shuffled = names.map((each, index) => [Math.imul(index, 2_654_435_761) >>> 0, each] as const);
   shuffled.sort((a, b) => a[0] - b[0]);
@@ -119,8 +119,8 @@ test("20,000 keys removed in any order leave a tree that still finds the others,
   }
 });
 
-test("a key that is not there cannot be removed", () => {
-  assert.throws(() => new NamedTree().remove("a"), /only a key that is there/);
+test("removing an absent key fails", () => {
+  assert.throws(() => new NamedTree().remove("a"), /a removed key is present/);
 });
 
 test("100,000 keys stay in order whether they come ascending, descending or shuffled", () => {

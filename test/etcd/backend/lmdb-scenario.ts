@@ -1,6 +1,6 @@
 /**
- * A store's life on LMDB beside a map that holds the same, told in steps; run as a process of its own, because LMDB ends the process
- * when it goes wrong. Takes stories as messages, one at a time, and answers each with null or what went wrong.
+ * Runs scenarios against the LMDB backend and a Map as reference model. It is a child process, because LMDB crashes on
+ * errors. It receives one scenario per message, and replies with null or an error text.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -11,25 +11,25 @@ import type { Backend, BackendView, Change } from "../../../src/etcd/backend/bac
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
 
-/** Keys in a row; `bytes`: of each one's new value, null: they are deleted. */
-export interface Stretch {
+/** A run of consecutive keys. `bytes` is the size of each new value; null deletes the keys. */
+export interface KeyRun {
   readonly from: number;
   readonly count: number;
   readonly bytes: number | null;
 }
 
 export type Step =
-  | { readonly kind: "commit"; readonly stretches: readonly Stretch[] }
-  /** `isCopy`: the last copy takes the store's place. A copy is being made while commits go on. */
+  | { readonly kind: "commit"; readonly keyRuns: readonly KeyRun[] }
+  /** With `isCopy`, the most recent copy is opened instead of the store. Copies are made concurrently with commits. */
   | { readonly kind: "reopen"; readonly isCopy: boolean }
-  /** `view`: reads are kept from then on, until there are too many of them; then the oldest must still find what it did. */
+  /** "view" opens a snapshot. When there are too many, the oldest is checked against its state and closed. */
   | { readonly kind: "defragment" | "copy" | "view" };
 
-export type Story = readonly Step[];
+export type Scenario = readonly Step[];
 
 interface Value {
   readonly bytes: number;
-  /** What each of them is. */
+  /** The byte that the value is filled with. */
   readonly filler: number;
 }
 
@@ -38,16 +38,16 @@ interface State {
   readonly values: ReadonlyMap<number, Value>;
 }
 
-const NOTHING: State = { base: null, values: new Map() };
-/** A defragmented store may have so many free pages. */
+const EMPTY_STATE: State = { base: null, values: new Map() };
+/** Maximum number of free pages after defragmentation. */
 const FREE_PAGES_MAX = 10;
 const PAGE_BYTES = 4096;
 const VIEWS_MAX = 2;
 
-async function live(story: Story, folder: string): Promise<void> {
+async function runScenario(scenario: Scenario, folder: string): Promise<void> {
   let name = "db";
   let backend = await openLmdbBackend(join(folder, name));
-  let state = NOTHING;
+  let state = EMPTY_STATE;
   const states = new Map<number, State>();
   const views: { readonly view: BackendView; readonly state: State }[] = [];
   const endViews = (left: number, when: string): void => {
@@ -57,11 +57,11 @@ async function live(story: Story, folder: string): Promise<void> {
     }
   };
   let copy: { readonly name: string; readonly base: Promise<LogBase> } | null = null;
-  for (const [at, step] of story.entries()) {
+  for (const [at, step] of scenario.entries()) {
     if (step.kind === "commit") {
       const base = baseOf(at + 1);
       const values = new Map(state.values);
-      const changes = step.stretches.flatMap((stretch) => changesOf(stretch, base.index % 256, values));
+      const changes = step.keyRuns.flatMap((keyRun) => changesOf(keyRun, base.index % 256, values));
       state = { base, values };
       states.set(base.index, state);
       await backend.commit(changes, base).durable;
@@ -70,7 +70,7 @@ async function live(story: Story, folder: string): Promise<void> {
       await backend.close();
       if (step.isCopy && copy !== null) {
         name = copy.name;
-        state = states.get((await copy.base).index) ?? assert.fail("a copy is of a commit");
+        state = states.get((await copy.base).index) ?? assert.fail("the copy reports an unknown commit");
         copy = null;
       }
       backend = await openLmdbBackend(join(folder, name));
@@ -99,7 +99,7 @@ async function live(story: Story, folder: string): Promise<void> {
   );
 }
 
-function changesOf({ from, count, bytes }: Stretch, filler: number, values: Map<number, Value>): readonly Change[] {
+function changesOf({ from, count, bytes }: KeyRun, filler: number, values: Map<number, Value>): readonly Change[] {
   return Array.from({ length: count }, (_, n) => {
     if (bytes === null) values.delete(from + n);
     else values.set(from + n, { bytes, filler });
@@ -132,9 +132,9 @@ function baseOf(index: number): LogBase {
   return { index: index as LogIndex, term: 1 as Term, configuration: { voters: [1n as MemberId], learners: [] } };
 }
 
-process.on("message", (story: Story) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-story-"));
-  void live(story, folder).then(
+process.on("message", (scenario: Scenario) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-scenario-"));
+  void runScenario(scenario, folder).then(
     () => end(null),
     (error: unknown) => end(error instanceof Error ? error.message : String(error)),
   );
