@@ -1,4 +1,4 @@
-/** mvcc and apply against their slow twin, and the rules that a random walk meets too rarely. */
+/** Tests mvcc and apply against the reference model, plus cases that random commands rarely reach. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, Revision } from "../../../src/base/ids.ts";
@@ -39,7 +39,7 @@ import {
 } from "./arbitraries.ts";
 import { ApiTwin, type TwinEvent, text } from "./reference-model.ts";
 
-/** An entry's place matters to logins alone. */
+/** The log index for all commands. Only logins depend on it. */
 const AT = 1 as LogIndex;
 
 const command = fc.oneof(
@@ -58,37 +58,37 @@ const command = fc.oneof(
   },
 );
 
-test("random commands leave the answers, events and every past state that their slow twin has", () => {
+test("random commands produce the same responses, events and history as the reference model", () => {
   fc.assert(
     fc.property(fc.array(command, { maxLength: 30 }), fc.array(rangeRequest, { maxLength: 12 }), (commands, ranges) => {
       const { store, leases, applier } = makeApplier();
-      const twin = new ApiTwin();
+      const model = new ApiTwin();
       for (const each of commands) {
-        // What a leader writes is what every member reads back.
+        // Round-trip through the codec, as a command does on its way through the log.
         const received = InternalRaftRequest.decode(InternalRaftRequest.encode(each));
         const { outcome, events } = applier.apply(received, AT);
-        const expected = twin.command(() => runOnTwin(twin, each));
+        const expected = model.command(() => runOnModel(model, each));
         assert.deepEqual(plainOutcome(outcome), expected);
-        assert.deepEqual([store.revision, store.compactedRevision], [twin.revision, twin.compacted]);
+        assert.deepEqual([store.revision, store.compactedRevision], [model.revision, model.compacted]);
         store.compactStep({ keys: 1, changes: 1 });
-        if (events.length > 0) assert.deepEqual(events.map(plainEvent), twin.events[twin.revision]);
+        if (events.length > 0) assert.deepEqual(events.map(plainEvent), model.events[model.revision]);
       }
       for (const range of ranges) {
-        const expected = twin.command(() => twin.range(range));
+        const expected = model.command(() => model.range(range));
         assert.deepEqual(plainRange(serveRange(store, range, innerHeader)), expected);
         if (canSkipDecoding(range)) assert.deepEqual(plainRange(encodeRange(store, range, innerHeader)), expected);
       }
-      checkHistory(store, twin);
+      checkHistory(store, model);
       for (const { id, ttlSeconds, remainingSeconds } of leases.list())
-        assert.deepEqual({ ttl: ttlSeconds, left: remainingSeconds }, twin.leases.get(id));
-      assert.equal(leases.size, twin.leases.size);
-      for (const id of twin.leases.keys()) assert.deepEqual(leases.keysOf(id), twin.keysOf(id));
+        assert.deepEqual({ ttl: ttlSeconds, left: remainingSeconds }, model.leases.get(id));
+      assert.equal(leases.size, model.leases.size);
+      for (const id of model.leases.keys()) assert.deepEqual(leases.keysOf(id), model.keysOf(id));
     }),
     { numRuns: 500 },
   );
 });
 
-test("what a request's bytes do after apply does not change what was stored", () => {
+test("overwriting a request's buffer after apply does not change the stored value", () => {
   const { store, applier } = makeApplier();
   const encoded = InternalRaftRequest.encode(putOf("key", "value"));
   applier.apply(InternalRaftRequest.decode(encoded), AT);
@@ -97,7 +97,7 @@ test("what a request's bytes do after apply does not change what was stored", ()
   assert.deepEqual([text(kv?.key ?? bytes("")), text(kv?.value ?? bytes(""))], ["key", "value"]);
 });
 
-test("the same commands give the same store whatever the headers of the answers say", () => {
+test("response headers do not affect the resulting state", () => {
   fc.assert(
     fc.property(fc.array(command, { maxLength: 20 }), (commands) => {
       const one = makeApplier();
@@ -140,12 +140,12 @@ test("a member's published attributes reach the cluster and make no revision", (
   assert.equal(store.revision, 1);
 });
 
-test("a command of a kind this server does not know stops it", () => {
+test("an unknown command fails an assertion", () => {
   const { applier } = makeApplier();
   assert.throws(() => applier.apply(InternalRaftRequest.create({}), AT), /of a kind this server knows/);
 });
 
-test("a point read finds what was there at each revision from the first to the last, and refuses the next", () => {
+test("a point read returns each past revision's value, and rejects a future revision", () => {
   const { store, applier } = makeApplier();
   for (const value of ["1", "2", "3"]) applier.apply(putOf("k", value), AT);
   const seen = [1, 2, 3, 4].map((at) => store.get(bytes("k"), at as Revision)).map((kv) => kv && text(kv.value));
@@ -174,26 +174,26 @@ function putOf(name: string, value: string): InternalRaftRequest {
   return InternalRaftRequest.create({ put });
 }
 
-function runOnTwin(twin: ApiTwin, command: InternalRaftRequest): unknown {
+function runOnModel(model: ApiTwin, command: InternalRaftRequest): unknown {
   const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke, leaseCheckpoint } = command;
-  if (compaction !== null) return twin.compact(compaction);
-  if (put !== null) return twin.put(put);
-  if (leaseGrant !== null) return twin.leaseGrant(leaseGrant);
-  if (leaseRevoke !== null) return twin.leaseRevoke(leaseRevoke);
-  if (leaseCheckpoint !== null) return twin.leaseCheckpoint(leaseCheckpoint);
-  if (deleteRange !== null) return twin.deleteRange(deleteRange);
+  if (compaction !== null) return model.compact(compaction);
+  if (put !== null) return model.put(put);
+  if (leaseGrant !== null) return model.leaseGrant(leaseGrant);
+  if (leaseRevoke !== null) return model.leaseRevoke(leaseRevoke);
+  if (leaseCheckpoint !== null) return model.leaseCheckpoint(leaseCheckpoint);
+  if (deleteRange !== null) return model.deleteRange(deleteRange);
   assert.ok(txn !== null);
-  return twin.txn(txn);
+  return model.txn(txn);
 }
 
-function checkHistory(store: MvccStore, twin: ApiTwin): void {
-  // What the compacted revision itself changed is told, but not what each change replaced; and only what it left.
-  for (let revision = Math.max(2, twin.compacted + 1); revision <= twin.revision; revision++) {
+function checkHistory(store: MvccStore, model: ApiTwin): void {
+  // Skip the compacted revision itself: its previous values and superseded changes are no longer available.
+  for (let revision = Math.max(2, model.compacted + 1); revision <= model.revision; revision++) {
     const changes = store.changesAt(revision as Revision);
     const events = changes.map((kv): StoreEvent => {
       return { kind: kv.version === 0 ? "delete" : "put", kv, previous: store.previousOf(kv) };
     });
-    assert.deepEqual(events.map(plainEvent), twin.events[revision]);
+    assert.deepEqual(events.map(plainEvent), model.events[revision]);
   }
 }
 

@@ -1,4 +1,4 @@
-/** Random commands over a key space small enough that they meet. */
+/** fast-check generators of commands, over a key space small enough that they often conflict. */
 
 import {
   CompactionRequest,

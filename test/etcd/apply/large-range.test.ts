@@ -1,4 +1,6 @@
-/** A large range, read in slices while others write and compact, answers what one read at its revision would have. */
+/**
+ * A large range that is read in slices, during writes and compactions, returns the same as one read at its revision.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
@@ -28,7 +30,7 @@ function filled(keys: number): MvccStore {
   return store;
 }
 
-/** Puts and deletes all over, a revision each. */
+/** Makes random puts and range deletes, one revision each. */
 function disturb(store: MvccStore, prng: Prng, times: number): void {
   for (let i = 0; i < times; i++) {
     const key = keyOf(prng.below(KEYS));
@@ -49,36 +51,41 @@ const request = fc.record({
 });
 
 const PLAIN = {
-  ...{ key: keyOf(0), limit: 0, sortOrder: 0, sortTarget: 0 },
-  ...{ keysOnly: false, countOnly: false, minModRevision: 0 },
+  key: keyOf(0),
+  limit: 0,
+  sortOrder: 0,
+  sortTarget: 0,
+  keysOnly: false,
+  countOnly: false,
+  minModRevision: 0,
 } as const;
 
-test("in slices, with writes and compactions between them, the answer is that of the revision it began at", async () => {
+test("a sliced range returns the state at its starting revision, despite concurrent writes and compactions", async () => {
   await fc.assert(
-    fc.asyncProperty(request, fc.integer({ min: 1, max: 1e6 }), fc.boolean(), async (asked, seed, isOld) => {
+    fc.asyncProperty(request, fc.integer({ min: 1, max: 1e6 }), fc.boolean(), async (fields, seed, isOld) => {
       const prng = new Prng(seed);
       const store = filled(KEYS);
       disturb(store, prng, 20);
       const revision = isOld ? store.revision - 10 : 0;
-      const whole = RangeRequest.create({ ...ALL, ...asked, revision });
-      const wanted = serveRange(store, whole, makeHeader);
+      const whole = RangeRequest.create({ ...ALL, ...fields, revision });
+      const expected = serveRange(store, whole, makeHeader);
       let pauses = 0;
-      const answer = await serveLargeRange(store, whole, makeHeader, async () => {
+      const response = await serveLargeRange(store, whole, makeHeader, async () => {
         pauses++;
         disturb(store, prng, 3);
         if (pauses % 2 === 0) store.compact(store.revision);
         while (store.compactStep());
       });
-      assert.ok("header" in answer && "header" in wanted);
-      const shown = answer instanceof EncodedRange ? RangeResponse.decode(Buffer.concat(answer.pieces)) : answer;
+      assert.ok("header" in response && "header" in expected);
+      const shown = response instanceof EncodedRange ? RangeResponse.decode(Buffer.concat(response.pieces)) : response;
       assert.deepEqual(
-        RangeResponse.decode(RangeResponse.encode(wanted)),
+        RangeResponse.decode(RangeResponse.encode(expected)),
         RangeResponse.decode(RangeResponse.encode(shown)),
       );
     }),
     {
       numRuns: 25,
-      // A target without an order: etcd cuts by key first, then sorts.
+      // The first example has a sort target without an order: etcd limits by key first, then sorts.
       examples: [
         [{ ...PLAIN, limit: 1500, sortTarget: 4 }, 1, false],
         [{ ...PLAIN, limit: 1500, sortTarget: 4, sortOrder: 2 }, 2, true],
@@ -88,19 +95,19 @@ test("in slices, with writes and compactions between them, the answer is that of
   );
 });
 
-test("a revision that is compacted or still to come is refused as ever", async () => {
+test("a large range rejects compacted and future revisions", async () => {
   const store = filled(KEYS);
-  const answer = (revision: number) =>
+  const response = (revision: number) =>
     serveLargeRange(store, RangeRequest.create({ ...ALL, revision }), makeHeader, async () => {});
   store.compact(10);
-  assert.equal(await answer(9), ETCD_ERRORS.compacted);
-  assert.equal(await answer(store.revision + 1), ETCD_ERRORS.futureRevision);
-  const kept = await answer(10);
+  assert.equal(await response(9), ETCD_ERRORS.compacted);
+  assert.equal(await response(store.revision + 1), ETCD_ERRORS.futureRevision);
+  const kept = await response(10);
   assert.ok(kept instanceof EncodedRange);
   assert.equal(kept.count, kept.kvs.length);
 });
 
-test("when a snapshot takes the place of the state the range begins anew, on what is there then", async () => {
+test("a large range restarts on the new state when a snapshot replaces the store", async () => {
   const store = filled(KEYS);
   const other = new MemoryBuckets();
   const source = new MvccStore(other);
@@ -108,19 +115,19 @@ test("when a snapshot takes the place of the state the range begins anew, on wha
   source.commit();
   let loading: Promise<void> | null = null;
   let pauses = 0;
-  const answer = await serveLargeRange(store, RangeRequest.create(ALL), makeHeader, async () => {
+  const response = await serveLargeRange(store, RangeRequest.create(ALL), makeHeader, async () => {
     pauses++;
     if (pauses === 2) loading = store.load(other, { pause: async () => {} });
     if (pauses > 5) await loading;
   });
-  assert.ok(answer instanceof EncodedRange);
-  assert.deepEqual([answer.count, answer.header?.revision], [10, store.revision]);
+  assert.ok(response instanceof EncodedRange);
+  assert.deepEqual([response.count, response.header?.revision], [10, store.revision]);
 });
 
-test("what is small is found to be small by looking at few keys", () => {
+test("isLargeRange depends on the number of keys in the range, not on the limit", () => {
   const store = filled(KEYS);
   assert.equal(isLargeRange(store, RangeRequest.create(ALL)), true);
   assert.equal(isLargeRange(store, RangeRequest.create({ key: keyOf(0) })), false);
   assert.equal(isLargeRange(store, RangeRequest.create({ key: keyOf(0), rangeEnd: keyOf(100) })), false);
-  assert.equal(isLargeRange(store, RangeRequest.create({ ...ALL, limit: 10 })), true, "its count is not small");
+  assert.equal(isLargeRange(store, RangeRequest.create({ ...ALL, limit: 10 })), true, "all keys must still be counted");
 });

@@ -1,3 +1,4 @@
+/** Tests RangeStream's chunking, and its behaviour under concurrent writes, compactions and snapshots. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { innerHeader } from "../../../src/etcd/apply/header.ts";
@@ -22,7 +23,7 @@ function storeOf(count: number, storage: MemoryBuckets = new MemoryBuckets()): M
   return store;
 }
 
-/** The chunks, with something done to the store before each. */
+/** Reads all chunks of a stream, calling `before` ahead of each. */
 async function chunksOf(
   store: MvccStore,
   request: RangeRequest,
@@ -39,7 +40,7 @@ async function chunksOf(
   }
 }
 
-test("the chunks together are the range at the revision of the first, whatever is written meanwhile", async () => {
+test("the chunks add up to the range at the first chunk's revision, despite concurrent writes", async () => {
   for (const limit of [0, 1, 10, 11, 999, 1000, 2000]) {
     const store = storeOf(1000);
     const request = RangeRequest.create({ ...EVERYTHING, limit });
@@ -55,13 +56,13 @@ test("the chunks together are the range at the revision of the first, whatever i
       RangeResponse.create({ ...expected, header: last.header }),
       `limit ${limit}`,
     );
-    assert.equal(last.header?.revision, expected.header?.revision, "of when it began");
+    assert.equal(last.header?.revision, expected.header?.revision, "the header has the starting revision");
     for (const { header, more, count } of chunks.slice(0, -1))
       assert.deepEqual([header, more, count], [null, false, 0]);
   }
 });
 
-test("chunks begin with ten keys and come near to their size, also where values grow all at once", async () => {
+test("the first chunk has ten keys, and chunks stay bounded when values suddenly grow", async () => {
   const store = storeOf(1000);
   for (let i = 500; i < 1000; i++) {
     store.put(bytes(`k00${i}`), bytes("x".repeat(3_000)), 0n);
@@ -83,7 +84,7 @@ test("a compaction that overtakes a stream ends it", () => {
   assert.equal(stream.next(), ETCD_ERRORS.compacted);
 });
 
-test("a chunk while a snapshot takes the place of the state is refused; one after it is of the same revision", async () => {
+test("a chunk fails while a snapshot is being installed, and keeps its revision afterwards", async () => {
   const store = storeOf(100);
   const [cut, slow] = [0, 1].map(() => new RangeStream(store, RangeRequest.create(EVERYTHING), innerHeader, OPTIONS));
   assert.ok(cut !== undefined && slow !== undefined);
@@ -108,7 +109,7 @@ test("a streamed count is one chunk without keys", async () => {
   );
 });
 
-test("many keys are counted in slices, at one revision, and a compaction in between refuses the rest", async () => {
+test("a large count runs in slices at one revision, and fails if that revision is compacted meanwhile", async () => {
   const keys = 45_000;
   const store = new MvccStore(new MemoryBuckets());
   for (let i = 0; i < keys; i++) store.put(bytes(`k${String(i).padStart(5, "0")}`), bytes(""), 0n);

@@ -1,4 +1,4 @@
-/** What a transaction may read: the limit is exact, bounds the work, and never changes what is written. */
+/** The read budget of transactions is exact, bounds the work, and never changes what is written. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex } from "../../../src/base/ids.ts";
@@ -24,7 +24,7 @@ import fc from "../../support/fast-check.ts";
 import { bytes, compactionRequest, deleteRequest, putRequest, txnRequest } from "./arbitraries.ts";
 import { deleteOp, EVERYTHING, putOp, rangeOp, txnOf } from "./txns.ts";
 
-/** A store of `keys` keys of 4 bytes with values of 96. */
+/** Creates a store with `keys` 4-byte keys and 96-byte values. */
 function stateWith(keys: number) {
   const store = new MvccStore(new MemoryBuckets());
   for (let i = 0; i < keys; i++) store.put(bytes(String(i).padStart(4, "0")), new Uint8Array(96), 0n);
@@ -37,7 +37,7 @@ function stateWith(keys: number) {
   return { store, leases, users, apply };
 }
 
-test("members with any budget write and refuse the same (etcd bug 18667)", () => {
+test("writes and errors are the same with any read budget (etcd bug 18667)", () => {
   const command = fc.oneof(
     putRequest.map((put) => ({ put })),
     deleteRequest.map((deleteRange) => ({ deleteRange })),
@@ -61,18 +61,18 @@ test("members with any budget write and refuse the same (etcd bug 18667)", () =>
   assert.deepEqual([...seen].sort(), ["over-budget", "refused", "txn"]);
 });
 
-test("a range's revision is checked where the range is not run", () => {
+test("a range's revision is checked even on a member that skips the read", () => {
   const { store, apply } = stateWith(1);
   apply({ txn: txnOf([putOp("a")]) }, NO_READS);
   apply({ compaction: { revision: 3, physical: false } }, NO_READS);
   const outcomes = [2, 4].map(
     (revision) => apply({ txn: txnOf([putOp("b"), rangeOp({ revision })]) }, NO_READS).outcome,
   );
-  const refusals = [ETCD_ERRORS.compacted, ETCD_ERRORS.futureRevision].map((error) => ({ kind: "refused", error }));
-  assert.deepEqual([outcomes, store.revision], [refusals, 3]);
+  const errors = [ETCD_ERRORS.compacted, ETCD_ERRORS.futureRevision].map((error) => ({ kind: "refused", error }));
+  assert.deepEqual([outcomes, store.revision], [errors, 3]);
 });
 
-test("each kind of read costs what the manual says, to the byte", () => {
+test("each kind of read costs exactly the documented number of bytes", () => {
   const [visit, held] = [16, 512];
   const costs = [
     [rangeOp(), 10 * (visit + held + 100)],
@@ -111,19 +111,19 @@ test("a read-only transaction's compares count against its limit", () => {
   });
 });
 
-test("many compares or range deletions are priced before they are proposed", () => {
+test("a transaction with many compares or range deletions passes admission control before it is proposed", () => {
   const { store } = stateWith(10);
   const ranged = (count: number) => txnOf([putOp("a")], Array(count).fill(EVERYTHING));
   const single = (count: number) => txnOf([putOp("a")], Array(count).fill({ key: bytes("0001") }));
   const deletions = (count: number) => txnOf([putOp("a"), ...Array(count).fill(deleteOp())]);
-  for (const [make, most, cost] of [
+  for (const [make, max, cost] of [
     [ranged, 8, 200],
     [single, 128, 100],
     [deletions, 8, 176],
   ] as const) {
-    assert.deepEqual([needsAdmission(make(most)), needsAdmission(make(most + 1))], [false, true]);
-    assert.equal(admit(store, make(most + 1), (most + 1) * cost), null);
-    assert.equal(admit(store, make(most + 1), (most + 1) * cost - 1), ETCD_ERRORS.readLimitExceeded);
+    assert.deepEqual([needsAdmission(make(max)), needsAdmission(make(max + 1))], [false, true]);
+    assert.equal(admit(store, make(max + 1), (max + 1) * cost), null);
+    assert.equal(admit(store, make(max + 1), (max + 1) * cost - 1), ETCD_ERRORS.readLimitExceeded);
   }
 });
 
@@ -152,12 +152,12 @@ test("the keys of a lease are checked once, however many puts of a transaction n
   assert.equal(authorizeTxn({ users, leases }, caller, foreign), ETCD_ERRORS.permissionDenied);
 });
 
-test("the harness does not take a write without its response for one without effect", () => {
+test("the harness treats a write that was applied without a response as having an unknown outcome", () => {
   const { code, message } = ETCD_ERRORS.appliedWithoutResponse;
   assert.equal(outcomeOf(new GrpcError(code, message)), "unknown");
 });
 
-test("a revision that replaces much holds 4 MiB of it, and reads the rest again for watchers that ask", (context) => {
+test("a revision keeps at max 4 MiB of previous values in memory, and reads the rest on demand", (context) => {
   const keys = ["a", "b", "c", "d", "e", "f"];
   for (const operations of [[deleteOp({ prevKv: true })], keys.map((key) => putOp(key, { prevKv: true }))]) {
     const { store, apply } = stateWith(0);

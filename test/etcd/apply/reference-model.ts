@@ -1,4 +1,4 @@
-/** The API's rules said as plainly as possible, above the slow twin of the store. Keys and values are strings here. */
+/** A reference model of the KV and lease API, built on the reference store. Keys and values are strings. */
 import {
   type CompactionRequest,
   type Compare,
@@ -34,7 +34,7 @@ export interface TwinEvent {
   readonly previous: TwinKeyValue | null;
 }
 
-/** With what the command under way has changed. */
+/** The revision that reads the newest state, including the current command's changes. */
 const NOW = Number.POSITIVE_INFINITY;
 
 export const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
@@ -44,9 +44,9 @@ const FUTURE = "etcdserver: mvcc: required revision is a future revision";
 
 export class ApiTwin {
   readonly #store = new StoreTwin();
-  /** events[r]: what made revision r. */
+  /** `events[r]` holds the events of revision r. */
   readonly events: TwinEvent[][] = [[], []];
-  /** Seconds granted and seconds left at the last checkpoint, by id. */
+  /** By lease id: the granted TTL and the remaining TTL at the last checkpoint, in seconds. */
   readonly leases: Map<bigint, { readonly ttl: number; readonly left: number | null }> = new Map();
   #openEvents: TwinEvent[] = [];
 
@@ -58,17 +58,17 @@ export class ApiTwin {
     return this.#store.compacted;
   }
 
-  /** Runs one command as one revision; a refusal is its text. */
-  command<Answer>(run: () => Answer): Answer {
+  /** Runs one command as one revision. An error is returned as its message. */
+  command<Result>(run: () => Result): Result {
     this.#openEvents = [];
-    const answer = run();
+    const result = run();
     this.#store.commit();
     if (this.#openEvents.length > 0) this.events.push(this.#openEvents);
-    return answer;
+    return result;
   }
 
   put(request: PutRequest): unknown {
-    return this.#refusesPut(request) ?? this.#runPut(request);
+    return this.#checkPut(request) ?? this.#runPut(request);
   }
 
   #runPut(request: PutRequest): unknown {
@@ -83,14 +83,14 @@ export class ApiTwin {
   }
 
   deleteRange(request: DeleteRangeRequest): unknown {
-    const doomed = this.#select(request, NOW);
-    this.#delete(doomed.map(({ key }) => key));
-    return { revision: this.#seen(), deleted: doomed.length, previous: request.prevKv ? doomed : [] };
+    const deleted = this.#select(request, NOW);
+    this.#delete(deleted.map(({ key }) => key));
+    return { revision: this.#writeRevision(), deleted: deleted.length, previous: request.prevKv ? deleted : [] };
   }
 
   compact({ revision }: CompactionRequest): unknown {
-    const refusal = this.#store.compact(revision);
-    if (refusal !== null) return refusal === "compacted" ? COMPACTED : FUTURE;
+    const error = this.#store.compact(revision);
+    if (error !== null) return error === "compacted" ? COMPACTED : FUTURE;
     return { revision: this.revision };
   }
 
@@ -104,7 +104,7 @@ export class ApiTwin {
   leaseRevoke({ id }: LeaseRevokeRequest): unknown {
     if (!this.leases.delete(id)) return "etcdserver: requested lease not found";
     this.#delete(this.keysOf(id));
-    return { revision: this.#seen() };
+    return { revision: this.#writeRevision() };
   }
 
   leaseCheckpoint({ checkpoints }: LeaseCheckpointRequest): unknown {
@@ -125,20 +125,20 @@ export class ApiTwin {
     const mod = this.revision + 1;
     for (const key of keys) {
       this.#store.delete(key);
-      // As watchers are told: of the revision before, not of this transaction.
+      // A watch event's previous value is from the previous revision, not from this transaction.
       this.#openEvents.push({ kind: "delete", key, value: "", mod, previous: this.#get(key, this.revision) });
     }
   }
 
   txn(request: TxnRequest): unknown {
-    const refusal = this.#refusesTxn(request);
-    if (refusal !== null) return refusal;
-    const answer = this.#runTxn(request);
-    return { revision: this.#seen(), ...answer };
+    const error = this.#checkTxn(request);
+    if (error !== null) return error;
+    const result = this.#runTxn(request);
+    return { revision: this.#writeRevision(), ...result };
   }
 
   range(request: RangeRequest): unknown {
-    if (request.revision > this.#seen()) return FUTURE;
+    if (request.revision > this.#writeRevision()) return FUTURE;
     if (request.revision > 0 && request.revision < this.compacted) return COMPACTED;
     const found = this.#select(request, request.revision > 0 ? request.revision : NOW);
     const filtered = found.filter(
@@ -154,10 +154,10 @@ export class ApiTwin {
     const kvs = sorted(cutFirst ? filtered.slice(0, request.limit + 1) : filtered, request);
     const more = !request.countOnly && request.limit > 0 && kvs.length > request.limit;
     const limited = request.countOnly ? [] : more ? kvs.slice(0, request.limit) : kvs;
-    // From the index alone, which knows no leases; to sort by value the values are read.
+    // Keys-only results come from the index, which has no leases, unless sorting by value forces a full read.
     const lease = request.sortTarget === SortTarget.VALUE ? {} : { lease: 0n };
-    const answered = request.keysOnly ? limited.map((kv) => ({ ...kv, value: "", ...lease })) : limited;
-    return { revision: this.#seen(), kvs: answered, more, count: found.length };
+    const returned = request.keysOnly ? limited.map((kv) => ({ ...kv, value: "", ...lease })) : limited;
+    return { revision: this.#writeRevision(), kvs: returned, more, count: found.length };
   }
 
   #get(key: string, at: number): TwinKeyValue | null {
@@ -171,18 +171,18 @@ export class ApiTwin {
     return this.#store.range(from, to, at).map(keyValue);
   }
 
-  #seen(): number {
+  #writeRevision(): number {
     return this.revision + (this.#openEvents.length > 0 ? 1 : 0);
   }
 
-  #refusesPut(request: PutRequest): string | null {
+  #checkPut(request: PutRequest): string | null {
     if (request.lease !== 0n && !this.leases.has(request.lease)) return "etcdserver: requested lease not found";
     const missing =
       (request.ignoreValue || request.ignoreLease) && this.#get(text(request.key), this.revision) === null;
     return missing ? "etcdserver: key not found" : null;
   }
 
-  /** Before anything of the transaction ran. */
+  /** Evaluates the compares on the state before the transaction. */
   #holds({ compare }: TxnRequest): boolean {
     return compare.every((each) => holds(each, this.#select(each, this.revision)));
   }
@@ -191,17 +191,17 @@ export class ApiTwin {
     return this.#holds(request) ? request.success : request.failure;
   }
 
-  #refusesTxn(request: TxnRequest): string | null {
+  #checkTxn(request: TxnRequest): string | null {
     for (const { request: operation } of this.#chosen(request)) {
-      let refusal: string | null = null;
-      if (operation?.kind === "requestPut") refusal = this.#refusesPut(operation.value);
-      if (operation?.kind === "requestTxn") refusal = this.#refusesTxn(operation.value);
+      let error: string | null = null;
+      if (operation?.kind === "requestPut") error = this.#checkPut(operation.value);
+      if (operation?.kind === "requestTxn") error = this.#checkTxn(operation.value);
       if (operation?.kind === "requestRange") {
         const { revision } = operation.value;
-        if (revision > this.revision) refusal = FUTURE;
-        else if (revision !== 0 && revision < this.compacted) refusal = COMPACTED;
+        if (revision > this.revision) error = FUTURE;
+        else if (revision !== 0 && revision < this.compacted) error = COMPACTED;
       }
-      if (refusal !== null) return refusal;
+      if (error !== null) return error;
     }
     return null;
   }
@@ -233,7 +233,7 @@ function sorted(kvs: readonly TwinKeyValue[], { sortOrder, sortTarget }: RangeRe
   return kvs.toSorted((a, b) => (field(a) < field(b) ? -sign : field(a) > field(b) ? sign : 0));
 }
 
-/** `found`: what the comparison is about. */
+/** `found` holds the key-values in the compare's range. */
 function holds(compare: Compare, found: readonly TwinKeyValue[]): boolean {
   if (found.length === 0 && compare.target === CompareTarget.VALUE) return false;
   const candidates = found.length === 0 ? [{ key: "", value: "", create: 0, mod: 0, version: 0, lease: 0n }] : found;

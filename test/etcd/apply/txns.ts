@@ -1,4 +1,4 @@
-/** Builders of transactions for the tests of limits. */
+/** Transaction builders for the tests of limits. */
 import {
   Compare,
   DeleteRangeRequest,
@@ -31,7 +31,7 @@ export function txnOf(success: readonly RequestOp[], compare: readonly Partial<C
   return TxnRequest.create({ success, compare: compare.map((each) => Compare.create(each)) });
 }
 
-/** `innermost` inside so many transactions. */
+/** Wraps `innermost` in `levels` nested transactions. */
 export function nested(levels: number, innermost: TxnRequest = txnOf([])): TxnRequest {
   let txn = innermost;
   for (let level = 0; level < levels; level++) txn = txnOf([txnOp(txn)]);

@@ -1,4 +1,4 @@
-/** What is refused at the door, and the duplicate key rule against comparing every pair. */
+/** Tests stateless request validation, and checks the duplicate key rule against a pairwise comparison. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -34,7 +34,7 @@ const txn = (success: readonly RequestOp[], failure: readonly RequestOp[] = []):
   TxnRequest.create({ success, failure });
 const puts = (count: number): readonly RequestOp[] => Array.from({ length: count }, (_, index) => put(`k${index}`));
 
-test("an empty key is refused in every request, compares included", () => {
+test("an empty key is rejected in every request, compares included", () => {
   const error = ETCD_ERRORS.keyNotProvided;
   assert.equal(validateRange(RangeRequest.create({ rangeEnd: bytes("z") })), error);
   assert.equal(validatePut(PutRequest.create({})), error);
@@ -43,14 +43,14 @@ test("an empty key is refused in every request, compares included", () => {
   assert.equal(validateTxn(txn([], [put("")])), error);
 });
 
-test("sort options outside etcd's are refused", () => {
+test("sort options outside etcd's are rejected", () => {
   const key = bytes("k");
   assert.equal(validateRange(RangeRequest.create({ key })), null);
   assert.equal(validateRange(RangeRequest.create({ key, sortOrder: 3 as 2 })), ETCD_ERRORS.invalidSortOption);
   assert.equal(validateRange(RangeRequest.create({ key, sortTarget: 5 as 4 })), ETCD_ERRORS.invalidSortOption);
 });
 
-test("a put that keeps value or lease may not bring one", () => {
+test("a put with ignoreValue or ignoreLease may not also give a value or lease", () => {
   const key = bytes("k");
   const withValue = PutRequest.create({ key, value: bytes("v"), ignoreValue: true });
   assert.equal(validatePut(withValue), ETCD_ERRORS.valueProvided);
@@ -58,7 +58,7 @@ test("a put that keeps value or lease may not bring one", () => {
   assert.equal(validatePut(PutRequest.create({ key, ignoreLease: true, ignoreValue: true })), null);
 });
 
-test("128 operations pass, 129 do not, and a nested transaction gets what its parent leaves", () => {
+test("the operation limit is 128, shared between a transaction and those nested in it", () => {
   assert.equal(validateTxn(txn(puts(TXN_OPERATIONS_MAX))), null);
   assert.equal(validateTxn(txn(puts(TXN_OPERATIONS_MAX + 1))), ETCD_ERRORS.tooManyOperations);
   const parent = puts(126);
@@ -66,12 +66,12 @@ test("128 operations pass, 129 do not, and a nested transaction gets what its pa
   assert.equal(validateTxn(txn([...parent, nested([put("x"), put("y")])])), ETCD_ERRORS.tooManyOperations);
 });
 
-test("an operation without a request is refused with etcd's odd text", () => {
+test("an operation without a request is rejected with etcd's odd text", () => {
   assert.equal(validateTxn(txn([{ request: null }])), ETCD_ERRORS.keyNotFound);
 });
 
-test("a key written twice on one path is refused in either order; on paths that exclude each other it is fine", () => {
-  const refused = [
+test("a key written twice on one path is rejected, but not on mutually exclusive paths", () => {
+  const rejected = [
     txn([put("a"), put("a")]),
     txn([put("a"), remove("a")]),
     txn([remove("a", "c"), put("b")]),
@@ -81,7 +81,7 @@ test("a key written twice on one path is refused in either order; on paths that 
     txn([nested([remove("a")]), nested([put("a")])]),
     txn([nested([nested([put("a")])]), nested([], [put("a")])]),
   ];
-  for (const each of refused) assert.equal(validateTxn(each), ETCD_ERRORS.duplicateKey);
+  for (const each of rejected) assert.equal(validateTxn(each), ETCD_ERRORS.duplicateKey);
   const fine = [
     txn([put("a")], [put("a"), remove("b", "\0")]),
     txn([nested([put("a")], [put("a")])]),
@@ -89,14 +89,14 @@ test("a key written twice on one path is refused in either order; on paths that 
     txn([remove("a"), remove("a"), remove("a", "z")]),
     txn([put("c"), remove("a", "c")]),
     txn([put("b"), remove("b\0", "c")]),
-    // etcd's ways: a nested deletion after a nested put, and a deletion of everything from a key on.
+    // etcd's quirks: a nested deletion after a nested put, and an open-ended deletion.
     txn([nested([put("a")]), nested([remove("a")])]),
     txn([put("b"), remove("a", "\0")]),
   ];
   for (const each of fine) assert.equal(validateTxn(each), null);
 });
 
-test("the sweep over puts and deletions finds what comparing every put with every deletion finds", () => {
+test("the duplicate key sweep matches a pairwise comparison of puts and deletions", () => {
   fc.assert(
     fc.property(txnRequest, (request) => {
       const isFine = writesOf(request.success) !== null && writesOf(request.failure) !== null;
@@ -111,7 +111,10 @@ interface Writes {
   readonly covers: readonly ((key: string) => boolean)[];
 }
 
-/** As etcd goes about it: own deletions, then each nested transaction's puts and after them its deletions, then own puts. */
+/**
+ * A reference model in etcd's order: direct deletions, then each nested transaction's puts and deletions, then direct
+ * puts.
+ */
 function writesOf(operations: readonly RequestOp[]): Writes | null {
   const covers: ((key: string) => boolean)[] = [];
   const puts: string[] = [];

@@ -7,7 +7,7 @@ import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import { TestCall } from "../../support/callers.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-test("a simple token is good until it was not used for its time, and speaks for the user as he is now", () => {
+test("a simple token expires after going unused for its TTL, and reports the current auth revision", () => {
   const clock = new ManualClock();
   let revision = 7;
   const tokens = new SimpleTokens(clock, 1_000, () => revision);
@@ -25,17 +25,17 @@ test("a simple token is good until it was not used for its time, and speaks for 
   assert.equal(tokens.callerOf("three.3"), null);
 });
 
-test("passwords are hashed as Go's bcrypt does, and no longer ones than it looks at", async () => {
+test("password hashes are compatible with Go's bcrypt, and passwords over 72 bytes are rejected", async () => {
   const passwords = new Passwords(4);
   const call = new TestCall();
   const hashed = (await passwords.hash("secret", call)) as string;
   assert.match(hashed, /^\$2[ab]\$04\$/);
   assert.equal(await passwords.matches("secret", Buffer.from(hashed), call), true);
   assert.equal(await passwords.matches("Secret", Buffer.from(hashed), call), false);
-  // The known answer of golang.org/x/crypto/bcrypt, which etcd uses.
+  // A test vector from golang.org/x/crypto/bcrypt, which etcd uses.
   const known = Buffer.from("$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga");
   assert.equal(await passwords.matches("allmine", known, call), true);
-  assert.equal(await passwords.matches("", Buffer.alloc(0), call), false, "who has no password has no login");
+  assert.equal(await passwords.matches("", Buffer.alloc(0), call), false, "an empty hash matches no password");
   assert.equal(await passwords.hash("é".repeat(37), call), ETCD_ERRORS.passwordTooLong);
 });
 

@@ -1,4 +1,4 @@
-/** Users, roles and what they may do, by etcd's rules; and that a restart finds them as they were. */
+/** Tests users, roles and permissions against etcd's rules, and their persistence across restarts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KeyRanges } from "../../../src/etcd/auth/key-ranges.ts";
@@ -16,8 +16,10 @@ function permission(permType: PermissionType, key: string, rangeEnd = ""): Permi
   return { permType, key: bytes(key), rangeEnd: bytes(rangeEnd) };
 }
 
-/** Enabled, with `root` and with `user`, who has the role `role`. */
-function guarded(...permissions: readonly Permission[]): Users {
+/**
+ * Returns an auth store with auth enabled, the user `root`, and the user `user`, whose role `role` has `permissions`.
+ */
+function withAuthEnabled(...permissions: readonly Permission[]): Users {
   const users = new Users(new MemoryBuckets());
   const steps = [
     users.addUser("root", HASH),
@@ -32,11 +34,11 @@ function guarded(...permissions: readonly Permission[]): Users {
   return users;
 }
 
-function asked(users: Users, name: string, access: "read" | "write", key: string, end = ""): EtcdError | null {
+function checkAccess(users: Users, name: string, access: "read" | "write", key: string, end = ""): EtcdError | null {
   return users.check({ username: name, authRevision: users.revision }, access, keyRange(bytes(key), bytes(end)));
 }
 
-test("authentication is enabled once there is a root who may do everything, and root stays until it is disabled", () => {
+test("enabling auth requires a root user with the root role, which cannot be removed while auth is enabled", () => {
   const users = new Users(new MemoryBuckets());
   assert.equal(users.enable(), ETCD_ERRORS.rootUserMissing);
   users.addUser("root", HASH);
@@ -45,10 +47,10 @@ test("authentication is enabled once there is a root who may do everything, and 
   const { revision } = users;
   assert.equal(users.enable(), null);
   assert.equal(users.enable(), null, "again");
-  assert.equal(users.revision, revision, "enabling changes nobody's rights");
+  assert.equal(users.revision, revision, "enabling auth changes no permission");
   users.addRole("root");
-  for (const refused of [users.deleteUser("root"), users.deleteRole("root"), users.revokeRole("root", "root")])
-    assert.equal(refused, ETCD_ERRORS.invalidAuthManagement);
+  for (const error of [users.deleteUser("root"), users.deleteRole("root"), users.revokeRole("root", "root")])
+    assert.equal(error, ETCD_ERRORS.invalidAuthManagement);
   const before = users.revision;
   users.disable();
   users.disable();
@@ -56,11 +58,11 @@ test("authentication is enabled once there is a root who may do everything, and 
   assert.equal(users.deleteUser("root"), null);
 });
 
-test("what cannot be changed is refused in etcd's words, and changes no revision", () => {
-  const users = guarded();
+test("invalid changes fail with etcd's errors and do not advance the auth revision", () => {
+  const users = withAuthEnabled();
   const { revision } = users;
   const read = permission(PermissionType.READ, "a");
-  const refusals: readonly (readonly [EtcdError | null, EtcdError])[] = [
+  const cases: readonly (readonly [EtcdError | null, EtcdError])[] = [
     [users.addUser("", HASH), ETCD_ERRORS.userEmpty],
     [users.addUser("user", HASH), ETCD_ERRORS.userExists],
     [users.addUser("u".repeat(1001), HASH), ETCD_ERRORS.requestTooLarge],
@@ -80,12 +82,12 @@ test("what cannot be changed is refused in etcd's words, and changes no revision
     [users.revokePermission("none", read), ETCD_ERRORS.roleNotFound],
     [users.revokePermission("role", read), ETCD_ERRORS.permissionNotGranted],
   ];
-  for (const [refusal, expected] of refusals) assert.equal(refusal, expected);
+  for (const [actual, expected] of cases) assert.equal(actual, expected);
   assert.equal(users.revision, revision);
 });
 
-test("a user may do what his roles allow together, and no more", () => {
-  const users = guarded(
+test("a user has exactly the union of its roles' permissions", () => {
+  const users = withAuthEnabled(
     permission(PermissionType.READ, "a", "c"),
     permission(PermissionType.READWRITE, "c", "e"),
     permission(PermissionType.WRITE, "x", "\0"),
@@ -97,7 +99,7 @@ test("a user may do what his roles allow together, and no more", () => {
     ["write", "x", "\0"],
     ["write", "z", ""],
   ] as const)
-    assert.equal(asked(users, "user", access, key, end), null, `${access} ${key} ${end}`);
+    assert.equal(checkAccess(users, "user", access, key, end), null, `${access} ${key} ${end}`);
   for (const [access, key, end] of [
     ["read", "a", "f"],
     ["read", "x", ""],
@@ -105,19 +107,19 @@ test("a user may do what his roles allow together, and no more", () => {
     ["write", "c", "\0"],
     ["read", "\0", "\0"],
   ] as const)
-    assert.equal(asked(users, "user", access, key, end), ETCD_ERRORS.permissionDenied, `${access} ${key} ${end}`);
-  assert.equal(asked(users, "root", "write", "\0", "\0"), null);
-  assert.equal(asked(users, "nobody", "read", "a"), ETCD_ERRORS.permissionDenied);
-  // The same keys again: it is replaced.
+    assert.equal(checkAccess(users, "user", access, key, end), ETCD_ERRORS.permissionDenied, `${access} ${key} ${end}`);
+  assert.equal(checkAccess(users, "root", "write", "\0", "\0"), null);
+  assert.equal(checkAccess(users, "nobody", "read", "a"), ETCD_ERRORS.permissionDenied);
+  // A grant for the same key range replaces the earlier permission.
   users.grantPermission("role", permission(PermissionType.WRITE, "a", "c"));
-  assert.equal(asked(users, "user", "read", "b"), ETCD_ERRORS.permissionDenied);
+  assert.equal(checkAccess(users, "user", "read", "b"), ETCD_ERRORS.permissionDenied);
   users.deleteRole("role");
-  assert.equal(asked(users, "user", "write", "c"), ETCD_ERRORS.permissionDenied);
+  assert.equal(checkAccess(users, "user", "write", "c"), ETCD_ERRORS.permissionDenied);
   assert.deepEqual(users.user("user")?.roles, []);
 });
 
-test("who has not logged in is told so, and who did before rights changed must be looked at again", () => {
-  const users = guarded(permission(PermissionType.READ, "a"));
+test("anonymous callers and callers with an old auth revision are rejected while auth is enabled", () => {
+  const users = withAuthEnabled(permission(PermissionType.READ, "a"));
   const a = keyRange(bytes("a"), bytes(""));
   const before = { username: "user", authRevision: users.revision };
   assert.equal(users.check({ username: "", authRevision: 0 }, "read", a), ETCD_ERRORS.userEmpty);
@@ -125,13 +127,17 @@ test("who has not logged in is told so, and who did before rights changed must b
   users.addRole("other");
   assert.equal(users.check(before, "read", a), ETCD_ERRORS.authOldRevision);
   users.disable();
-  assert.equal(users.check({ username: "", authRevision: 0 }, "write", a), null, "nobody is asked any more");
+  assert.equal(
+    users.check({ username: "", authRevision: 0 }, "write", a),
+    null,
+    "nothing is checked once auth is disabled",
+  );
 });
 
-test("logins end with the password, the user and authentication", () => {
-  const users = guarded();
-  const told: unknown[] = [];
-  users.watch({ loggedIn: (...login) => told.push(login), loggedOut: (name) => told.push(name) });
+test("tokens are revoked on a password change, on user deletion, and when auth is disabled", () => {
+  const users = withAuthEnabled();
+  const notifications: unknown[] = [];
+  users.watch({ loggedIn: (...login) => notifications.push(login), loggedOut: (name) => notifications.push(name) });
   users.addUser("certified", null);
   assert.equal(users.logIn("certified", "t"), ETCD_ERRORS.authFailed);
   assert.equal(users.logIn("nobody", "t"), ETCD_ERRORS.authFailed);
@@ -140,7 +146,7 @@ test("logins end with the password, the user and authentication", () => {
   users.deleteUser("user");
   users.disable();
   assert.equal(users.logIn("root", "t"), ETCD_ERRORS.authNotEnabled);
-  assert.deepEqual(told, [["user", "token.5"], "user", "user", null]);
+  assert.deepEqual(notifications, [["user", "token.5"], "user", "user", null]);
 });
 
 const name = fc.constantFrom("root", "a", "é", "\u{1F600}", "b");
@@ -156,7 +162,7 @@ const change = fc.oneof(
   ),
 );
 
-test("a restart finds users, roles and the revision as they were", () => {
+test("users, roles and the auth revision survive a restart", () => {
   fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
       const buckets = new MemoryBuckets();
@@ -185,7 +191,7 @@ function contents(users: Users): unknown {
   };
 }
 
-test("ranges cover together what is covered key by key", () => {
+test("KeyRanges covers a range exactly if it covers each of its keys", () => {
   const edge = fc.integer({ min: 0, max: 8 });
   const range = fc.record({ from: edge, to: fc.option(edge) });
   const named = ({ from, to }: { from: number; to: number | null }): { from: string; to: string | null } => ({
@@ -193,13 +199,13 @@ test("ranges cover together what is covered key by key", () => {
     to: to === null ? null : String(to),
   });
   fc.assert(
-    fc.property(fc.array(range, { maxLength: 6 }), range, (ranges, wanted) => {
-      fc.pre(wanted.to === null || wanted.from < wanted.to);
-      // Keys above all edges stand for everything that follows.
-      const has = ({ from, to }: typeof wanted, at: number): boolean => from <= at && (to === null || at < to);
-      const keys = Array.from({ length: 10 }, (_, at) => at).filter((at) => has(wanted, at));
+    fc.property(fc.array(range, { maxLength: 6 }), range, (ranges, query) => {
+      fc.pre(query.to === null || query.from < query.to);
+      // Key 9 is above all range ends, so it represents all higher keys.
+      const has = ({ from, to }: typeof query, at: number): boolean => from <= at && (to === null || at < to);
+      const keys = Array.from({ length: 10 }, (_, at) => at).filter((at) => has(query, at));
       const expected = keys.every((at) => ranges.some((each) => has(each, at)));
-      assert.equal(new KeyRanges(ranges.map(named)).cover(named(wanted)), expected);
+      assert.equal(new KeyRanges(ranges.map(named)).cover(named(query)), expected);
     }),
     { numRuns: 1_000 },
   );

@@ -110,9 +110,9 @@ class StoreDriver {
   readonly #place: Location;
   readonly #store: MvccStore;
   #buffer: WriteBuffer;
-  #twin: StoreTwin = new StoreTwin();
+  #model: StoreTwin = new StoreTwin();
   /** The model's state after each entry, by log index. */
-  #twins: readonly StoreTwin[] = [this.#twin.copy()];
+  #models: readonly StoreTwin[] = [this.#model.copy()];
   #unpin: (() => void) | null = null;
   /** The model's state when the pin was taken. Null if there is no pin, or after a restart, which ends all readers. */
   #pinned: StoreTwin | null = null;
@@ -135,20 +135,20 @@ class StoreDriver {
         this.#write(each.keys);
         return this.#applied();
       case "compact":
-        this.#compact(this.#twin.revision - each.back);
+        this.#compact(this.#model.revision - each.back);
         return this.#applied();
       case "remove":
         this.#store.compactStep(each.limits);
         return;
       case "hash":
-        this.#hashes.push(this.#hash(Math.max(0, this.#twin.revision - each.back)));
+        this.#hashes.push(this.#hash(Math.max(0, this.#model.revision - each.back)));
         return;
       case "commit":
         return this.#buffer.commit();
       case "pin":
         this.#unpin?.();
         this.#unpin = this.#unpin === null ? this.#store.pin() : null;
-        this.#pinned = this.#unpin === null ? null : this.#twin.copy();
+        this.#pinned = this.#unpin === null ? null : this.#model.copy();
         return;
       case "turn":
         return turn();
@@ -158,7 +158,7 @@ class StoreDriver {
   }
 
   check(): void {
-    const [store, model] = [this.#store, this.#twin];
+    const [store, model] = [this.#store, this.#model];
     assert.deepEqual([store.revision, store.compactedRevision], [model.revision, model.compacted]);
     this.#checkReads(model);
     if (this.#pinned !== null) this.#checkReads(this.#pinned);
@@ -188,10 +188,10 @@ class StoreDriver {
     const left = this.#buffer.range("key", {}).map(({ key, value }) => [hexOf(key), hexOf(value)]);
     assert.deepEqual(
       left,
-      this.#twin.kept().map((change) => [hexOf(nameOf(change)), hexOf(encoded(change))]),
+      this.#model.kept().map((change) => [hexOf(nameOf(change)), hexOf(encoded(change))]),
     );
     let isRemoved = false;
-    this.#store.whenCompacted(this.#twin.compacted, () => (isRemoved = true));
+    this.#store.whenCompacted(this.#model.compacted, () => (isRemoved = true));
     assert.ok(isRemoved, "the waiter is notified");
     await this.#restart([]);
     this.check();
@@ -200,7 +200,7 @@ class StoreDriver {
   }
 
   #write(keys: readonly (readonly [string, number])[]): void {
-    const model = this.#twin;
+    const model = this.#model;
     for (const [name, value] of keys) {
       if (value === 0) {
         this.#store.deleteRange({ from: name, to: `${name}\0` });
@@ -215,14 +215,14 @@ class StoreDriver {
   }
 
   #compact(revision: number): void {
-    const result = this.#twin.compact(revision);
+    const result = this.#model.compact(revision);
     const error = result === "compacted" ? ETCD_ERRORS.compacted : ETCD_ERRORS.futureRevision;
     assert.equal(this.#store.compact(revision), result === null ? null : error);
   }
 
   #applied(): void {
-    this.#twins = [...this.#twins, this.#twin.copy()];
-    this.#buffer.applied(baseOf(this.#twins.length - 1));
+    this.#models = [...this.#models, this.#model.copy()];
+    this.#buffer.applied(baseOf(this.#models.length - 1));
   }
 
   /**
@@ -230,7 +230,7 @@ class StoreDriver {
    * the check.
    */
   async #hash(revision: number): Promise<void> {
-    const [model, restarts] = [this.#twin.copy(), this.#restarts];
+    const [model, restarts] = [this.#model.copy(), this.#restarts];
     const result = await this.#store.hashByRevision(revision, turn);
     if (restarts !== this.#restarts) return;
     if (isEtcdError(result)) {
@@ -253,12 +253,12 @@ class StoreDriver {
     const isCrash = keeps.length > 0 && this.#place.crash(() => keeps[at++ % keeps.length] as boolean);
     if (!isCrash) await this.#buffer.close();
     this.#buffer = bufferAbove(await this.#place.open());
-    this.#twin = (this.#twins[this.#buffer.appliedIndex] as StoreTwin).copy();
-    this.#twins = this.#twins.slice(0, this.#buffer.appliedIndex + 1);
+    this.#model = (this.#models[this.#buffer.appliedIndex] as StoreTwin).copy();
+    this.#models = this.#models.slice(0, this.#buffer.appliedIndex + 1);
     const leases: unknown[] = [];
     await this.#store.load(this.#buffer, { pause: turn, changed: (key, lease) => leases.push([keyName(key), lease]) });
     for (const [name, lease] of new Map(leases as [string, bigint][]))
-      assert.equal(lease, this.#twin.get(name)?.lease ?? 0n);
+      assert.equal(lease, this.#model.get(name)?.lease ?? 0n);
   }
 
   #history(from: number, limit: number): readonly unknown[] {

@@ -1,4 +1,6 @@
-/** A log that begins behind a snapshot: what lies before is removed, and the rest comes back through restarts and power cuts. */
+/**
+ * Tests a WAL that starts after a snapshot: older segments are removed, and the rest survives restarts and power loss.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId, LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
@@ -10,9 +12,9 @@ import fc from "../../support/fast-check.ts";
 
 const IDENTITY: Identity = { cluster: 0xc1n as ClusterId, member: 0xa1n as MemberId };
 const CONFIGURATION: Configuration = { voters: [1n, 0xffff_ffff_ffff_fff1n] as MemberId[], learners: [7n as MemberId] };
-const NOBODY: Configuration = { voters: [], learners: [] };
+const NO_MEMBERS: Configuration = { voters: [], learners: [] };
 
-/** What a log says: the slow twin of the one under test. */
+/** The reference model: the expected contents of the WAL. */
 interface Log {
   readonly base: LogBase;
   readonly file: SnapshotRecord["file"];
@@ -20,11 +22,13 @@ interface Log {
   readonly entries: readonly Entry[];
 }
 
-const EMPTY: Log = { base: baseOf(0, 0, NOBODY), file: null, hardState: hardStateOf(0, 0), entries: [] };
+const EMPTY: Log = { base: baseOf(0, 0, NO_MEMBERS), file: null, hardState: hardStateOf(0, 0), entries: [] };
 
 type Step =
   | { readonly kind: "append"; readonly overwrites: number; readonly bytes: readonly number[] }
-  /** `behind`: how far behind the last entry, or past it. */
+  /**
+   * `behind` is the snapshot's distance below the commit index (made) or the last index (received); it may be negative.
+   */
   | { readonly kind: "made" | "received"; readonly behind: number }
   | { readonly kind: "restart" };
 
@@ -42,7 +46,7 @@ const steps = fc.array(step, { minLength: 1, maxLength: 30 });
 const sizes = fc.record({ segmentMaxBytes: fc.nat(500), preallocateBytes: fc.constantFrom(0, 100, 1500) });
 const keeping = fc.infiniteStream(fc.boolean());
 
-test("a log comes back from behind its newest snapshot, and segments that lie wholly before it are gone", async () => {
+test("the log is replayed from its newest snapshot, and segments that it covers are removed", async () => {
   await fc.assert(
     fc.asyncProperty(steps, sizes, async (all, options) => {
       const disk = new MemoryDisk();
@@ -68,7 +72,7 @@ test("a log comes back from behind its newest snapshot, and segments that lie wh
   );
 });
 
-test("a power cut at any step keeps what was acknowledged, snapshots and removed segments included", async () => {
+test("a power loss at any step keeps all acknowledged entries and snapshots", async () => {
   await fc.assert(
     fc.asyncProperty(steps, sizes, fc.nat(150), keeping, async (all, options, stop, keeps) => {
       const disk = new MemoryDisk();
@@ -106,7 +110,7 @@ test("a power cut at any step keeps what was acknowledged, snapshots and removed
   );
 });
 
-test("a log whose first segment is gone without a snapshot that stands for it is refused", async () => {
+test("a log with a missing segment that no snapshot covers is rejected", async () => {
   const disk = new MemoryDisk();
   const opened = await openWal({ disk, identity: IDENTITY, segmentMaxBytes: 60 });
   let log = EMPTY;

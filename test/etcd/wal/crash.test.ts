@@ -1,7 +1,7 @@
 /**
- * One recorded life of a member's storage, cut everywhere: log, store and snapshot files through votes, group commits, overwritten
- * entries, compaction, a snapshot made and one received. Whatever a crash leaves, the restart has everything that was acknowledged
- * and nothing that was not proposed.
+ * Crashes one scripted storage workload at every step. It covers the WAL, store and snapshot files through votes, group
+ * commits, overwritten entries, compaction, and local and received snapshots. After any crash, a restart must have
+ * everything that was acknowledged and nothing that was not proposed.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,15 +18,18 @@ const IDENTITY = { cluster: 0xc1n as ClusterId, member: 0xa1n as MemberId };
 const CONFIGURATION: Configuration = { voters: [1n, 2n, 3n] as MemberId[], learners: [] };
 const KEYS = 5;
 
-/** What the log says after so many appends; `all` are the entries from index 1 on, those that it no longer has among them. */
+/** The expected log after some number of appends. `all` has every entry from index 1, including compacted ones. */
 interface Log {
   readonly base: LogBase | null;
   readonly hardState: HardState;
   readonly all: readonly Entry[];
 }
 
-/** What was promised at a moment: the log is one of `logs[acknowledged]` to the last, the store no older than `durable`. */
-interface Promised {
+/**
+ * The guarantees at one moment: the log equals `logs[acknowledged]` or a later one, and the store's index is between
+ * `durable` and `applied`.
+ */
+interface Guarantees {
   readonly logs: readonly Log[];
   readonly acknowledged: number;
   readonly durable: number;
@@ -35,23 +38,23 @@ interface Promised {
 
 const EMPTY: Log = { base: null, hardState: { ...hardStateOf(0, 0), vote: 0n as MemberId }, all: [] };
 
-test("cut after every single step, and at every byte of what the log and the store write, a restart keeps every promise", async () => {
+test("a crash after any step, or at any byte of a WAL or store write, loses nothing acknowledged", async () => {
   const disk = new MemoryDisk();
-  const life = new Life(disk);
+  const workload = new Workload(disk);
   let steps = 0;
   let restarts = 0;
   disk.before = async (_, name, write) => {
     steps++;
-    const promised = life.promised();
+    const guarantees = workload.guarantees();
     const images = [disk.crash(() => true), disk.crash(() => false)];
     if (write !== null && (name.includes("wal") || name === "snap/db")) images.push(...cutWrites(disk, name, write));
-    for (const image of images) await checkRestart(image, promised, restarts++ % 10 === 0 ? () => false : null);
+    for (const image of images) await checkRestart(image, guarantees, restarts++ % 10 === 0 ? () => false : null);
   };
-  await life.run();
+  await workload.run();
   disk.before = () => {};
   await checkRestart(
     disk.crash(() => false),
-    life.promised(),
+    workload.guarantees(),
     () => false,
   );
   assert.ok(steps > 80 && restarts > 1000, `${steps} steps, ${restarts} restarts`);
@@ -65,22 +68,22 @@ test("cut after every single step, and at every byte of what the log and the sto
   );
 });
 
-test("with any subset of the unsynced sectors and names, and a second crash during the restart, promises are kept", async () => {
+test("losing any subset of unsynced writes, with a second crash during restart, loses nothing acknowledged", async () => {
   const whole = new MemoryDisk();
-  await new Life(whole).run();
+  await new Workload(whole).run();
   const steps = whole.calls.length;
   const kept = fc.infiniteStream(fc.boolean());
   await fc.assert(
     fc.asyncProperty(fc.nat(steps), fc.nat(25), kept, async (stop, secondStop, keeps) => {
       const disk = new MemoryDisk();
-      const life = new Life(disk);
-      await until(disk, stop, () => life.run());
-      const promised = life.promised();
+      const workload = new Workload(disk);
+      await until(disk, stop, () => workload.run());
+      const guarantees = workload.guarantees();
       const crashed = disk.crash(() => keeps.next().value);
       await until(crashed, secondStop, () => open(crashed));
       await checkRestart(
         crashed.crash(() => keeps.next().value),
-        promised,
+        guarantees,
         () => keeps.next().value,
       );
     }),
@@ -88,29 +91,29 @@ test("with any subset of the unsynced sectors and names, and a second crash duri
   );
 });
 
-test("what a killed process left unsynced is durable before anything is built on it: then power may go", async () => {
+test("a restart syncs a killed process's writes before it relies on them, so a later power loss is safe", async () => {
   const whole = new MemoryDisk();
-  await new Life(whole).run();
+  await new Workload(whole).run();
   for (let stop = 0; stop <= whole.calls.length; stop++) {
     const disk = new MemoryDisk();
-    const life = new Life(disk);
-    await until(disk, stop, () => life.run());
+    const workload = new Workload(disk);
+    await until(disk, stop, () => workload.run());
     disk.before = () => {};
-    const promised = life.promised();
+    const guarantees = workload.guarantees();
     await compact(await open(disk));
     const again = await open(disk.crash(() => false));
-    assert.ok(again.buffer.appliedIndex >= promised.durable, `${stop}: the store went back`);
+    assert.ok(again.buffer.appliedIndex >= guarantees.durable, `${stop}: the store went back`);
   }
 });
 
-test("a disk that is full, or fails a sync, acknowledges nothing more, and a restart keeps every promise", async () => {
+test("after a failed write or sync nothing more is acknowledged, and a restart loses nothing acknowledged", async () => {
   const whole = new MemoryDisk();
-  await new Life(whole).run();
+  await new Workload(whole).run();
   for (const failing of ["write", "sync"] as const) {
     const count = whole.calls.filter((call) => call.startsWith(failing)).length;
     for (let stop = 0; stop < count; stop++) {
       const disk = new MemoryDisk();
-      const life = new Life(disk);
+      const workload = new Workload(disk);
       let left = stop;
       let failed = 0;
       disk.before = (call) => {
@@ -118,33 +121,33 @@ test("a disk that is full, or fails a sync, acknowledges nothing more, and a res
         failed++;
         throw new Error(`${failing} fails`);
       };
-      const end = await life.run().then(
+      const end = await workload.run().then(
         () => null,
         (error: Error) => error.message,
       );
-      // The store's flushes fall together now and then: the last few may not have come.
+      // The store sometimes merges flushes, so a run may end before the call that is set to fail.
       assert.equal(end, failed === 0 ? null : `${failing} fails`);
-      assert.ok(!disk.names().includes("wal/next.tmp"), "a segment that could not be begun takes no room");
+      assert.ok(!disk.names().includes("wal/next.tmp"), "an unfinished segment is removed");
       disk.before = () => {};
       await checkRestart(
         disk.crash(() => true),
-        life.promised(),
+        workload.guarantees(),
         () => false,
       );
     }
   }
 });
 
-test("a received snapshot that the log records and that is damaged is refused with its name", async () => {
+test("a corrupt received snapshot that the WAL records is rejected with its path", async () => {
   const disk = new MemoryDisk();
-  const life = new Life(disk);
+  const workload = new Workload(disk);
   let received = "";
   disk.before = (call, name) => {
     if (call !== "rename" || !name.includes(".received snap/db")) return;
     received = name.split(" ")[0] as string;
     return new Promise(() => {});
   };
-  void life.run();
+  void workload.run();
   while (received === "") await turn();
   const image = disk.crash(() => false);
   const bytes = image.contents(received);
@@ -157,9 +160,9 @@ test("a received snapshot that the log records and that is damaged is refused wi
   await assert.rejects(open(image), /^WalError: snap\/[0-9a-f-]+\.received: damaged: \d+ bytes of \d+/);
 });
 
-test("a store that lacks what the log begins behind is refused", async () => {
+test("a store that is older than the log's compaction point is rejected", async () => {
   const disk = new MemoryDisk();
-  await new Life(disk).run();
+  await new Workload(disk).run();
   await disk.remove("snap/db");
   await assert.rejects(
     open(disk),
@@ -167,7 +170,7 @@ test("a store that lacks what the log begins behind is refused", async () => {
   );
 });
 
-test("a log that lost the last entry of those the store has is refused, though it only seems torn", async () => {
+test("a log that looks torn but lost an entry that the store has applied is rejected", async () => {
   const disk = new MemoryDisk();
   const storage = await open(disk);
   for (const entry of [entryOf(1, 1), entryOf(1, 2)]) {
@@ -186,7 +189,7 @@ test("a log that lost the last entry of those the store has is refused, though i
   );
 });
 
-test("a log whose lost end had overwritten an entry that the store has applied is refused", async () => {
+test("a log whose lost tail had replaced an entry that the store has applied is rejected", async () => {
   const disk = new MemoryDisk();
   const storage = await open(disk);
   const stale = { hardState: hardStateOf(1, 0), entries: [entryOf(1, 1), entryOf(1, 2)] };
@@ -204,8 +207,8 @@ test("a log whose lost end had overwritten an entry that the store has applied i
   );
 });
 
-/** The recorded workload, and its books. */
-class Life {
+/** The scripted workload, which tracks what has been acknowledged. */
+class Workload {
   readonly #disk: MemoryDisk;
   #logs: Log[] = [EMPTY];
   #acknowledged = 0;
@@ -216,7 +219,7 @@ class Life {
     this.#disk = disk;
   }
 
-  promised(): Promised {
+  guarantees(): Guarantees {
     return {
       logs: [...this.#logs],
       acknowledged: this.#acknowledged,
@@ -225,7 +228,7 @@ class Life {
     };
   }
 
-  /** Rejects with what the disk's failure came to. */
+  /** Runs the workload. Rejects with the disk's error if the disk fails. */
   async run(): Promise<void> {
     this.#storage = await open(this.#disk, (error) => {
       this.#failure = error;
@@ -235,7 +238,7 @@ class Life {
     await this.#append(this.#entries(1, 3));
     await Promise.all([2, 2, 1].map((count) => this.#append(this.#entries(2, count))));
     await this.#apply(5);
-    // A new leader overwrites what was not committed.
+    // A new leader overwrites uncommitted entries.
     await this.#append({ ...this.#entries(3, 2, 6), hardState: hardStateOf(3, 5) });
     await this.#apply(7);
     await this.#compact();
@@ -307,7 +310,7 @@ class Life {
     });
   }
 
-  /** The leader's state at `index`, of a later term. */
+  /** Receives and installs a snapshot at `index` from the leader of a later term. */
   async #receive(index: number): Promise<void> {
     const storage = this.#storage as Storage;
     const all = Array.from({ length: index }, (_, at) => this.#log.all[at] ?? entryOf(4, at + 1));
@@ -342,12 +345,15 @@ function open(disk: MemoryDisk, failed: (error: Error) => void = (error) => asse
   });
 }
 
-/** `powerCut`: the restarted member goes on, cuts its log, and loses power: what is then kept of the unsynced. */
-async function checkRestart(disk: MemoryDisk, promised: Promised, powerCut: (() => boolean) | null): Promise<void> {
+/**
+ * Restarts from `disk` and checks the guarantees. With `powerCut`, the member then writes, compacts and loses power
+ * again; the function decides which unsynced writes survive.
+ */
+async function checkRestart(disk: MemoryDisk, guarantees: Guarantees, powerCut: (() => boolean) | null): Promise<void> {
   const storage = await open(disk);
   const left = disk.names().filter((name) => name !== "snap/db" && !/^wal\/[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(name));
-  assert.deepEqual(left, [], "what was under way is gone");
-  const { logs, acknowledged, durable, applied } = promised;
+  assert.deepEqual(left, [], "temporary files are removed");
+  const { logs, acknowledged, durable, applied } = guarantees;
   const log = logs.slice(acknowledged).find((each) => isSame(storage, each));
   if (log === undefined) assert.deepEqual(found(storage), logs.slice(acknowledged).map(expected));
   const index = storage.buffer.appliedIndex;
@@ -373,7 +379,7 @@ async function checkRestart(disk: MemoryDisk, promised: Promised, powerCut: (() 
   await storage.close();
 }
 
-/** Lets the log begin behind what the store holds durably, if that is more than it did. */
+/** Compacts the log up to the store's durable index, if that is above the log's current start. */
 function compact(storage: Storage): Promise<unknown> {
   return new Promise<void>((resolve, reject) => {
     const begun = storage.compact(storage.base, (error) => (error === null ? resolve() : reject(error)));
@@ -416,10 +422,13 @@ async function leadersImage(entries: readonly Entry[]): Promise<Uint8Array> {
   return disk.contents("db");
 }
 
-/** Images of the write cut at each byte, zeros or the file's end behind, in turn. */
+/**
+ * Returns one disk image per byte at which the write could be cut off, alternately followed by the file's end and by
+ * zeros.
+ */
 function cutWrites(disk: MemoryDisk, name: string, { offset, bytes }: PendingWrite): MemoryDisk[] {
   if (bytes.every((byte) => byte === 0)) return [];
-  // A segment's handle was opened before the segment had its name.
+  // A segment's handle reports the temporary name under which it was opened.
   const path = disk.names().includes(name) ? name : (disk.names().findLast((each) => each.endsWith(".wal")) as string);
   const before = disk.contents(path);
   return Array.from(bytes, (_, cut) => {
@@ -432,7 +441,7 @@ function cutWrites(disk: MemoryDisk, name: string, { offset, bytes }: PendingWri
   });
 }
 
-/** Runs until it is over, fails, or is stopped for ever before the call numbered `stop`. */
+/** Runs until `run` settles, or until it reaches disk call number `stop`, which then hangs forever. */
 async function until(disk: MemoryDisk, stop: number, run: () => Promise<unknown>): Promise<void> {
   let left = stop;
   await new Promise<void>((resolve, reject) => {

@@ -1,4 +1,7 @@
-/** Fuzzes the log's parser: any bytes, also under valid checksums, are replayed or refused with `WalError`, in linear time. */
+/**
+ * Fuzzes the WAL parser: any bytes, even with valid checksums, are replayed or rejected with `WalError`, in linear
+ * time.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32c } from "../../../src/base/crc32c.ts";
@@ -42,7 +45,7 @@ const batch: fc.Arbitrary<WalBatch> = fc.record({
 });
 const edits = fc.array(fc.tuple(fc.noBias(fc.nat(9999)), fc.constantFrom(0, 1, 2, 3, 5, 0xa5, 255)), { maxLength: 2 });
 
-test("a log of any records, edited before or after they got their checksums, is replayed or refused", async () => {
+test("a log with arbitrary records, edited before or after checksumming, is replayed or cleanly rejected", async () => {
   const outcomes = new Set<string>();
   await fc.assert(
     fc.asyncProperty(
@@ -55,7 +58,7 @@ test("a log of any records, edited before or after they got their checksums, is 
         const opened = await open(cut % 3 === 0 ? whole.subarray(0, cut) : whole).catch((error: unknown) => {
           if (!(error instanceof WalError)) throw error;
         });
-        outcomes.add(opened === undefined ? "refused" : opened.repaired === null ? "whole" : "repaired");
+        outcomes.add(opened === undefined ? "rejected" : opened.repaired === null ? "whole" : "repaired");
         if (opened === undefined) return;
         const begins = opened.snapshot?.base.index ?? 0;
         assert.ok(opened.entries.every((entry, at) => entry.index === begins + 1 + at));
@@ -67,7 +70,7 @@ test("a log of any records, edited before or after they got their checksums, is 
   assert.equal(outcomes.size, 3);
 });
 
-test("the search behind a lost sector takes linear time, also when every value looks like the start of a long batch", async () => {
+test("the search after a lost sector takes linear time, even if every value looks like a batch start", async () => {
   // A checksum over 8 MiB at each of half a million offsets would take an hour.
   const bytes = Buffer.alloc(16 * 1024 ** 2);
   bytes.set(HEAD.bytes);
@@ -84,15 +87,15 @@ function open(segment: Uint8Array): Promise<OpenedWal> {
   return openWal({ disk, identity: IDENTITY, preallocateBytes: 0 });
 }
 
-/** Each batch's records are edited, and then get the checksums that they would have had. */
+/** Builds a segment whose records are edited and then given valid checksums. */
 function segmentOf(batches: readonly (readonly [WalBatch, readonly (readonly [number, number])[]])[]): Buffer {
   const parts = [HEAD.bytes];
   let [offset, chain] = [HEAD.bytes.length, HEAD.chain];
   for (const [at, [each, changes]] of batches.entries()) {
     const bytes = Buffer.from(encodeBatch(each, { sequence: 1, offset, number: at + 1, chain }).bytes);
     const recordsBytes = bytes.readUInt32LE(FRAME_BYTES + 8);
-    for (const [place, byte] of recordsBytes > 0 ? changes : [])
-      bytes[BATCH_START_BYTES + (place % recordsBytes)] = byte;
+    for (const [position, byte] of recordsBytes > 0 ? changes : [])
+      bytes[BATCH_START_BYTES + (position % recordsBytes)] = byte;
     chain = crc32c(bytes, chain, FRAME_BYTES, FRAME_BYTES + 12);
     for (let frame = BATCH_START_BYTES; frame + FRAME_BYTES <= BATCH_START_BYTES + recordsBytes; ) {
       const end = Math.min(frame + FRAME_BYTES + bytes.readUInt32LE(frame), bytes.length);

@@ -1,4 +1,4 @@
-/** Copies of the store and snapshots on their way: nothing of them stays, however they end. */
+/** Store copies and snapshots in transit leave no files behind, however they end. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
@@ -30,7 +30,7 @@ async function begin(): Promise<{
   return { disk, files, copy: () => files.copy(STORE.length, write) };
 }
 
-test("a copy has no name from the moment on when it can be read, and no other copy changes it", async () => {
+test("a copy is unlinked before it is read, and is independent of later copies", async () => {
   const { disk, copy } = await begin();
   const first = await copy();
   assert.deepEqual(disk.names(), []);
@@ -44,7 +44,7 @@ test("a copy has no name from the moment on when it can be read, and no other co
   }
 });
 
-test("whatever call fails, nothing of a copy or of a received snapshot is left, and the next one succeeds", async () => {
+test("a failure of any disk call leaves no copy or received snapshot behind, and the next attempt succeeds", async () => {
   const receive = async (files: SnapshotFiles): Promise<void> => {
     const received = await files.receive(BASE, STORE.length);
     try {
@@ -73,7 +73,7 @@ test("whatever call fails, nothing of a copy or of a received snapshot is left, 
       );
       disk.before = () => {};
       if (!isOver) failures++;
-      // What could not be removed is removed before the next.
+      // If the removal itself failed, the next attempt removes the file.
       if (calls[stop] !== "remove") assert.deepEqual(disk.names(), [], `call ${stop} of ${calls}`);
       await run();
       assert.deepEqual(disk.names(), []);
@@ -82,7 +82,7 @@ test("whatever call fails, nothing of a copy or of a received snapshot is left, 
   }
 });
 
-test("a copy or a snapshot that would fill the disk is not begun", async () => {
+test("a copy or snapshot that would fill the disk is rejected before any write", async () => {
   const { disk, files, copy } = await begin();
   const before = disk.calls.length;
   disk.free = 16 * MEBIBYTE;
@@ -95,7 +95,7 @@ test("a copy or a snapshot that would fill the disk is not begun", async () => {
   await (await files.receive(BASE, 10)).discard();
 });
 
-test("a start removes what earlier versions kept, and what was under way when the process was killed", async () => {
+test("start-up removes copies from earlier releases and leftovers of a killed process", async () => {
   const disk = new MemoryDisk();
   const name = "0000000000000007-0000000000000002";
   for (const left of [`${name}.snap`, `${name}.received`, "making.tmp", "receiving.tmp", "db", "notes.txt"])

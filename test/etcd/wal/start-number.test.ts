@@ -1,4 +1,4 @@
-/** Numbers of starts: each far above the one before, whatever the wall clock says and wherever power was cut. */
+/** Each start number is far above the previous one, despite clock jumps and power loss. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -15,18 +15,18 @@ test("a clock that is set back does not set the number back", async () => {
   assert.equal(await takeStartNumber(disk, 1_800_000_000_000), 1_800_000_000_000_000);
 });
 
-test("power cut anywhere leaves the numbers growing", async () => {
+test("start numbers keep increasing across a power loss at any step", async () => {
   for (let seed = 0; seed < 300; seed++) {
-    const chance = new Prng(seed);
+    const rng = new Prng(seed);
     let disk = new MemoryDisk();
     let last = 0;
     for (let start = 0; start < 6; start++) {
-      const callsLeft = chance.below(8);
+      const callsLeft = rng.below(8);
       let calls = 0;
       disk.before = () => {
         if (++calls > callsLeft) throw new Error("power is gone");
       };
-      const number = await takeStartNumber(disk, chance.below(10_000)).catch((error: Error) => {
+      const number = await takeStartNumber(disk, rng.below(10_000)).catch((error: Error) => {
         assert.equal(error.message, "power is gone", `seed ${seed}`);
         return null;
       });
@@ -34,12 +34,12 @@ test("power cut anywhere leaves the numbers growing", async () => {
         assert.ok(number > last, `seed ${seed}: ${number} after ${last}`);
         last = number;
       }
-      disk = disk.crash(() => chance.float() < 0.5);
+      disk = disk.crash(() => rng.float() < 0.5);
     }
   }
 });
 
-test("a file that is not a number is refused", async () => {
+test("a file that is not a number is rejected", async () => {
   const disk = new MemoryDisk();
   disk.put("start-number", Buffer.from("17e5\n"));
   await assert.rejects(takeStartNumber(disk, 1), WalError);

@@ -1,4 +1,4 @@
-/** The log comes back as it was promised: after restarts, torn writes, flipped bits and failing disks. */
+/** The WAL keeps every acknowledged batch across restarts, torn writes and disk errors, and detects corruption. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId, LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
@@ -15,7 +15,7 @@ const BATCH_START_BYTES = 25;
 const ENTRY_FIXED_BYTES = 26;
 const SEAL = 0xa5;
 
-/** What a log says: compared as a whole. */
+/** The reference model: the expected contents of the WAL. */
 interface Log {
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
@@ -23,7 +23,7 @@ interface Log {
 
 const EMPTY: Log = { hardState: hardStateOf(0, 0n, 0), entries: [] };
 
-/** `index` counts back from one past the end of the log it meets. */
+/** A generated batch. `overwrites` is the number of entries at the end of the log that it replaces. */
 interface Draft {
   readonly overwrites: number;
   readonly data: readonly Uint8Array[];
@@ -38,13 +38,13 @@ const draft: fc.Arbitrary<Draft> = fc
   })
   .filter(({ data, vote }) => data.length > 0 || vote !== null);
 const keeping = fc.infiniteStream(fc.boolean());
-/** How much is written ahead of need. */
-const ahead = fc.constantFrom(0, 0, 30, 700, 4096);
+/** Values for `preallocateBytes`. */
+const preallocation = fc.constantFrom(0, 0, 30, 700, 4096);
 const drafts = (maxLength: number): fc.Arbitrary<Draft[]> => fc.array(draft, { minLength: 1, maxLength });
 
-test("what was appended comes back in order through any number of restarts and segments", async () => {
+test("appended batches are replayed in order across restarts and segments", async () => {
   await fc.assert(
-    fc.asyncProperty(drafts(25), fc.nat(400), ahead, fc.nat(5), async (all, size, zeros, restartEvery) => {
+    fc.asyncProperty(drafts(25), fc.nat(400), preallocation, fc.nat(5), async (all, size, zeros, restartEvery) => {
       const disk = new MemoryDisk();
       let opened = await open(disk, size, zeros);
       let log = EMPTY;
@@ -67,13 +67,13 @@ test("what was appended comes back in order through any number of restarts and s
 });
 
 for (const rest of ["the file's end", "zeros"] as const) {
-  test(`a last batch cut at any byte, ${rest} behind, is dropped whole or all there, and the log goes on`, async () => {
+  test(`a last batch cut off at any byte, followed by ${rest}, is dropped or kept whole, and appends continue`, async () => {
     const { disk, logs, wal, batchBytes } = await written([drafted("one"), drafted("two", 7n), drafted("three", 8n)]);
     await wal.close();
     const [name = ""] = disk.names();
     const whole = disk.contents(name);
     const start = whole.length - (batchBytes[2] as number);
-    const recordsEnd = rest === "zeros" ? tellingEnd(whole) : whole.findLastIndex((byte) => byte !== SEAL) + 1;
+    const recordsEnd = rest === "zeros" ? significantEnd(whole) : whole.findLastIndex((byte) => byte !== SEAL) + 1;
     assert.ok(recordsEnd < whole.length);
     for (let cut = start; cut < whole.length; cut++) {
       const torn = new MemoryDisk();
@@ -94,7 +94,7 @@ for (const rest of ["the file's end", "zeros"] as const) {
 
 test("a power cut during a write keeps every acknowledged batch, and of the last one all or nothing", async () => {
   await fc.assert(
-    fc.asyncProperty(drafts(8), draft, fc.nat(600), ahead, keeping, async (all, last, size, zeros, keeps) => {
+    fc.asyncProperty(drafts(8), draft, fc.nat(600), preallocation, keeping, async (all, last, size, zeros, keeps) => {
       const { disk, logs, wal } = await written(all, size, zeros);
       const stalled = new Promise<void>((resolve) => {
         disk.before = (call) => (call === "sync" ? stall(resolve) : undefined);
@@ -129,13 +129,13 @@ test("a power cut that loses any set of the last batch's sectors is repaired, an
   }
 });
 
-test("after any flipped bit the log is refused with file and offset", async () => {
+test("any flipped bit makes the log fail with file and offset", async () => {
   await fc.assert(
-    fc.asyncProperty(drafts(8), fc.nat(300), fc.nat(), fc.nat(7), async (all, size, place, bit) => {
+    fc.asyncProperty(drafts(8), fc.nat(300), fc.nat(), fc.nat(7), async (all, size, position, bit) => {
       const { disk, wal } = await written(all, size);
       await wal.close();
       const files = disk.names().map((name) => ({ name, bytes: disk.contents(name).slice() }));
-      let at = place % files.reduce((sum, { bytes }) => sum + bytes.length, 0);
+      let at = position % files.reduce((sum, { bytes }) => sum + bytes.length, 0);
       for (const { name, bytes } of files) {
         if (at >= 0 && at < bytes.length) bytes[at] = (bytes[at] as number) ^ (1 << bit);
         at -= bytes.length;
@@ -147,7 +147,7 @@ test("after any flipped bit the log is refused with file and offset", async () =
   );
 });
 
-test("the last batch, fully written, is refused with any one byte of it changed but for a cut write's end", async () => {
+test("any changed byte in a complete last batch is detected, except a zeroed final seal byte", async () => {
   const { disk, wal, batchBytes } = await written([drafted("one"), drafted("two", 7n), drafted("three", 8n)]);
   await wal.close();
   const [name = ""] = disk.names();
@@ -155,14 +155,15 @@ test("the last batch, fully written, is refused with any one byte of it changed 
   for (let at = whole.length - (batchBytes[2] as number); at < whole.length; at++) {
     for (const change of [1, 2, 4, 8, 16, 32, 64, 128, 255, SEAL, whole[at] as number]) {
       if (change === 0) continue;
-      // The last byte alone is zero when the write was cut there: all records are there, and nothing is refused or lost.
+      // Zeroing only the last byte looks like a write that was cut there. All records are intact, so the log is
+      // accepted.
       const isCut = at === whole.length - 1 && change === SEAL;
-      if (!isCut) await refusesChange(name, whole, at, change);
+      if (!isCut) await assertChangeDetected(name, whole, at, change);
     }
   }
 });
 
-test("one changed byte of a batch is refused wherever its sectors lie, also between sectors of nothing but zeros", async () => {
+test("a changed byte is detected at any sector alignment, also between all-zero sectors", async () => {
   for (const padding of [1, 300, 380, 400, 420]) {
     const first = { ...drafted(""), data: [new Uint8Array(padding).fill(1)] };
     const { disk, wal, batchBytes } = await written([first, { ...drafted(""), data: [new Uint8Array(1800)] }]);
@@ -170,12 +171,12 @@ test("one changed byte of a batch is refused wherever its sectors lie, also betw
     const [name = ""] = disk.names();
     const whole = disk.contents(name);
     for (let at = whole.length - (batchBytes[1] as number); at < whole.length; at++) {
-      await refusesChange(name, whole, at, 0x77);
+      await assertChangeDetected(name, whole, at, 0x77);
     }
   }
 });
 
-test("wherever a batch begins, one sector holds all of its start and some of the seal before it", async () => {
+test("a batch start always shares one sector with part of the previous seal", async () => {
   await fc.assert(
     fc.asyncProperty(drafts(25), async (all) => {
       const { disk, wal, batchBytes } = await written(all);
@@ -191,7 +192,7 @@ test("wherever a batch begins, one sector holds all of its start and some of the
   );
 });
 
-test("zeros over any part of the log but its end are refused: something behind them tells", async () => {
+test("a zeroed region anywhere but at the end of the log is detected", async () => {
   const all = Array.from({ length: 12 }, (_, index) => drafted("value".repeat(30), BigInt(index)));
   const { disk, wal } = await written(all);
   await wal.close();
@@ -206,7 +207,7 @@ test("zeros over any part of the log but its end are refused: something behind t
   }
 });
 
-test("a log that ends in zeros, from anywhere on, is what was written before them", async () => {
+test("a log that is zeroed from any offset to its end replays the batches before that offset", async () => {
   const all = Array.from({ length: 40 }, (_, index) => drafted(`value ${index}`, BigInt(index)));
   const { disk, logs, wal, batchBytes } = await written(all);
   await wal.close();
@@ -215,14 +216,15 @@ test("a log that ends in zeros, from anywhere on, is what was written before the
   let batches = 0;
   let end = HEAD_BYTES + (batchBytes[0] as number);
   for (let from = HEAD_BYTES; from < whole.length; from += 3) {
-    while (batches < all.length && from >= tellingEnd(whole.subarray(0, end))) end += batchBytes[++batches] as number;
+    while (batches < all.length && from >= significantEnd(whole.subarray(0, end)))
+      end += batchBytes[++batches] as number;
     const zeroed = new MemoryDisk();
     zeroed.put(name, whole.slice().fill(0, from));
     assert.deepEqual(logOf(await open(zeroed)), logs[batches], `zeros from ${from}`);
   }
 });
 
-test("zeros over a batch's start with a later batch behind them are refused", async () => {
+test("a zeroed batch start that is followed by a later batch is rejected", async () => {
   const values = ["one", "two", "three"].map((value) => drafted(value.repeat(300)));
   const { disk, wal, batchBytes } = await written(values);
   await wal.close();
@@ -234,7 +236,7 @@ test("zeros over a batch's start with a later batch behind them are refused", as
   await assert.rejects(open(disk), new RegExp(`corrupt at offset ${second} .*a later batch follows at offset`));
 });
 
-test("bytes behind the last batch that begin no batch are refused", async () => {
+test("garbage after the last batch is rejected", async () => {
   const { disk, wal } = await written([drafted("one")]);
   await wal.close();
   const [name = ""] = disk.names();
@@ -245,19 +247,19 @@ test("bytes behind the last batch that begin no batch are refused", async () => 
   }
 });
 
-test("a client's value that imitates a later batch does not turn a torn end into corruption", async () => {
+test("a client's value that imitates a later batch does not turn a torn write into corruption", async () => {
   const { disk, logs, wal } = await written([drafted("one")]);
   const [name = ""] = disk.names();
   const offset = disk.contents(name).length;
-  const place = { sequence: 1, offset: offset + BATCH_START_BYTES + ENTRY_FIXED_BYTES, number: 3, chain: 0 };
-  const imitation = encodeBatch({ hardState: hardStateOf(1, 1n, 0), entries: [] }, place).bytes;
+  const position = { sequence: 1, offset: offset + BATCH_START_BYTES + ENTRY_FIXED_BYTES, number: 3, chain: 0 };
+  const imitation = encodeBatch({ hardState: hardStateOf(1, 1n, 0), entries: [] }, position).bytes;
   await append(wal, { hardState: null, entries: [entryOf(2, 2, Buffer.concat([imitation, Buffer.alloc(600)]))] });
   const torn = new MemoryDisk();
   torn.put(name, disk.contents(name).subarray(0, -100));
   assert.deepEqual(logOf(await open(torn)), logs[1]);
 });
 
-test("one write and one sync are in flight at most, and what arrives meanwhile becomes one batch", async () => {
+test("at most one write and sync are in flight, and appends made meanwhile form one batch", async () => {
   const disk = new MemoryDisk();
   const { wal } = await open(disk);
   disk.calls.length = 0;
@@ -306,7 +308,7 @@ for (const failing of ["write", "sync"] as const) {
   });
 }
 
-test("a break with a later batch behind it is refused, with file and offset", async () => {
+test("an unreadable batch that is followed by a later one is rejected with file and offset", async () => {
   const { disk, wal } = await written([drafted("one"), drafted("two"), drafted("three")]);
   await wal.close();
   const [name = ""] = disk.names();
@@ -319,7 +321,7 @@ test("a break with a later batch behind it is refused, with file and offset", as
   );
 });
 
-test("a break or a gap before the last segment is refused", async () => {
+test("a truncated or missing segment before the last one is rejected", async () => {
   const { disk, wal } = await written([drafted("one"), drafted("two"), drafted("three")], 60);
   await wal.close();
   const names = disk.names();
@@ -335,7 +337,7 @@ test("a break or a gap before the last segment is refused", async () => {
   await assert.rejects(open(disk), /segment 2 of the log is missing/);
 });
 
-test("another member's log is refused", async () => {
+test("another member's log is rejected", async () => {
   const { disk, wal } = await written([drafted("one")]);
   await wal.close();
   const identity = { ...IDENTITY, member: 5n as MemberId };
@@ -345,7 +347,7 @@ test("another member's log is refused", async () => {
   );
 });
 
-test("under its name a log has its first segment with a whole head, or it is refused: a vote may have been lost", async () => {
+test("a log whose first segment is missing or has an incomplete head is rejected, because a vote may be lost", async () => {
   const { disk, wal } = await written([drafted("one")]);
   await wal.close();
   const [name = ""] = disk.names();
@@ -358,7 +360,7 @@ test("under its name a log has its first segment with a whole head, or it is ref
   await assert.rejects(open(disk), /^WalError: wal: segment 1 of the log is missing/);
 });
 
-test("a later segment that is empty, or lacks its head or first batch, is refused", async () => {
+test("a later segment that is empty, or lacks its head or first batch, is rejected", async () => {
   const { disk, wal } = await written([drafted("one"), drafted("two")], 60);
   await wal.close();
   const [, name = ""] = disk.names();
@@ -369,20 +371,20 @@ test("a later segment that is empty, or lacks its head or first batch, is refuse
   }
 });
 
-test("a power cut at any step of making the log leaves none or an empty one, and once it is open it stays", async () => {
+test("a power loss while creating the log leaves no log or an empty one, and an opened log persists", async () => {
   const { disk: done } = await written([]);
   const steps = done.calls.length;
   await fc.assert(
     fc.asyncProperty(fc.nat(steps), fc.nat(steps), fc.infiniteStream(fc.boolean()), async (first, second, keeps) => {
       let disk = new MemoryDisk();
-      let promised = false;
+      let wasOpened = false;
       for (const stop of [first, second]) {
-        promised ||= await openUntil(disk, stop);
+        wasOpened ||= await openUntil(disk, stop);
         disk = disk.crash(() => keeps.next().value);
       }
       const opened = await open(disk);
       assert.deepEqual([logOf(opened), opened.repaired], [EMPTY, null]);
-      assert.ok(opened.existed || !promised, "a log that was open has gone");
+      assert.ok(opened.existed || !wasOpened, "an opened log was lost");
       const vote = { hardState: hardStateOf(1, 7n, 0), entries: [] };
       await append(opened.wal, vote);
       assert.deepEqual(logOf(await open(disk.crash(() => keeps.next().value))), after(EMPTY, vote));
@@ -391,7 +393,7 @@ test("a power cut at any step of making the log leaves none or an empty one, and
   );
 });
 
-test("a power cut at any step of going on into the next segment loses nothing that was acknowledged", async () => {
+test("a power loss at any step of segment rotation loses nothing acknowledged", async () => {
   const { disk: done } = await written([drafted("one"), drafted("two")], 60);
   const steps = done.calls.length;
   await fc.assert(
@@ -432,7 +434,10 @@ function open(disk: MemoryDisk, segmentMaxBytes = 1 << 20, preallocateBytes = 0)
   return openWal({ disk, identity: IDENTITY, segmentMaxBytes, preallocateBytes });
 }
 
-/** A new log with these batches; logs[n]: what it says after n of them; batchBytes: what each took, a segment's head included. */
+/**
+ * Writes a new log with these batches. `logs[n]` is the expected log after n batches, and `batchBytes[n]` the size of
+ * batch n, including any segment head.
+ */
 async function written(
   all: readonly Draft[],
   segmentMaxBytes?: number,
@@ -453,7 +458,7 @@ async function written(
   return { disk, logs, wal, batchBytes };
 }
 
-/** A log with some batches and one more that is written, but will not be synced. */
+/** Writes `count` batches, then one more whose sync never finishes. */
 async function stalledAppend(
   count: number,
   value: Uint8Array,
@@ -467,7 +472,7 @@ async function stalledAppend(
   return { disk, logs, wal, writing };
 }
 
-/** Opens the log, but stops for ever before the call numbered `stop`; whether it got there. */
+/** Opens the log, hanging forever at disk call number `stop`. Resolves with whether the open finished first. */
 function openUntil(disk: MemoryDisk, stop: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     stopAfter(disk, stop, () => resolve(false));
@@ -480,7 +485,7 @@ function stopAfter(disk: MemoryDisk, calls: number, reached: () => void): void {
   disk.before = () => (left-- > 0 ? undefined : stall(reached));
 }
 
-async function refusesChange(name: string, whole: Uint8Array, at: number, change: number): Promise<void> {
+async function assertChangeDetected(name: string, whole: Uint8Array, at: number, change: number): Promise<void> {
   const bytes = whole.slice();
   bytes[at] = (bytes[at] as number) ^ change;
   const disk = new MemoryDisk();
@@ -488,8 +493,8 @@ async function refusesChange(name: string, whole: Uint8Array, at: number, change
   await assert.rejects(open(disk), /^WalError: .*\.wal: corrupt at offset \d+ /, `byte ${at} changed by ${change}`);
 }
 
-/** Behind this byte of the last batch nothing is missing when it is cut: its records end in zeros, then comes the seal. */
-function tellingEnd(bytes: Uint8Array): number {
+/** Returns the offset from which zeroing loses no data: only trailing zeros of the records and the seal follow it. */
+function significantEnd(bytes: Uint8Array): number {
   return bytes.findLastIndex((byte) => byte !== SEAL && byte !== 0) + 1;
 }
 
@@ -542,7 +547,7 @@ function stall(reached: () => void): Promise<void> {
   return new Promise(() => {});
 }
 
-/** Turns of the event loop until it holds; a test that never gets there times out with the runner. */
+/** Yields to the event loop until the condition holds. If it never does, the test runner's timeout ends the test. */
 async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,4 +1,4 @@
-/** Every watcher gets exactly its events, in order, whole revisions at a time, whatever its stream can take. */
+/** Every watcher gets exactly its events, in order and in whole revisions, under any backpressure. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
@@ -13,12 +13,12 @@ import { WatchCreateRequest, WatchResponse } from "../../../src/proto/gen/etcdse
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 const header = (revision: Revision) => ({ clusterId: 1n, memberId: 2n, revision, raftTerm: 3 });
 
-/** A store, its hub and streams whose sinks can be full. */
+/** A store with its hub, and streams whose sinks accept a limited number of responses. */
 class World {
   readonly store = new MvccStore(new MemoryBuckets());
   wakeUps = 0;
   readonly hub: WatchHub;
-  readonly streams: { stream: WatchStream; received: WatchResponse[]; room: number }[] = [];
+  readonly streams: { stream: WatchStream; received: WatchResponse[]; capacity: number }[] = [];
 
   constructor(options: Partial<WatchHubOptions> = {}) {
     this.hub = new WatchHub({
@@ -29,16 +29,16 @@ class World {
     });
   }
 
-  openStream(room = Number.POSITIVE_INFINITY): WatchStream {
+  openStream(capacity = Number.POSITIVE_INFINITY): WatchStream {
     const received: WatchResponse[] = [];
-    const state = { received, room, stream: null as unknown as WatchStream };
+    const state = { received, capacity, stream: null as unknown as WatchStream };
     state.stream = this.hub.openStream({
       send: (response) => {
-        assert.ok(state.room > 0 || response.events.length === 0, "no events for a full stream");
-        // What a client would see.
+        assert.ok(state.capacity > 0 || response.events.length === 0, "no events for a full stream");
+        // Decode the wire bytes, as a client would.
         received.push(WatchResponse.decode(Buffer.concat([response.own, response.shared])));
-        state.room--;
-        return state.room > 0;
+        state.capacity--;
+        return state.capacity > 0;
       },
     });
     this.streams.push(state);
@@ -67,7 +67,7 @@ class World {
 
   settle(): void {
     for (const state of this.streams) {
-      state.room = Number.POSITIVE_INFINITY;
+      state.capacity = Number.POSITIVE_INFINITY;
       state.stream.drained();
     }
     while (this.hub.work()) {}
@@ -82,7 +82,7 @@ const create = (fields: Partial<WatchCreateRequest>): WatchCreateRequest => Watc
 
 const keysOf = ({ events }: WatchResponse): string[] => events.map(({ kv }) => keyName(kv?.key ?? bytes("")));
 
-test("a live response carries one revision and says so in its header; replay says the current one", () => {
+test("a live response has its own revision in the header, and a replay has the current revision", () => {
   const world = new World();
   world.put("a", "b");
   world.put("a");
@@ -97,7 +97,7 @@ test("a live response carries one revision and says so in its header; replay say
   assert.deepEqual([live?.header?.revision, live && keysOf(live)], [4, ["b", "c"]]);
 });
 
-test("revisions published one after another travel in one response, as long as they are not too large together", () => {
+test("consecutive revisions are batched into one response, up to a size limit", () => {
   const world = new World({ limits: { gatheredBytes: 40 } });
   const stream = world.openStream();
   const all = { key: bytes("a"), rangeEnd: bytes("\0") };
@@ -107,13 +107,13 @@ test("revisions published one after another travel in one response, as long as t
     world.store.put(bytes(key), bytes(""), 0n);
     world.publish();
   }
-  assert.equal(world.received().length, 2, "nothing leaves before the flush");
+  assert.equal(world.received().length, 2, "nothing is sent before the flush");
   world.hub.flush();
   world.store.put(bytes("e"), bytes("x".repeat(50)), 0n);
   world.publish();
   world.store.put(bytes("f"), bytes("x"), 0n);
   world.publish();
-  // Small itself, but what was there before is kept until it is sent, too.
+  // This value is small, but its large previous value also counts against the limit.
   world.store.put(bytes("e"), bytes("x"), 0n);
   world.publish();
   world.hub.flush();
@@ -127,7 +127,7 @@ test("revisions published one after another travel in one response, as long as t
   );
 });
 
-test("whatever a stream asks, what was published before is sent before", () => {
+test("published events are sent before the response to any later request", () => {
   const world = new World();
   const stream = world.openStream();
   const other = world.openStream();
@@ -145,7 +145,7 @@ test("whatever a stream asks, what was published before is sent before", () => {
   stream.cancel(0n);
   publish();
   world.hub.notifyProgress();
-  const told = (index: number) =>
+  const summaries = (index: number) =>
     world.received(index).map(({ created, canceled, events, header }) => {
       const what = created
         ? "created"
@@ -154,11 +154,11 @@ test("whatever a stream asks, what was published before is sent before", () => {
           : events.map(({ kv }) => kv?.modRevision).join() || "progress";
       return `${what} at ${header?.revision}`;
     });
-  assert.deepEqual(told(0), ["created at 1", "2 at 2", "3 at 3", "progress at 3", "4 at 4", "canceled at 4"]);
-  assert.deepEqual(told(1), ["created at 2", "3 at 3", "4 at 4", "5 at 5"]);
+  assert.deepEqual(summaries(0), ["created at 1", "2 at 2", "3 at 3", "progress at 3", "4 at 4", "canceled at 4"]);
+  assert.deepEqual(summaries(1), ["created at 2", "3 at 3", "4 at 4", "5 at 5"]);
 });
 
-test("ids count up from 0 past those in use; a used id, an empty range and a negative start are refused with etcd's texts", () => {
+test("ids count up from 0 and skip used ones; a duplicate id, empty range or negative start fails with etcd's text", () => {
   const world = new World();
   const stream = world.openStream();
   const key = bytes("a");
@@ -173,10 +173,10 @@ test("ids count up from 0 past those in use; a used id, an empty range and a neg
   stream.create(create({ key, watchId: 1n }));
   stream.create(create({ key: bytes("b"), rangeEnd: bytes("b") }));
   stream.create(create({ key, startRevision: -1 }));
-  const refusals = world.received().slice(5);
-  assert.ok(refusals.every(({ created, canceled, watchId }) => created && canceled && watchId === -1n));
+  const rejections = world.received().slice(5);
+  assert.ok(rejections.every(({ created, canceled, watchId }) => created && canceled && watchId === -1n));
   assert.deepEqual(
-    refusals.map(({ cancelReason }) => cancelReason),
+    rejections.map(({ cancelReason }) => cancelReason),
     [
       "mvcc: duplicate watch ID provided on the WatchStream",
       "mvcc: watcher range is empty",
@@ -185,7 +185,7 @@ test("ids count up from 0 past those in use; a used id, an empty range and a neg
   );
 });
 
-test("an unknown id is cancelled in silence, a known one with an answer, and its events stop", () => {
+test("cancelling an unknown id is ignored, and cancelling a known one is confirmed and stops its events", () => {
   const world = new World();
   const stream = world.openStream();
   stream.create(create({ key: bytes("a") }));
@@ -202,7 +202,7 @@ test("an unknown id is cancelled in silence, a known one with an answer, and its
   assert.equal(world.hub.watcherCount, 0);
 });
 
-test("a watch from the future begins at its revision", () => {
+test("a watch with a future start revision begins at that revision", () => {
   const world = new World();
   world.openStream().create(create({ key: bytes("a"), startRevision: 4 }));
   for (let i = 0; i < 3; i++) world.put("a");
@@ -215,7 +215,7 @@ test("a watch from the future begins at its revision", () => {
   );
 });
 
-test("progress is told only when every watcher of the stream is up to date and has begun", () => {
+test("a progress request is answered only when every watcher of the stream has started and is up to date", () => {
   const world = new World();
   const stream = world.openStream();
   stream.progress();
@@ -237,7 +237,7 @@ test("progress is told only when every watcher of the stream is up to date and h
   assert.equal(world.received().length, 3, "not before one begins");
 });
 
-test("idle watchers that asked for it are told the progress; those with events since are left out once", () => {
+test("progress notifications go to idle watchers that requested them, and skip those with recent events once", () => {
   const world = new World();
   const stream = world.openStream();
   stream.create(create({ key: bytes("a"), progressNotify: true }));
@@ -281,7 +281,7 @@ test("history is read in slices: 2,500 revisions take more than one call, and ot
   assert.ok(firstOfSecond < world.received().length - 1, "the short one did not wait for the long one");
 });
 
-test("a start below the compacted revision is answered, then cancelled with that revision and a header of 0", () => {
+test("a watch below the compacted revision is created, then cancelled with that revision and header revision 0", () => {
   const store = new MvccStore(new MemoryBuckets());
   const view: StoreView = Object.create(store, { compactedRevision: { value: 5 }, revision: { value: 9 } });
   const world = new World({ view });
@@ -292,7 +292,7 @@ test("a start below the compacted revision is answered, then cancelled with that
   assert.deepEqual([canceled?.canceled, canceled?.compactRevision, canceled?.header?.revision], [true, 5, 0]);
 });
 
-test("a large revision is split only for a watch that allows it, and every part but the last says so", () => {
+test("a large revision is fragmented only for a watch that allows it, and all but the last fragment are flagged", () => {
   const world = new World({ limits: { fragmentBytes: 80 } });
   const stream = world.openStream();
   stream.create(create({ key: bytes("a"), rangeEnd: bytes("\0") }));
@@ -310,7 +310,7 @@ test("a large revision is split only for a watch that allows it, and every part 
   assert.deepEqual(marks, [...marks.slice(1).map(() => true), false]);
 });
 
-test("a sink that closes its stream while it is sent to ends that stream alone", () => {
+test("a sink that closes its stream during a send does not affect other streams", () => {
   const world = new World();
   const closing: WatchStream = world.hub.openStream({
     send(response) {

@@ -1,20 +1,21 @@
+/** A fake store history for tests of the watch hub. */
 import assert from "node:assert/strict";
 import type { Revision } from "../../../src/base/ids.ts";
 import type { StoredKeyValue, StoreEvent } from "../../../src/etcd/model.ts";
 import type { ChangeSpan, SpanLimit } from "../../../src/etcd/mvcc/view.ts";
 import type { HistoryView } from "../../../src/etcd/watch/history.ts";
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 /**
- * A cluster's history as a plain list, and the part of it that one member has: up to `revision`. What a hub may ask of a store,
- * and how often it asked.
+ * A cluster's history as a plain list, of which one member has applied the part up to `revision`. It implements the
+ * hub's view of the store, and counts scans.
  */
 export class Past implements HistoryView {
   revision: Revision = 1 as Revision;
   compactedRevision: Revision = -1 as Revision;
   readonly events: StoreEvent[] = [];
-  /** Another state is about to take its place: nothing of it may be read but its revision. */
+  /** True while a snapshot is replacing the store. The hub may then read only the revision. */
   isHeld = false;
   scans = 0;
   scanned = 0;
@@ -44,7 +45,7 @@ export class Past implements HistoryView {
     this.#held.delete(key);
     const kv = {
       key: Buffer.from(key, "latin1"),
-      value: NOTHING,
+      value: NO_BYTES,
       createRevision: 0 as Revision,
       modRevision: (this.#newest + 1) as Revision,
       version: 0,
@@ -53,7 +54,7 @@ export class Past implements HistoryView {
     this.#open.push({ kind: "delete", kv, previous });
   }
 
-  /** The cluster has it; no events: nothing changed. */
+  /** Commits the open revision in the cluster, not yet in the member. Returns no events if nothing changed. */
   commit(): readonly StoreEvent[] {
     const events = this.#open;
     this.#open = [];
@@ -63,13 +64,13 @@ export class Past implements HistoryView {
     return events;
   }
 
-  /** All but so many revisions. */
+  /** Compacts the cluster's history, keeping the last `left` revisions. */
   compact(left: number): void {
     this.#compacted = Math.max(this.#compacted, this.#newest - left);
     if (this.#newest === this.revision) this.compactedRevision = this.#compacted as Revision;
   }
 
-  /** The member has all that the cluster has. */
+  /** Makes the member catch up with the cluster. */
   follow(): void {
     this.revision = this.#newest as Revision;
     this.compactedRevision = this.#compacted as Revision;

@@ -1,4 +1,4 @@
-/** The interval tree against asking every range. */
+/** Tests the interval tree against a linear search. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { contains, type KeyRange } from "../../../src/etcd/mvcc/key.ts";
@@ -12,22 +12,22 @@ const range: fc.Arbitrary<KeyRange> = fc.oneof(
 );
 const step = fc.oneof(fc.record({ add: range }), fc.record({ remove: fc.nat(50) }), fc.record({ search: key }));
 
-test("a key finds the members whose range holds it, while ranges come and go", () => {
+test("a lookup finds exactly the items whose range contains the key, under adds and removes", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const index = new RangeIndex<number>();
-      const present: { range: KeyRange; member: number }[] = [];
-      for (const [member, each] of steps.entries()) {
+      const present: { range: KeyRange; item: number }[] = [];
+      for (const [item, each] of steps.entries()) {
         if ("add" in each) {
-          present.push({ range: each.add, member });
-          index.add(each.add, member);
+          present.push({ range: each.add, item });
+          index.add(each.add, item);
         } else if ("remove" in each) {
           const [gone] = present.splice(each.remove, 1);
-          if (gone !== undefined) index.remove(gone.range, gone.member);
+          if (gone !== undefined) index.remove(gone.range, gone.item);
         } else {
           const found: number[] = [];
           index.each(each.search, (hit) => found.push(hit));
-          const expected = present.filter((one) => contains(one.range, each.search)).map((one) => one.member);
+          const expected = present.filter((one) => contains(one.range, each.search)).map((one) => one.item);
           assert.deepEqual(
             found.sort((a, b) => a - b),
             expected.sort((a, b) => a - b),

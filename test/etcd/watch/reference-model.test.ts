@@ -1,6 +1,6 @@
 /**
- * Random watchers, writes, full and drained streams, compactions and installed snapshots: whatever happens, each watcher gets what an
- * obviously correct twin says it must get, or is cancelled because what it needs was compacted away.
+ * Property test with random watchers, writes, backpressure, compactions and installed snapshots. Each watcher must get
+ * the events that the reference model predicts, or be cancelled because they were compacted.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -42,33 +42,33 @@ const step = fc.oneof(
     }),
   },
   { weight: 1, arbitrary: fc.record({ cancel: nat(4), stream: nat(STREAMS - 1) }) },
-  { weight: 3, arbitrary: fc.record({ room: fc.integer({ min: 1, max: 4 }), stream: nat(STREAMS - 1) }) },
+  { weight: 3, arbitrary: fc.record({ capacity: fc.integer({ min: 1, max: 4 }), stream: nat(STREAMS - 1) }) },
   { weight: 3, arbitrary: fc.constant({ work: true }) },
   { weight: 2, arbitrary: fc.record({ progress: nat(STREAMS - 1) }) },
   { weight: 1, arbitrary: fc.constant({ notify: true }) },
-  // So many revisions are left.
+  // The number is how many revisions the compaction keeps.
   { weight: 1, arbitrary: fc.record({ compact: nat(8) }) },
   { weight: 2, arbitrary: fc.record({ away: fc.constantFrom("gone", "held", "back") }) },
 );
 type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never;
 
-/** What is known of one watcher without looking into the hub. */
-interface Wanted {
+/** The model's record of one watcher. */
+interface ModelWatcher {
   readonly stream: Channel;
   readonly id: bigint;
   readonly request: WatchCreateRequest;
   readonly from: number;
-  /** It never had to read history: then no compaction concerns it. */
+  /** True if the watcher never had to read history, in which case no compaction may cancel it. */
   alwaysLive: boolean;
   state: "open" | "cancelled" | "compacted";
-  /** Of its first response in `received`. */
+  /** The index of the watcher's first response in `received`. */
   readonly since: number;
 }
 
 interface Channel {
   stream: WatchStream;
   received: WatchResponse[];
-  room: number;
+  capacity: number;
 }
 
 class World {
@@ -76,8 +76,8 @@ class World {
   readonly hub: WatchHub = new WatchHub({
     view: this.past,
     makeHeader: (revision) => ({ clusterId: 1n, memberId: 2n, revision, raftTerm: 3 }),
-    onWork: () => assert.ok(!this.working, "work is not announced by work"),
-    // Small, so that every limit is reached.
+    onWork: () => assert.ok(!this.working, "onWork is not called from inside work"),
+    // Small limits, so that each one is reached.
     limits: {
       sliceDeliveries: 4,
       sliceBytes: 100,
@@ -86,22 +86,22 @@ class World {
       gatheredBytes: 60,
     },
   });
-  readonly channels: readonly Channel[] = [1, 3, 9].map((room) => this.#open(room));
-  readonly wanted: Wanted[] = [];
+  readonly channels: readonly Channel[] = [1, 3, 9].map((capacity) => this.#open(capacity));
+  readonly watchers: ModelWatcher[] = [];
   working = false;
   isAway = false;
 
-  #open(room: number): Channel {
-    const channel: Channel = { received: [], room, stream: null as unknown as WatchStream };
+  #open(capacity: number): Channel {
+    const channel: Channel = { received: [], capacity, stream: null as unknown as WatchStream };
     channel.stream = this.hub.openStream({
       send: (response) => {
         const received = WatchResponse.decode(Buffer.concat([response.own, response.shared]));
-        // A revision in fragments may fill it more than it holds.
+        // The remaining fragments of a revision may exceed the stream's capacity.
         const isRest = channel.received.at(-1)?.fragment === true;
-        assert.ok(channel.room > 0 || isRest || received.events.length === 0, "no events for a full stream");
+        assert.ok(channel.capacity > 0 || isRest || received.events.length === 0, "no events for a full stream");
         channel.received.push(received);
-        channel.room--;
-        return channel.room > 0;
+        channel.capacity--;
+        return channel.capacity > 0;
       },
     });
     return channel;
@@ -112,7 +112,7 @@ class World {
     else if ("remove" in each) this.#commit(() => this.past.remove(each.remove), each.flush);
     else if ("watch" in each) this.#watch(this.channels[each.stream] as Channel, WatchCreateRequest.create(each.watch));
     else if ("cancel" in each) this.#cancel(this.channels[each.stream] as Channel, BigInt(each.cancel));
-    else if ("room" in each) this.#makeRoom(this.channels[each.stream] as Channel, each.room);
+    else if ("capacity" in each) this.#addCapacity(this.channels[each.stream] as Channel, each.capacity);
     else if ("work" in each) this.work();
     else if ("progress" in each) this.channels[each.progress]?.stream.progress();
     else if ("compact" in each) this.past.compact(each.compact);
@@ -120,7 +120,7 @@ class World {
     else if (each.away === "gone") this.isAway = true;
     else if (each.away === "held") this.#hold();
     else this.restore();
-    this.#look();
+    this.#observe();
   }
 
   #commit(change: () => unknown, flush: boolean): void {
@@ -134,16 +134,16 @@ class World {
 
   #watch(channel: Channel, request: WatchCreateRequest): void {
     const { revision } = this.past;
-    // What was published for others may come first.
+    // Flush first, so that the next response is the create confirmation.
     this.hub.flush();
     const since = channel.received.length;
     channel.stream.create(request);
-    const answer = channel.received[since] as WatchResponse;
-    assert.ok(answer.created && answer.header?.revision === revision);
-    if (answer.canceled) return;
+    const response = channel.received[since] as WatchResponse;
+    assert.ok(response.created && response.header?.revision === revision);
+    if (response.canceled) return;
     const from = request.startRevision === 0 ? revision + 1 : request.startRevision;
     const alwaysLive = from > revision;
-    this.wanted.push({ stream: channel, id: answer.watchId, request, from, alwaysLive, state: "open", since });
+    this.watchers.push({ stream: channel, id: response.watchId, request, from, alwaysLive, state: "open", since });
   }
 
   #cancel(channel: Channel, id: bigint): void {
@@ -151,31 +151,31 @@ class World {
     for (const one of this.#openOf(channel)) if (one.id === id) one.state = "cancelled";
   }
 
-  #makeRoom(channel: Channel, room: number): void {
-    channel.room = Math.max(channel.room, 0) + room;
+  #addCapacity(channel: Channel, capacity: number): void {
+    channel.capacity = Math.max(channel.capacity, 0) + capacity;
     channel.stream.drained();
   }
 
-  #openOf(channel: Channel): Wanted[] {
-    return this.wanted.filter((one) => one.stream === channel && one.state === "open");
+  #openOf(channel: Channel): ModelWatcher[] {
+    return this.watchers.filter((one) => one.stream === channel && one.state === "open");
   }
 
   work(): boolean {
     this.working = true;
     const more = this.hub.work();
     this.working = false;
-    this.#look();
+    this.#observe();
     return more;
   }
 
-  /** The leader's snapshot begins to take the place of the store. */
+  /** Starts installing the leader's snapshot. */
   #hold(): void {
     if (!this.isAway || this.past.isHeld) return;
     this.hub.suspend();
     this.past.isHeld = true;
   }
 
-  /** It has: revisions nobody published, and its compaction. */
+  /** Finishes installing the snapshot, which brings unpublished revisions and the cluster's compaction. */
   restore(): void {
     this.#hold();
     if (!this.isAway) return;
@@ -183,26 +183,26 @@ class World {
     this.past.isHeld = false;
     this.past.follow();
     this.hub.restored();
-    for (const one of this.wanted) one.alwaysLive = false;
+    for (const one of this.watchers) one.alwaysLive = false;
   }
 
   settle(): void {
     this.hub.flush();
-    // Who has filled its stream with that is behind before there is room again.
-    this.#look();
+    // Record the streams that this flush blocked, before they drain.
+    this.#observe();
     this.restore();
-    for (const channel of this.channels) this.#makeRoom(channel, Number.POSITIVE_INFINITY);
+    for (const channel of this.channels) this.#addCapacity(channel, Number.POSITIVE_INFINITY);
     while (this.work()) {}
   }
 
-  /** Notes who is behind by now, and who was told that compaction has overtaken it. */
-  #look(): void {
+  /** Records which watchers have fallen behind, and which were cancelled as compacted. */
+  #observe(): void {
     for (const channel of this.channels) {
       for (const one of this.#openOf(channel)) {
         if (channel.stream.blocked) one.alwaysLive = false;
         const end = channel.received.find((each, i) => i >= one.since && each.watchId === one.id && each.canceled);
         if (end === undefined) continue;
-        assert.ok(!one.alwaysLive, "nobody who has everything is cancelled");
+        assert.ok(!one.alwaysLive, "an up-to-date watcher is never cancelled");
         assert.equal(end.compactRevision, this.past.compactedRevision);
         assert.equal(end.header?.revision, 0);
         one.state = "compacted";
@@ -211,19 +211,19 @@ class World {
   }
 }
 
-test("whatever happens each watcher gets its events, once, in order, revisions unsplit, or is cancelled as compacted", () => {
+test("each watcher gets its events once, in order and in whole revisions, or is cancelled as compacted", () => {
   const seen = { compacted: 0, whole: 0 };
   fc.assert(
     fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
       const world = new World();
       for (const each of steps) world.take(each);
       world.settle();
-      for (const one of world.wanted) {
+      for (const one of world.watchers) {
         checkWatcher(world, one);
         if (one.state === "compacted") seen.compacted++;
         if (one.state === "open") seen.whole++;
       }
-      assert.equal(world.hub.watcherCount, world.wanted.filter(({ state }) => state === "open").length);
+      assert.equal(world.hub.watcherCount, world.watchers.filter(({ state }) => state === "open").length);
       assert.equal(world.hub.behindCount, 0);
     }),
     { numRuns: 600 },
@@ -231,21 +231,21 @@ test("whatever happens each watcher gets its events, once, in order, revisions u
   assert.ok(seen.compacted > 50 && seen.whole > 500, JSON.stringify(seen));
 });
 
-function checkWatcher({ past }: World, { stream, id, request, from, state, since }: Wanted): void {
+function checkWatcher({ past }: World, { stream, id, request, from, state, since }: ModelWatcher): void {
   const end = stream.received.findIndex((each, i) => i >= since && each.watchId === id && each.canceled);
   const own = stream.received.slice(since, end < 0 ? undefined : end);
   let last = 0;
-  let promised = 0;
+  let progressRevision = 0;
   let isRest = false;
   const events: Event[] = [];
   for (const { watchId, events: sent, header, fragment, created } of own) {
     const isNotice = watchId === id && request.progressNotify;
     if (sent.length === 0 && !created && (watchId === -1n || isNotice))
-      promised = Math.max(promised, header?.revision ?? 0);
+      progressRevision = Math.max(progressRevision, header?.revision ?? 0);
     if (watchId !== id || sent.length === 0) continue;
     const revisions = sent.map(({ kv }) => kv?.modRevision ?? 0);
     assert.ok(isRest || (revisions[0] as number) > last, "a revision is in one response only");
-    assert.ok((revisions[0] as number) > promised, "no event after the progress that covers it");
+    assert.ok((revisions[0] as number) > progressRevision, "no event after the progress that covers it");
     last = revisions.at(-1) as number;
     assert.ok((header?.revision ?? 0) >= last);
     assert.ok(!fragment || request.fragment);
@@ -253,7 +253,7 @@ function checkWatcher({ past }: World, { stream, id, request, from, state, since
     events.push(...sent);
   }
   const all = expected(past, request, from);
-  // Who was cancelled got a beginning of it.
+  // A cancelled watcher must have received a prefix of its events.
   const due = state === "open" ? all : all.slice(0, events.length);
   assert.deepEqual(
     events.map(({ kv }) => plain(kv)),
@@ -279,7 +279,7 @@ const plain = (
   kv: (Omit<StoredKeyValue, "modRevision" | "createRevision"> & { modRevision: number }) | null,
 ): unknown => kv && [keyName(kv.key), keyName(kv.value), kv.modRevision, kv.version];
 
-test("a thousand watchers that start alike read history once, together", () => {
+test("a thousand watchers with the same start revision share one pass over history", () => {
   const past = new Past();
   for (let i = 0; i < 5000; i++) {
     past.put("a");
@@ -291,10 +291,10 @@ test("a thousand watchers that start alike read history once, together", () => {
     hub.stream(i % 10).create(WatchCreateRequest.create({ key: bytes("a"), startRevision: 2 }));
   while (hub.hub.work()) {}
   assert.equal(received.events, 5_000_000);
-  assert.equal(past.scans, 5, "a thousand revisions a scan");
+  assert.equal(past.scans, 5, "each scan reads a thousand revisions");
 });
 
-test("watchers that start anywhere come together: history is read about twice at most", () => {
+test("watchers with scattered start revisions converge, so history is read at most three times", () => {
   const past = new Past();
   for (let i = 0; i < 5000; i++) {
     past.put("a");
@@ -313,7 +313,7 @@ test("watchers that start anywhere come together: history is read about twice at
   assert.ok(past.scanned <= 15_000, `${past.scanned} changes read in ${past.scans} scans`);
 });
 
-/** A hub with ten streams that only count. */
+/** A hub with ten streams that only count their events. */
 function counting(past: Past) {
   const received = { events: 0 };
   const hub = new WatchHub({

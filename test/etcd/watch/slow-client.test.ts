@@ -1,4 +1,4 @@
-/** A client that does not read its watch holds a bounded part of what it is owed, keeps nobody waiting, and gets everything later. */
+/** A client that stops reading its watch uses bounded memory, delays no other client, and later gets every event. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
@@ -22,7 +22,7 @@ const WRITES = 1500;
 
 class Served {
   readonly store = new MvccStore(new MemoryBuckets());
-  /** By stream, in the order in which they were opened: what was handed to gRPC. */
+  /** Bytes handed to gRPC, per stream, in the order in which the streams were opened. */
   readonly handedBytes: number[] = [];
   readonly hub: WatchHub;
   readonly #server = new GrpcServer({ trace: SILENT, clock: nodeClock });
@@ -42,7 +42,7 @@ class Served {
       watcherCount: 0,
       openStream: (sink: WatchSink) => this.hub.openStream(this.#counted(sink)),
     };
-    // The service asks for nothing else.
+    // The watch service uses only these parts of a member.
     const member = { watches, whenServing: () => null } as unknown as ConstructorParameters<typeof WatchService>[1];
     new WatchService(this.#server, member, EVERYBODY);
     context.after(async () => {
@@ -108,15 +108,15 @@ function watch(connection: GrpcConnection): Reader {
 async function until(holds: () => boolean): Promise<void> {
   const endMs = nodeClock.monotonicMs() + 30_000;
   while (!holds()) {
-    assert.ok(nodeClock.monotonicMs() < endMs, "waited too long");
+    assert.ok(nodeClock.monotonicMs() < endMs, "timed out waiting for the condition");
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
 
-test("a client that stops reading is owed, not sent, what it does not take; the others wait for nothing; it misses nothing", async (context) => {
+test("a paused watch client is sent a bounded amount, blocks no other stream, and catches up without gaps", async (context) => {
   const served = new Served(context);
   const connection = served.connect();
-  // On one connection, so that they share all but their streams.
+  // Both streams share one connection, so only stream-level flow control separates them.
   const slow = watch(connection);
   await until(() => slow.created);
   const quick = watch(connection);

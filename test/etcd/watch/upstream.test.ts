@@ -1,7 +1,4 @@
-/**
- * Bugs that etcd had in its store and its watches, by their number in its list of issues: each test asks for what the server that
- * had the bug got wrong.
- */
+/** Regression tests for store and watch bugs that upstream etcd had. Each title starts with the etcd issue number. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, Revision } from "../../../src/base/ids.ts";
@@ -31,8 +28,8 @@ const makeHeader = (revision: Revision) => ({ clusterId: 1n, memberId: 2n, revis
 const watchOf = (key: string, startRevision: number): WatchCreateRequest =>
   WatchCreateRequest.create({ key: bytes(key), rangeEnd: bytes("\0"), startRevision });
 
-/** "put a @3", "delete a @4", "compacted 5", "progress 6", "created". */
-function told({ events, canceled, compactRevision, created, watchId, header }: WatchResponse): string[] {
+/** Summarizes a response as strings such as "put a @3", "delete a @4", "compacted 5", "progress 6" or "created". */
+function summarize({ events, canceled, compactRevision, created, watchId, header }: WatchResponse): string[] {
   if (canceled) return [`compacted ${compactRevision}`];
   if (created) return ["created"];
   if (watchId === -1n) return [`progress ${header?.revision}`];
@@ -45,24 +42,24 @@ function told({ events, canceled, compactRevision, created, watchId, header }: W
 function open(view: HistoryView, limits: Partial<WatchLimits> = {}) {
   const hub = new WatchHub({ view, makeHeader, onWork: () => undefined, limits });
   const received: WatchResponse[] = [];
-  let room = Number.POSITIVE_INFINITY;
+  let capacity = Number.POSITIVE_INFINITY;
   const stream = hub.openStream({
     send(response) {
       received.push(WatchResponse.decode(Buffer.concat([response.own, response.shared])));
-      return --room > 0;
+      return --capacity > 0;
     },
   });
   return {
     hub,
     stream,
-    /** All that was sent since the last call, after the hub has done what it could. */
-    heard(): string[] {
+    /** Finishes all catch-up work, and returns what was sent since the last call. */
+    drain(): string[] {
       while (hub.work()) {}
-      return received.splice(0).flatMap(told);
+      return received.splice(0).flatMap(summarize);
     },
     responses: received,
-    makeRoom(size: number): void {
-      room = size;
+    setCapacity(size: number): void {
+      capacity = size;
       stream.drained();
     },
   };
@@ -70,7 +67,7 @@ function open(view: HistoryView, limits: Partial<WatchLimits> = {}) {
 
 const noPause = { pause: async () => undefined };
 
-/** A store of its own buckets; a crash leaves those, and a new store begins from them. */
+/** A store whose buckets survive a simulated crash and restart. */
 class Disk {
   readonly buckets = new MemoryBuckets();
   store = new MvccStore(this.buckets);
@@ -95,7 +92,7 @@ class Disk {
   }
 }
 
-test("18089: a watch from the compacted revision is sent the delete that was made at it", () => {
+test("18089: a watch from the compacted revision receives the delete at that revision", () => {
   const disk = new Disk();
   disk.put("a");
   disk.delete("a");
@@ -103,15 +100,15 @@ test("18089: a watch from the compacted revision is sent the delete that was mad
   disk.compact(3);
   for (const isRemoved of [false, true]) {
     while (isRemoved && disk.store.compactStep()) {}
-    const { stream, heard } = open(disk.store);
+    const { stream, drain } = open(disk.store);
     stream.create(watchOf("a", 3));
-    assert.deepEqual(heard(), ["created", "delete a @3", "put b @4"], isRemoved ? "removed" : "not removed yet");
+    assert.deepEqual(drain(), ["created", "delete a @3", "put b @4"], isRemoved ? "removed" : "not removed yet");
     stream.create(watchOf("a", 2));
-    assert.deepEqual(heard(), ["created", "compacted 3"]);
+    assert.deepEqual(drain(), ["created", "compacted 3"]);
   }
 });
 
-test("19179: so it is after a crash in the middle of the removal, whenever it came", async () => {
+test("19179: the delete at the compacted revision survives a crash at any step of the compaction", async () => {
   const keys = Array.from({ length: 700 }, (_, i) => `key ${String(i).padStart(3, "0")}`);
   for (let crashAfter = 0; ; crashAfter++) {
     const disk = new Disk();
@@ -127,15 +124,15 @@ test("19179: so it is after a crash in the middle of the removal, whenever it ca
     assert.equal(disk.store.compactedRevision, at);
     for (const isRemoved of [false, true]) {
       while (isRemoved && disk.store.compactStep()) {}
-      const { stream, heard } = open(disk.store);
+      const { stream, drain } = open(disk.store);
       stream.create(watchOf("k", at));
-      assert.deepEqual(heard(), ["created", `delete ${keys.at(-1)} @${at}`, `put z @${revision}`]);
+      assert.deepEqual(drain(), ["created", `delete ${keys.at(-1)} @${at}`, `put z @${revision}`]);
     }
     if (!more) break;
   }
 });
 
-test("17780: a crash in the middle of a compaction takes no revision back", async () => {
+test("17780: a crash during compaction does not lower the revision", async () => {
   for (let crashAfter = 0; ; crashAfter++) {
     const disk = new Disk();
     for (let i = 0; i < 600; i++) disk.put(`key ${i}`);
@@ -148,14 +145,14 @@ test("17780: a crash in the middle of a compaction takes no revision back", asyn
     assert.equal(disk.store.revision, revision);
     while (disk.store.compactStep()) {}
     await disk.restart();
-    assert.equal(disk.store.revision, revision, "and once all is removed");
+    assert.equal(disk.store.revision, revision, "after the compaction has finished");
     disk.put("next");
     assert.equal(disk.store.revision, revision + 1);
     if (!more) break;
   }
 });
 
-test("15220: progress asked for while a watch reads history is never ahead of its events", () => {
+test("15220: a progress response never overtakes the events of a watch that is catching up", () => {
   const disk = new Disk();
   for (let i = 0; i < 2000; i++) disk.put("a");
   const { hub, stream, responses } = open(disk.store, { span: { changes: 100, bytes: 1024 * 1024 } });
@@ -163,27 +160,27 @@ test("15220: progress asked for while a watch reads history is never ahead of it
   stream.progress();
   while (hub.work()) stream.progress();
   stream.progress();
-  const all = responses.flatMap(told);
+  const all = responses.flatMap(summarize);
   assert.equal(all.length, 2002);
   assert.deepEqual([all[0], all[1], all[2000], all[2001]], ["created", "put a @2", "put a @2001", "progress 2001"]);
 });
 
-test("17529: a watch on a slow stream that compaction overtakes is cancelled, and skips no revision before", () => {
+test("17529: a slow watch that compaction overtakes is cancelled, without skipping any revision first", () => {
   const disk = new Disk();
-  const { hub, stream, responses, makeRoom } = open(disk.store, { sliceDeliveries: 7 });
+  const { hub, stream, responses, setCapacity } = open(disk.store, { sliceDeliveries: 7 });
   const watches = 35;
   for (let i = 0; i < watches; i++) stream.create(watchOf("a", 0));
-  makeRoom(3);
+  setCapacity(3);
   for (let i = 0; i < 200; i++) {
     disk.store.put(bytes("a"), bytes("value"), 0n);
     hub.publish(disk.store.commit(), disk.store.revision);
     hub.flush();
     hub.work();
-    if (i % 4 === 3) makeRoom(3);
+    if (i % 4 === 3) setCapacity(3);
     if (i % 10 === 9) disk.compact(disk.store.revision - 5);
     while (disk.store.compactStep()) {}
   }
-  makeRoom(Number.POSITIVE_INFINITY);
+  setCapacity(Number.POSITIVE_INFINITY);
   while (hub.work()) {}
   let cancelled = 0;
   for (let id = 0n; id < watches; id++) {
@@ -197,7 +194,7 @@ test("17529: a watch on a slow stream that compaction overtakes is cancelled, an
   assert.ok(cancelled > 0 && cancelled === watches - hub.watcherCount, `${cancelled} cancelled`);
 });
 
-test("20221: a watch of a future revision is sent nothing older when a snapshot brings that revision", () => {
+test("20221: a watch on a future revision gets no older events after a snapshot", () => {
   const past = new Past();
   const follower = open(past);
   follower.stream.create(watchOf("a", 8));
@@ -205,22 +202,22 @@ test("20221: a watch of a future revision is sent nothing older when a snapshot 
     past.put("a");
     past.commit();
   };
-  // While this member was away the others wrote, compacted, and sent it a snapshot.
+  // While this member was partitioned, the others wrote, compacted, and then sent it a snapshot.
   for (let i = 0; i < 9; i++) write();
   past.compact(1);
   follower.hub.suspend();
   past.follow();
   follower.hub.restored();
-  assert.deepEqual(follower.heard(), ["created", "compacted 9"], "what it wants is compacted");
+  assert.deepEqual(follower.drain(), ["created", "compacted 9"], "its start revision is compacted");
   follower.stream.create(watchOf("a", 12));
   for (let i = 0; i < 3; i++) write();
   follower.hub.suspend();
   past.follow();
   follower.hub.restored();
-  assert.deepEqual(follower.heard(), ["created", "put a @12", "put a @13"]);
+  assert.deepEqual(follower.drain(), ["created", "put a @12", "put a @13"]);
 });
 
-test("15271: after a snapshot no watch goes back in time, that of idle keys included", () => {
+test("15271: no watch goes back in time after a snapshot, including watches on idle keys", () => {
   const past = new Past();
   const follower = open(past);
   const publish = (key: string): void => {
@@ -233,9 +230,9 @@ test("15271: after a snapshot no watch goes back in time, that of idle keys incl
   publish("b");
   follower.stream.create(WatchCreateRequest.create({ key: bytes("b"), startRevision: 2 }));
   follower.stream.create(WatchCreateRequest.create({ key: bytes("a") }));
-  assert.deepEqual(follower.heard(), ["created", "created", "put b @2"]);
+  assert.deepEqual(follower.drain(), ["created", "created", "put b @2"]);
   for (let i = 0; i < 5; i++) publish("a");
-  assert.equal(follower.heard().length, 5);
+  assert.equal(follower.drain().length, 5);
   past.put("a");
   past.commit();
   past.put("b");
@@ -243,10 +240,10 @@ test("15271: after a snapshot no watch goes back in time, that of idle keys incl
   follower.hub.suspend();
   past.follow();
   follower.hub.restored();
-  assert.deepEqual(follower.heard().sort(), ["put a @8", "put b @9"]);
+  assert.deepEqual(follower.drain().sort(), ["put a @8", "put b @9"]);
 });
 
-test("18667: a transaction that reads a compacted revision is refused alike, and changes nothing, on every member", () => {
+test("18667: a transaction that reads a compacted revision fails without effect on every member", () => {
   const members = [false, true].map((removesAtOnce) => {
     const store = new MvccStore(new MemoryBuckets());
     const cluster = { setAttributes() {}, setDowngrade() {} };
@@ -273,7 +270,7 @@ test("18667: a transaction that reads a compacted revision is refused alike, and
   assert.deepEqual([outcomes[0]?.revision, outcomes[0]?.version], [21, 20]);
 });
 
-test("22376: a key deleted and put again by one transaction outlives a compaction at just that revision", async () => {
+test("22376: a key that one transaction deletes and puts again survives a compaction at that revision", async () => {
   const disk = new Disk();
   disk.put("a");
   disk.put("b");
