@@ -1,4 +1,4 @@
-/** The data directory: nobody else's while this process runs, with the log, the store and the snapshots of one member. */
+/** Locks and opens a member's data directory, which holds its WAL, store and snapshots. */
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { hex } from "../../base/ids.ts";
@@ -18,33 +18,33 @@ import { isDispensable } from "../wal/snapshot-files.ts";
 import { takeStartNumber } from "../wal/start-number.ts";
 import { EnvironmentError, isDiskFull, isNoSpace, isSystemError, storageFailure } from "./environment.ts";
 import { MEMBER_FOLDER } from "./folders.ts";
-import { whyLeftAlone } from "./foreign-data.ts";
-import { readInitialState, recordJoining, settleInitialState } from "./initial-state.ts";
+import { whyForeignData } from "./foreign-data.ts";
+import { readInitialState, recordJoining, resolveInitialState } from "./initial-state.ts";
 import { LOG_FOLDER, memberDisk, otherLogDirectory, whyLogIsElsewhere } from "./log-directory.ts";
-import { membersOf, originOf } from "./origin.ts";
+import { fetchMembers, originOf } from "./origin.ts";
 
-export interface DataEvents {
-  /** How long each sync of the log took. */
+export interface StorageEvents {
+  /** Receives the duration of each WAL sync. */
   synced(seconds: number): void;
-  /** How long each commit of the store took. */
+  /** Receives the duration of each backend commit. */
   committed(seconds: number): void;
-  /** The storage failed: no promise can be kept any more. */
+  /** Called when the storage has failed and durability can no longer be guaranteed. */
   failed(error: Error): void;
 }
 
-export interface Data {
+export interface MemberData {
   readonly identity: Identity;
   readonly members: readonly ClusterMember[];
   readonly storage: Storage;
-  /** What the store held when the cluster was created. */
+  /** The store's contents at cluster creation (see initial-state.ts). */
   readonly initialState: string;
   readonly startNumber: number;
 }
 
-/** Rejects with `EnvironmentError` when it cannot be used. */
+/** Takes exclusive locks on the data and WAL directories. Rejects with `EnvironmentError` if they cannot be used. */
 export async function lockDataDirectory(config: Config): Promise<DirectoryLock> {
-  const why = (await whyLeftAlone(config)) ?? whyLogIsElsewhere(config);
-  if (why !== null) throw new EnvironmentError(why);
+  const reason = (await whyForeignData(config)) ?? whyLogIsElsewhere(config);
+  if (reason !== null) throw new EnvironmentError(reason);
   const lock = await lockFor("data-dir", config.dataDir);
   const other = otherLogDirectory(config);
   if (other === null) return lock;
@@ -60,7 +60,7 @@ export async function lockDataDirectory(config: Config): Promise<DirectoryLock> 
 async function lockFor(flag: string, directory: string): Promise<DirectoryLock> {
   try {
     return await lockDirectory(directory).catch((error: unknown) => {
-      // Copies that fill the disk would keep out whoever removes them: the lock is a file, too.
+      // The lock is a file too, so on a full disk the temporary copies must be deleted first.
       if (!isNoSpace(error) || !clearCopies(directory)) throw error;
       return lockDirectory(directory);
     });
@@ -71,7 +71,10 @@ async function lockFor(flag: string, directory: string): Promise<DirectoryLock> 
   }
 }
 
-/** Gives back to the disk, at once and whoever works here, what nobody will miss. False: there was nothing, or it cannot be removed. */
+/**
+ * Synchronously deletes dispensable copies of the store to free disk space, without taking the lock. Returns false if
+ * there were none or deleting failed.
+ */
 export function clearCopies(dataDir: string): boolean {
   const folder = join(dataDir, MEMBER_FOLDER, SNAPSHOT_DIRECTORY);
   try {
@@ -83,32 +86,32 @@ export function clearCopies(dataDir: string): boolean {
   }
 }
 
-/** Finds out who this member is, and opens or begins its data. Rejects with `EnvironmentError` when that cannot be. */
+/** Determines this member's identity, then opens or creates its storage. Rejects with `EnvironmentError`. */
 export async function openData(
   config: Config,
-  events: DataEvents,
+  events: StorageEvents,
   trace: Trace,
   { disk: wrap = (disk) => disk, backend }: Pick<MutationHooks, "disk" | "backend"> = {},
-): Promise<Data> {
+): Promise<MemberData> {
   const folder = join(config.dataDir, MEMBER_FOLDER);
   const disk = timedDisk(wrap(await memberDisk(config)), (seconds) => events.synced(seconds));
   try {
     const log = await readIdentity(disk, LOG_FOLDER);
-    const { identity, members, founding, joins } = await originOf(config, log);
+    const { identity, members, bootstrap, joins } = await originOf(config, log);
     if (joins !== undefined) await recordJoining(disk, joins);
     const isJoining = log !== null && (await readInitialState(disk)).isJoining;
     const options: StorageOptions = {
       disk,
       identity,
-      bootstrap: isJoining ? null : founding,
+      bootstrap: isJoining ? null : bootstrap,
       clock: nodeClock,
       openBackend: async (name) => {
-        // LMDB maps a file that it has just made: without room for that the system ends the process.
-        if (isDiskFull(folder)) throw new BackendError(`${name} is not opened on a full disk`);
+        // LMDB memory-maps the file it creates, and on a full disk that kills the process with SIGBUS.
+        if (isDiskFull(folder)) throw new BackendError(`cannot open ${name}: the disk is full`);
         return openLmdbBackend(join(folder, name), {
           mutationPoints: backend,
           damaged: (error) => events.failed(error),
-          migrated: () => trace.info("added checksums to a store that an earlier release wrote", { file: name }),
+          migrated: () => trace.info("added checksums to a store written by an earlier release", { file: name }),
         });
       },
       verifySnapshot: (name) => verifyLmdbFile(join(folder, name)),
@@ -118,7 +121,7 @@ export async function openData(
       maxOperations: config.backendOperationsMax,
     };
     let storage = await openStorage(options);
-    if (config.forceNewCluster && storage.existed) storage = await leaveOthers(storage, options, trace);
+    if (config.forceNewCluster && storage.existed) storage = await applyForceNewCluster(storage, options, trace);
     if (storage.repaired !== null) trace.warn("repaired the torn end of the log", { ...storage.repaired });
     if (storage.existed)
       trace.info("restarting local member", {
@@ -126,12 +129,12 @@ export async function openData(
         term: storage.hardState.term,
         entries: storage.entries.length,
       });
-    const isLeftAlone = storage.base === null && members.length === 0;
+    const lacksMembership = storage.base === null && members.length === 0;
     return {
       identity,
-      members: isLeftAlone ? await membersOf(config, identity) : members,
+      members: lacksMembership ? await fetchMembers(config, identity) : members,
       storage,
-      initialState: await settleInitialState(disk, storage.buffer),
+      initialState: await resolveInitialState(disk, storage.buffer),
       startNumber: await takeStartNumber(disk, nodeClock.wallMs()),
     };
   } catch (error) {
@@ -143,20 +146,20 @@ export async function openData(
   }
 }
 
-/** A directory on each disk that this member's data may fill. */
+/** Returns the data directory and, if it is separate, the WAL directory. */
 export function disksOf(config: Config): readonly string[] {
   const other = otherLogDirectory(config);
   return other === null ? [config.dataDir] : [config.dataDir, other];
 }
 
-/** The same storage, of a member that is alone from now on. */
-async function leaveOthers(storage: Storage, options: StorageOptions, trace: Trace): Promise<Storage> {
+/** Applies --force-new-cluster: removes all other members, then reopens the storage. */
+async function applyForceNewCluster(storage: Storage, options: StorageOptions, trace: Trace): Promise<Storage> {
   const { member } = options.identity;
   const others = await forceNewCluster(storage, member);
   if (others === null)
-    throw new EnvironmentError(`--force-new-cluster: member ${hex(member)} does not belong to the cluster of its data`);
+    throw new EnvironmentError(`--force-new-cluster: member ${hex(member)} is not in the stored membership`);
   if (others.length === 0) return storage;
-  trace.warn("goes on alone: the other members are removed, and must never run again", { removed: others.map(hex) });
+  trace.warn("forced a new cluster; never restart the removed members", { removed: others.map(hex) });
   await storage.close();
   return openStorage(options);
 }

@@ -1,6 +1,7 @@
-/** In a data directory. */
+/** The layout of a data directory. */
+
 export const MEMBER_FOLDER = "member";
-/** What becomes that when a backup is restored. */
+/** A restore writes here, and renames it to `MEMBER_FOLDER` when it is complete. */
 export const UNFINISHED_FOLDER = "member.restoring";
-/** In a member's folder, as in etcd. */
+/** The store's path within the member folder, as in etcd. */
 export const STORE_FILE = "snap/db";

@@ -1,4 +1,4 @@
-/** Data directories that a start must leave as they are: Go etcd's, and one that a restore has not finished. */
+/** Detects data directories that the server must not open: Go etcd's, and those with an unfinished restore. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "../../base/shell-word.ts";
@@ -6,30 +6,30 @@ import { isBoltDatabase } from "../backup/file.ts";
 import type { Config } from "../config/config.ts";
 import { MEMBER_FOLDER, STORE_FILE, UNFINISHED_FOLDER } from "./folders.ts";
 
-/** Null: none of them. */
-export async function whyLeftAlone(config: Config): Promise<string | null> {
+/** Returns why the data directory must not be opened, with instructions, or null if it may be. */
+export async function whyForeignData(config: Config): Promise<string | null> {
   const { dataDir } = config;
   const unfinished = join(dataDir, UNFINISHED_FOLDER);
   if (existsSync(unfinished))
-    return `a backup is being restored into ${dataDir}, or that was ended half-way: then remove ${unfinished} and restore it again`;
+    return `a restore into ${dataDir} is running or was interrupted; if interrupted, remove ${unfinished} and restore again`;
   const database = join(dataDir, MEMBER_FOLDER, STORE_FILE);
   if (!(await isBoltDatabase(database))) return null;
   const moved = `${dataDir.replace(/\/+$/, "")}-ts`;
-  const also = config.initialCluster.size > 1 ? ", every member's out of this one file," : "";
+  const also = config.initialCluster.size > 1 ? " (restore every member from this same file)" : "";
   return (
-    `${dataDir} holds the data of Go etcd, and is left as it is. After a clean stop of that etcd move them${also} ` +
-    `and start with --data-dir=${moved}: ${commandFor(config, database, moved)}`
+    `${dataDir} holds Go etcd data and was not modified. Stop that etcd cleanly, convert the data${also} ` +
+    `and start with --data-dir=${moved}: ${restoreCommand(config, database, moved)}`
   );
 }
 
-function commandFor(config: Config, database: string, dataDir: string): string {
+function restoreCommand(config: Config, database: string, dataDir: string): string {
   const { name, initialCluster, initialClusterToken, advertisePeerUrls } = config;
-  const founders = [...initialCluster].flatMap(([founder, urls]) => urls.map(({ text }) => `${founder}=${text}`));
-  const words = [
+  const members = [...initialCluster].flatMap(([member, urls]) => urls.map(({ text }) => `${member}=${text}`));
+  const args = [
     ...["etcd-ts", "snapshot", "restore", database, "--skip-hash-check", `--data-dir=${dataDir}`, `--name=${name}`],
-    `--initial-cluster=${founders.join(",")}`,
+    `--initial-cluster=${members.join(",")}`,
     `--initial-advertise-peer-urls=${advertisePeerUrls.join(",")}`,
     `--initial-cluster-token=${initialClusterToken}`,
   ];
-  return words.map(shellWord).join(" ");
+  return args.map(shellWord).join(" ");
 }

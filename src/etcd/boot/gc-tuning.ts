@@ -1,12 +1,13 @@
-/** How the collector of garbage is set: for short pauses. */
+/** Tunes V8's garbage collector for short pauses. */
 import { setFlagsFromString } from "node:v8";
 
 /**
- * To be called before there is anything to serve. A collection of young objects stops the program for as long as it takes to copy
- * those that survive, and what is written survives for a while: with the 16 MiB that V8 would come to, 20 ms and more. So the young
- * generation stays as large as loading the program has made it, about 4 MiB: at most some 7 ms, more often, for about the same time
- * in all. And helpers are not waited for: on a busy machine they may get no core for long.
- * (V8 14 of Node 26 may still give all of a collection to one helper, and wait; it has no flag against that.)
+ * Call before serving. A scavenge pauses the program while it copies the surviving young objects, and written data
+ * survives for a while: 20 ms or more at V8's default limit of 16 MiB.
+ * So the young generation keeps its size after module loading, about 4 MiB. Pauses then last about 7 ms at most, and
+ * are more frequent but take the same total time.
+ * Parallel scavenging is disabled, because on a busy machine a helper thread may wait long for a core. V8 14 (Node 26)
+ * may still hand a whole scavenge to one helper thread and wait for it, and has no flag to prevent that.
  */
 export function keepCollectionsShort(): void {
   setFlagsFromString("--semi-space-growth-factor=1");

@@ -1,9 +1,8 @@
 /**
- * The file `initial-state` in a member's folder: what the store held when the cluster was created.
- *
- * Every initial member's log begins at index 1, term 1, whether its store is empty or restored from a backup. Raft takes equal
- * log positions for equal states, so it would never repair a member that was left out of a restore. Members therefore record
- * their initial state and compare it when they connect (peer/hello.ts).
+ * The file `initial-state` in a member's folder, which records the store's contents at cluster creation.
+ * Every initial member's log begins at index 1, term 1, whether its store is empty or restored from a backup. Raft
+ * assumes that equal log positions mean equal states, so it would never repair a member that missed a restore. Members
+ * therefore record their initial state and compare it when they connect (peer/hello.ts).
  */
 import type { Disk } from "../../env/disk.ts";
 import { Users } from "../auth/users.ts";
@@ -15,7 +14,7 @@ import { replaceFile } from "../wal/replace-file.ts";
 import { WalError } from "../wal/segment.ts";
 
 export interface InitialState {
-  /** `EMPTY_STATE`, a description of the backup, or `UNKNOWN_STATE`. Only compared and shown. */
+  /** `EMPTY_STATE`, a description of the backup, or `UNKNOWN_STATE`. Only ever compared and displayed. */
   readonly state: string;
   /** The member gets its state from the leader, and must not create an empty one if it restarts before that. */
   readonly isJoining: boolean;
@@ -24,7 +23,10 @@ export interface InitialState {
 const FILE = "initial-state";
 const CONTENTS = /^(created|joining) (|empty|a backup at revision \d+, auth revision \d+)\n$/;
 
-/** A directory of an earlier release has no record: its state is unknown. Rejects with `WalError` if the file is damaged. */
+/**
+ * Reads the record. Data directories of earlier releases have none, so their state is unknown. Rejects with `WalError`
+ * if the file is corrupt.
+ */
 export async function readInitialState(disk: Disk): Promise<InitialState> {
   if (!(await disk.list(".")).includes(FILE)) return { state: UNKNOWN_STATE, isJoining: false };
   const [, how, state] = CONTENTS.exec(Buffer.from(await disk.read(FILE)).toString("latin1")) ?? [];
@@ -32,15 +34,21 @@ export async function readInitialState(disk: Disk): Promise<InitialState> {
   return { state, isJoining: how === "joining" };
 }
 
-/** Before the log is created. `state` is what the peers have said; one that this release does not know counts as unknown. */
+/**
+ * Records that this member is joining. Call before creating the WAL. `state` comes from the peers, and is stored as
+ * unknown if this release does not recognize it.
+ */
 export async function recordJoining(disk: Disk, state: string): Promise<void> {
   await disk.makeDirectory(".");
   const text = `joining ${state}\n`;
   await replaceFile(disk, FILE, CONTENTS.test(text) ? text : `joining ${UNKNOWN_STATE}\n`);
 }
 
-/** The member's initial state. It is recorded while the store still holds it, which also covers restores by earlier releases. */
-export async function settleInitialState(disk: Disk, store: WriteBuffer): Promise<string> {
+/**
+ * Returns the member's initial state. If the store has applied nothing yet, derives it from the store and records it,
+ * which also covers restores by earlier releases.
+ */
+export async function resolveInitialState(disk: Disk, store: WriteBuffer): Promise<string> {
   if (store.appliedIndex !== BOOTSTRAP_ENTRY.index) return (await readInitialState(disk)).state;
   const users = new Users(null);
   users.load(store);
@@ -54,7 +62,10 @@ export function describeState(revision: number, authRevision: number): string {
   return isEmpty ? EMPTY_STATE : `a backup at revision ${revision}, auth revision ${authRevision}`;
 }
 
-/** Binary search, because buckets are read in ascending order only. `--bump-revision` shows as a compaction beyond the last key. */
+/**
+ * Finds the latest revision by binary search, because buckets can be scanned only in ascending order. `--bump-revision`
+ * appears as a compaction beyond the last key.
+ */
 function newestRevision(store: WriteBuffer): number {
   const compaction = store.get("meta", Buffer.from(SCHEDULED_COMPACTION));
   let newest = Math.max(1, compaction === null ? 1 : mainOf(compaction));

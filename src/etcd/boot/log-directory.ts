@@ -1,4 +1,4 @@
-/** --wal-dir: a member's folder whose log lies on another disk. */
+/** Implements --wal-dir, which directories the WAL outside the member folder, usually on another disk. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { Disk } from "../../env/disk.ts";
@@ -7,47 +7,53 @@ import type { Config } from "../config/config.ts";
 import { MEMBER_FOLDER, STORE_FILE } from "./folders.ts";
 
 export const LOG_FOLDER = "wal";
-/** The log's folder, and what is to become it. */
-const OF_LOG = /^wal(\.tmp)?(\/|$)/;
+/** Matches paths in the WAL folder and in the temporary folder from which it is created. */
+const WAL_PATH = /^wal(\.tmp)?(\/|$)/;
 
-type Places = Pick<Config, "dataDir" | "walDir">;
+type Directories = Pick<Config, "dataDir" | "walDir">;
 
-/** In which directory the log's folder is, when that is not the member's own. etcd's flag may also name the usual place. */
-export function otherLogDirectory({ dataDir, walDir }: Places): string | null {
+/**
+ * Returns the directory that holds the WAL folder, or null if that is the member folder. --wal-dir may also name the
+ * default location.
+ */
+export function otherLogDirectory({ dataDir, walDir }: Directories): string | null {
   const usual = [[], [LOG_FOLDER]].map((names) => resolve(dataDir, MEMBER_FOLDER, ...names));
   return walDir === null || usual.includes(resolve(walDir)) ? null : walDir;
 }
 
-export function hasLog(places: Places): boolean {
-  return existsSync(join(otherLogDirectory(places) ?? join(places.dataDir, MEMBER_FOLDER), LOG_FOLDER));
+export function hasLog(directories: Directories): boolean {
+  return existsSync(join(otherLogDirectory(directories) ?? join(directories.dataDir, MEMBER_FOLDER), LOG_FOLDER));
 }
 
-/** Why a start would begin a second log beside the one that is there, and forget what this member has promised; null: it would not. */
-export function whyLogIsElsewhere(places: Places): string | null {
-  const { dataDir } = places;
-  const other = otherLogDirectory(places);
+/**
+ * Returns an error message if the WAL is not where the flags say, otherwise null. Starting anyway would create a new
+ * WAL and lose this member's vote and acknowledged entries.
+ */
+export function whyLogIsElsewhere(directories: Directories): string | null {
+  const { dataDir } = directories;
+  const other = otherLogDirectory(directories);
   const usual = join(dataDir, MEMBER_FOLDER, LOG_FOLDER);
   if (other !== null && existsSync(usual)) {
     const wanted = join(other, LOG_FOLDER);
-    return hasLog(places)
-      ? `--wal-dir ${other}: there are two logs, ${usual} and ${wanted}: move the one away that this member did not run on`
-      : `--wal-dir ${other}: the log is in ${usual}: leave the flag out, or move it to ${wanted} first`;
+    return hasLog(directories)
+      ? `--wal-dir ${other}: found two WALs, ${usual} and ${wanted}: move the stale one away`
+      : `--wal-dir ${other}: the WAL is in ${usual}: remove the flag, or move the WAL to ${wanted} first`;
   }
-  if (hasLog(places) || !existsSync(join(dataDir, MEMBER_FOLDER, STORE_FILE))) return null;
-  return `the log that belongs to the data in ${dataDir} is not ${other === null ? "there" : `in ${other}`}: start with the --wal-dir that it had`;
+  if (hasLog(directories) || !existsSync(join(dataDir, MEMBER_FOLDER, STORE_FILE))) return null;
+  return `no WAL for the data in ${dataDir}${other === null ? "" : ` found in ${other}`}: start with the previous --wal-dir`;
 }
 
-export async function memberDisk(places: Places): Promise<Disk> {
-  const disk = nodeDisk(join(places.dataDir, MEMBER_FOLDER));
-  const other = otherLogDirectory(places);
+export async function memberDisk(directories: Directories): Promise<Disk> {
+  const disk = nodeDisk(join(directories.dataDir, MEMBER_FOLDER));
+  const other = otherLogDirectory(directories);
   if (other === null) return disk;
-  // Otherwise the log makes it, which comes first.
+  // Without --wal-dir, the member folder is created together with the WAL.
   await disk.makeDirectory(".");
   return withLogOn(disk, nodeDisk(other));
 }
 
 function withLogOn(disk: Disk, logs: Disk): Disk {
-  const of = (name: string): Disk => (OF_LOG.test(name) ? logs : disk);
+  const of = (name: string): Disk => (WAL_PATH.test(name) ? logs : disk);
   return {
     makeDirectory: (name) => of(name).makeDirectory(name),
     list: (name) => of(name).list(name),
@@ -56,7 +62,7 @@ function withLogOn(disk: Disk, logs: Disk): Disk {
     rename: (from, to) => of(from).rename(from, to),
     remove: (name) => of(name).remove(name),
     async syncDirectory(name) {
-      // The root's names lie on both.
+      // The root directory has entries on both disks.
       if (name === ".") await logs.syncDirectory(name);
       await of(name).syncDirectory(name);
     },

@@ -1,4 +1,4 @@
-/** A member's network for one side, clients or peers: TCP, and TLS as the flags configure it. */
+/** Builds a member's client or peer network: TCP, plus TLS as configured by the flags. */
 import { getCiphers } from "node:tls";
 import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
@@ -12,11 +12,11 @@ import { peerAddressCheck } from "./peer-address.ts";
 import { makeSelfSigned } from "./self-signed.ts";
 import { watchTlsFiles } from "./tls-files.ts";
 
-/** An address as the flags have it: `secure` ones speak TLS. */
+/** An address from the flags. `secure` selects TLS. */
 type Address = TlsAddress & { readonly secure?: boolean };
 
-/** TLS 1.3 has its own suites, which Go lets nobody choose: those named are for what is older. */
-const NEWEST_SUITES = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
+/** The TLS 1.3 suites, which are always enabled. As in Go, --cipher-suites applies only to older versions. */
+const TLS13_SUITES = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
 
 const REJECTIONS_PER_SECOND = 10;
 const NOTICE_INTERVAL_MS = 10_000;
@@ -26,7 +26,10 @@ export interface Network extends StreamNetwork {
   connect(address: Address): ReturnType<StreamNetwork["connect"]>;
 }
 
-/** TCP, and TLS where an address asks for it. With a null `config` it has no certificate and trusts Node's public CAs. Throws `EnvironmentError`. */
+/**
+ * Returns a network that uses TLS for secure addresses and TCP otherwise. With a null `config` it has no certificate
+ * and trusts Node's bundled CAs. Throws `EnvironmentError`.
+ */
 export function networkOf(config: TlsConfig | null, trace: Trace): Network {
   if (config !== null) prepare(config, trace);
   const options = config === null ? null : tlsOptions(config, trace);
@@ -39,35 +42,38 @@ export function networkOf(config: TlsConfig | null, trace: Trace): Network {
   };
 }
 
-/** Throws `EnvironmentError`. */
+/** Validates the cipher suites and generates a self-signed certificate if requested. Throws `EnvironmentError`. */
 function prepare({ certFile, keyFile, selfSigned, ciphers }: TlsConfig, trace: Trace): void {
   const known = getCiphers();
   const unknown = ciphers.find((suite) => !known.includes(suite.toLowerCase()));
-  if (unknown !== undefined) throw new EnvironmentError(`--cipher-suites: Node has no suite ${unknown}`);
+  if (unknown !== undefined) throw new EnvironmentError(`--cipher-suites: unsupported cipher suite ${unknown}`);
   if (selfSigned === null) return;
   try {
     makeSelfSigned(certFile, keyFile, selfSigned);
   } catch (error) {
-    throw new EnvironmentError(`no certificate can be made: ${messageOf(error)}`);
+    throw new EnvironmentError(`cannot generate a self-signed certificate: ${messageOf(error)}`);
   }
-  trace.warn("nobody vouches for this member's certificate: anybody could be in its place", { "cert-file": certFile });
+  trace.warn("using a self-signed certificate: connections are encrypted but not authenticated", {
+    "cert-file": certFile,
+  });
 }
 
-/** The options of a side's listeners and of its dialled connections. Throws `EnvironmentError`. */
+/** Returns the TLS options for listeners and for outgoing connections. Throws `EnvironmentError`. */
 function tlsOptions(
   config: TlsConfig,
   trace: Trace,
 ): { readonly listening: TlsOptions; readonly dialling: TlsOptions } {
   const { side, minVersion, maxVersion, requireClientCert, allowedNames, allowedHosts } = config;
   const { listening, dialling, revoked } = watchTlsFiles(config, trace);
-  // Any host can cause these lines, so each kind is rate-limited, and on its own: a flood of one must not hide the others.
+  // Any host can trigger these log lines, so each kind has a separate rate limit: a flood of one must not hide the
+  // others.
   const rejectedClient = rateLimited(trace, nodeClock, REJECTIONS_PER_SECOND, 1000);
   const rejectedServer = rateLimited(trace, nodeClock, 1, NOTICE_INTERVAL_MS);
   const evicted = rateLimited(trace, nodeClock, 1, NOTICE_INTERVAL_MS);
   const common: TlsOptions = {
     minVersion,
     maxVersion,
-    ciphers: config.ciphers.length === 0 ? [] : [...new Set([...config.ciphers, ...NEWEST_SUITES])],
+    ciphers: config.ciphers.length === 0 ? [] : [...new Set([...config.ciphers, ...TLS13_SUITES])],
     allowedNames,
     allowedHosts,
     ...(revoked !== null && { revoked }),
@@ -79,7 +85,7 @@ function tlsOptions(
       requireClientCert,
       ...(config.addressCheck !== "skip" && { checkAddress: peerAddressCheck(config.addressCheck, trace, nodeClock) }),
       handshakeFailed: (remote, error) => {
-        // OpenSSL's own reason is the end of a long text.
+        // OpenSSL's full message is long, so log only its `reason` if there is one.
         const { reason = error.message } = error as { readonly reason?: string };
         rejectedClient.warn(`rejected connection on ${side} endpoint`, { "remote-addr": remote, error: reason });
       },
@@ -103,6 +109,6 @@ function secured(options: TlsOptions): TlsNetwork {
   try {
     return tlsStreams(options);
   } catch (error) {
-    throw new EnvironmentError(`TLS cannot be set up: ${messageOf(error)}`);
+    throw new EnvironmentError(`cannot set up TLS: ${messageOf(error)}`);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Where a member comes from: it founds a cluster, joins one, or goes on with the data it has; and who it is then. Flags decide only
- * while there is no data, as in etcd.
+ * Decides whether a member bootstraps a new cluster, joins an existing one or restarts from its data, and derives its
+ * member and cluster ids. As in etcd, the flags apply only while there is no data.
  */
 import { hex } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -21,52 +21,59 @@ import { networkOf } from "./network.ts";
 
 export interface Origin {
   readonly identity: Identity;
-  /** Whom it is told of; its log knows better. */
+  /** The members known at startup. The membership in the log overrides this list. */
   readonly members: readonly ClusterMember[];
-  /** Null: it founds nothing. */
-  readonly founding: BootstrapState | null;
-  /** Set when an initial member joins instead: the cluster's initial state, as a peer has described it. */
+  /** The state to bootstrap a new cluster with, or null when joining or restarting. */
+  readonly bootstrap: BootstrapState | null;
+  /** Set if an initial member joins instead of bootstrapping: the cluster's initial state as reported by a peer. */
   readonly joins?: string;
 }
 
-/** For the other members' answers. A founder must not wait long: the others may not have begun. */
-const JOINING_ASK_MS = 5_000;
-const FOUNDING_ASK_MS = 1_000;
+/** Timeouts for querying the other members. Short when bootstrapping, because they may not have started yet. */
+const JOIN_TIMEOUT_MS = 5_000;
+const BOOTSTRAP_TIMEOUT_MS = 1_000;
 
-/** `log`: whose log the data directory holds. Rejects with `EnvironmentError` or `ConfigError`. */
+/**
+ * `log` is the identity stored in the WAL, or null if there is none. Rejects with `EnvironmentError` or `ConfigError`.
+ */
 export async function originOf(config: Config, log: Identity | null): Promise<Origin> {
-  // A log folder without a log passes for a restart until here.
+  // An empty WAL folder was treated as a restart so far, so the initial cluster may not have been validated yet.
   if (log === null) checkInitialCluster(config);
-  else if (!config.initialCluster.has(config.name)) return { identity: log, members: [], founding: null };
-  const founder = foundersIdentity(config);
-  const isFounding = config.initialClusterState === "new";
-  if (log !== null && !(isFounding && isSame(log, founder))) return { identity: log, members: [], founding: null };
-  if (!isFounding) return join(config);
-  const members = foundersOf(config);
-  const running = log === null ? clusterToJoin(await checkNeverRun(config, founder)) : null;
-  if (running !== null) return { identity: founder, members, founding: null, joins: running.initialState };
-  return { identity: founder, members, founding: bootstrapStateOf(members) };
+  else if (!config.initialCluster.has(config.name)) return { identity: log, members: [], bootstrap: null };
+  const initial = initialIdentity(config);
+  const isNewCluster = config.initialClusterState === "new";
+  if (log !== null && !(isNewCluster && isSame(log, initial))) return { identity: log, members: [], bootstrap: null };
+  if (!isNewCluster) return join(config);
+  const members = initialMembersOf(config);
+  const running = log === null ? clusterToJoin(await checkNeverRun(config, initial)) : null;
+  if (running !== null) return { identity: initial, members, bootstrap: null, joins: running.initialState };
+  return { identity: initial, members, bootstrap: bootstrapStateOf(members) };
 }
 
-/** Whom a member is to be told of that joined, and was ended before anything had come from the leader. */
-export async function membersOf(config: Config, { cluster, member }: Identity): Promise<readonly ClusterMember[]> {
-  const descriptions = await describeAll(config, JOINING_ASK_MS);
-  const own = descriptions.find((told) => told.cluster === cluster && told.members.some(({ id }) => id === member));
+/**
+ * Fetches the membership from the peers, for a member that joined but stopped before it received the leader's state.
+ * Rejects with `EnvironmentError`.
+ */
+export async function fetchMembers(config: Config, { cluster, member }: Identity): Promise<readonly ClusterMember[]> {
+  const descriptions = await describeAll(config, JOIN_TIMEOUT_MS);
+  const own = descriptions.find(
+    (description) => description.cluster === cluster && description.members.some(({ id }) => id === member),
+  );
   if (own !== undefined) return own.members;
   throw new EnvironmentError(
-    `cannot fetch cluster info from peer urls: the data in ${config.dataDir} are of member ${hex(member)} of cluster ` +
-      `${hex(cluster)}, which has not got the cluster's state yet, and no member at a URL of --initial-cluster knows it`,
+    `cannot fetch cluster info from peer urls: the data in ${config.dataDir} belongs to member ${hex(member)} of cluster ` +
+      `${hex(cluster)}, which has not received the cluster's state yet, and no member in --initial-cluster knows it`,
   );
 }
 
 async function join(config: Config): Promise<Origin> {
-  const descriptions = await describeAll(config, JOINING_ASK_MS);
+  const descriptions = await describeAll(config, JOIN_TIMEOUT_MS);
   const named = new Map([...config.initialCluster].map(([name, urls]) => [name, textsOf(urls)]));
-  const answers = descriptions.map((description) => joinCluster(config.name, named, description));
-  for (const answer of answers) {
-    if (answer.kind === "joins") return { identity: answer.identity, members: answer.members, founding: null };
+  const results = descriptions.map((description) => joinCluster(config.name, named, description));
+  for (const result of results) {
+    if (result.kind === "joins") return { identity: result.identity, members: result.members, bootstrap: null };
   }
-  const [first] = answers;
+  const [first] = results;
   const reason =
     first?.kind === "refused"
       ? first.reason
@@ -74,9 +81,12 @@ async function join(config: Config): Promise<Origin> {
   throw new EnvironmentError(`--initial-cluster-state existing, but this member cannot join: ${reason}`);
 }
 
-/** A founder that has lost its data must not vote again. Resolves with the answers of its own cluster's members that are up. */
+/**
+ * Rejects if this member has run before and lost its data, because it must not vote again. Otherwise resolves to the
+ * descriptions from the reachable members of its cluster.
+ */
 async function checkNeverRun(config: Config, { cluster, member }: Identity): Promise<readonly Description[]> {
-  const descriptions = (await describeAll(config, FOUNDING_ASK_MS)).filter((each) => each.cluster === cluster);
+  const descriptions = (await describeAll(config, BOOTSTRAP_TIMEOUT_MS)).filter((each) => each.cluster === cluster);
   for (const description of descriptions) {
     const reason = whyNotBootstrap(member, description);
     if (reason !== null) throw new EnvironmentError(reason);
@@ -84,24 +94,24 @@ async function checkNeverRun(config: Config, { cluster, member }: Identity): Pro
   return descriptions;
 }
 
-/** What the others named by the flags answer, all asked at once. */
+/** Queries all other members of --initial-cluster concurrently, and returns the descriptions that arrive in time. */
 async function describeAll(config: Config, timeoutMs: number): Promise<readonly Description[]> {
   const world = { network: networkOf(config.peerTls, SILENT), clock: nodeClock };
   const { initialCluster, initialClusterToken, name } = config;
   const others = [...initialCluster].filter(([other]) => other !== name).map(([, urls]) => textsOf(urls));
   const addresses = others.flatMap((urls) => addressesOf(config, memberIdOf(urls, initialClusterToken), urls));
-  const answers = await Promise.all(addresses.map((address) => fetchDescription(world, address, timeoutMs)));
-  return answers.filter((answer) => answer !== null);
+  const results = await Promise.all(addresses.map((address) => fetchDescription(world, address, timeoutMs)));
+  return results.filter((result) => result !== null);
 }
 
-/** `config` must have an entry for this member. */
-export function foundersIdentity(config: ClusterConfig): Identity {
-  const ids = foundersOf(config).map(({ id }) => id);
+/** Derives the cluster and member ids from --initial-cluster, which must have an entry for this member. */
+export function initialIdentity(config: ClusterConfig): Identity {
+  const ids = initialMembersOf(config).map(({ id }) => id);
   const own = textsOf(config.initialCluster.get(config.name) ?? []);
   return { cluster: clusterIdOf(ids), member: memberIdOf(own, config.initialClusterToken) };
 }
 
-export function foundersOf(config: ClusterConfig): readonly ClusterMember[] {
+export function initialMembersOf(config: ClusterConfig): readonly ClusterMember[] {
   return [...config.initialCluster.values()].map((urls) =>
     initialMember(memberIdOf(textsOf(urls), config.initialClusterToken), textsOf(urls)),
   );

@@ -7,27 +7,28 @@ import { rateLimited } from "../../env/rate-limited-trace.ts";
 import type { Trace } from "../../env/trace.ts";
 import { messageOf } from "./environment.ts";
 
-/** Both reject when there is no record. */
+/** Forward and reverse DNS lookups. Both reject if there is no record. */
 export interface Resolver {
   addressesOf(name: string): Promise<readonly string[]>;
   namesOf(address: string): Promise<readonly string[]>;
 }
 
-/** Both go through the system's resolver, so /etc/hosts counts. */
+/** Uses the system resolver, so that /etc/hosts applies. */
 const SYSTEM_RESOLVER: Resolver = {
   addressesOf: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
   namesOf: async (address) => [(await lookupService(address, 0)).hostname],
 };
-/** Short, because a new pod's DNS record often appears seconds after the pod. */
+/** How long a check's result is cached. Short, because a new pod's DNS record often appears seconds after the pod. */
 const RESULT_TTL_MS = 5_000;
 const RESULTS_MAX = 256;
 const WARNING_INTERVAL_MS = 60_000;
-/** Enough for one line about each peer of a large cluster. */
+/** Enough for one warning per peer of a large cluster. */
 const WARNINGS_PER_INTERVAL = 10;
 
 /**
- * Returns the check for a peer listener: it takes a certificate in DER and an IP address, and resolves to why the peer is
- * rejected, or null. In mode "warn" it resolves to null at once and logs a mismatch later, so that DNS never delays a peer.
+ * Returns the check for a peer listener. It takes a DER certificate and an IP address, and resolves to the reason for
+ * rejecting the peer, or null. In mode "warn" it resolves to null immediately and logs a mismatch later, so that DNS
+ * never delays a peer.
  */
 export function peerAddressCheck(
   mode: "warn" | "enforce",
@@ -36,7 +37,7 @@ export function peerAddressCheck(
   resolver: Resolver = SYSTEM_RESOLVER,
 ): (certificate: Uint8Array, address: string) => Promise<string | null> {
   const log = rateLimited(trace, clock, WARNINGS_PER_INTERVAL, WARNING_INTERVAL_MS);
-  /** A peer that reconnects in a loop must not fill the thread pool with lookups. */
+  /** Caches results, so that a peer in a reconnect loop cannot fill the thread pool with DNS lookups. */
   const results = new Map<string, { expiresMs: number; readonly mismatch: Promise<string | null> }>();
   return async (certificate, address) => {
     const key = `${address} ${createHash("sha256").update(certificate).digest("hex")}`;
@@ -63,16 +64,19 @@ export function peerAddressCheck(
   };
 }
 
-/** A certificate without DNS names and IP addresses makes no claim, and passes. */
+/** Returns why the certificate does not match the address, or null. One without DNS or IP SANs always matches. */
 async function whyMismatched(certificate: Uint8Array, address: string, resolver: Resolver): Promise<string | null> {
   const names = altNamesOf(certificate);
   if (names.dns.length + names.ips.length === 0 || coversHost(names, address)) return null;
-  if (names.dns.length === 0) return `tls: "${address}" is none of the certificate's IP addresses`;
+  if (names.dns.length === 0) return `tls: "${address}" does not match any of the certificate's IP addresses`;
   if (await resolvesTo(names, address, resolver)) return null;
   return `tls: "${address}" does not match any of DNSNames ${JSON.stringify(names.dns)}`;
 }
 
-/** A name resolves to the address, or the address's PTR record is a name or lies below a wildcard, at any depth as in Go etcd. */
+/**
+ * Whether a DNS SAN resolves to the address, or the address's PTR record matches a SAN. As in Go etcd, a wildcard
+ * matches at any depth.
+ */
 async function resolvesTo({ dns }: AltNames, address: string, resolver: Resolver): Promise<boolean> {
   const isWildcard = (name: string): boolean => name.startsWith("*.");
   for (const name of dns.filter((each) => !isWildcard(each))) {

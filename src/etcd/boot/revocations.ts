@@ -9,8 +9,9 @@ const EXTENSIONS_TAG = 0xa0;
 const NOT_A_CRL = "not a certificate revocation list in DER or PEM";
 
 /**
- * The serial numbers in a file of one or more CRLs, in DER or PEM, as `normalizeSerial` writes them. As in etcd, neither a list's
- * expiry nor its signature is checked. Throws unless the whole file is well-formed: a skipped part would admit revoked clients.
+ * Returns the revoked serial numbers, normalized by `normalizeSerial`, from a DER or PEM file of one or more CRLs. As
+ * in etcd, expiry and signature are not checked. Throws unless the whole file is well-formed, because skipping a part
+ * would admit revoked clients.
  */
 export function revokedSerials(file: Uint8Array): ReadonlySet<string> {
   const text = Buffer.from(file).toString("latin1");
@@ -56,7 +57,7 @@ function sequence(value: DerValue | undefined): readonly DerValue[] {
   return readDer(value.content);
 }
 
-/** Tells an entry's extensions from a following entry that a damaged length has swallowed. */
+/** Distinguishes an entry's extensions from a following entry that a corrupt length has swallowed. */
 function isExtensions(value: DerValue): boolean {
   return sequence(value).every(({ tag }) => tag === SEQUENCE);
 }

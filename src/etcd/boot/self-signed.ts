@@ -1,4 +1,7 @@
-/** --auto-tls and --peer-auto-tls: a key, and a certificate that it has signed itself (RFC 5280, section 4.1). It hides what is said, and proves nothing. */
+/**
+ * Generates the key and self-signed certificate (RFC 5280, section 4.1) for --auto-tls and --peer-auto-tls. They
+ * provide encryption but no authentication.
+ */
 import { generateKeyPairSync, randomBytes, sign } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
@@ -10,7 +13,7 @@ import type { SelfSigned } from "../config/tls.ts";
 
 const { SEQUENCE, INTEGER, BIT_STRING, OBJECT, UTC_TIME, GENERALIZED_TIME } = DerTag;
 const [BOOLEAN, OCTET_STRING, UTF8, SET] = [0x01, 0x04, 0x0c, 0x31];
-/** With their numbers in the standards' tree, encoded. */
+/** Object identifiers, DER-encoded in hex. */
 const OBJECTS = {
   ecdsaWithSha256: "2a8648ce3d040302",
   organization: "55040a",
@@ -23,7 +26,7 @@ const OBJECTS = {
 } as const;
 const YEAR_MS = 365 * 24 * 3_600_000;
 
-/** Makes both files unless they are there: as in etcd the next start uses them again. Throws the system's error. */
+/** Writes both files unless they exist: as in etcd, later starts reuse them. Throws file system errors. */
 export function makeSelfSigned(certFile: string, keyFile: string, { hosts, years }: SelfSigned): void {
   if (existsSync(certFile) && existsSync(keyFile)) return;
   mkdirSync(dirname(certFile), { recursive: true, mode: 0o700 });
@@ -37,7 +40,7 @@ export function makeSelfSigned(certFile: string, keyFile: string, { hosts, years
   const toBeSigned = writeDer(
     SEQUENCE,
     writeDer(0xa0, writeDer(INTEGER, Buffer.of(2))),
-    // Positive, and no shorter than it seems.
+    // The leading 1 keeps the serial number positive and its DER encoding minimal.
     writeDer(INTEGER, Buffer.of(1), randomBytes(15)),
     algorithm,
     name,
@@ -62,7 +65,7 @@ function extensionsFor(hosts: readonly string[]): readonly Uint8Array[] {
   );
   return [
     extension("basicConstraints", writeDer(SEQUENCE, writeDer(BOOLEAN, Buffer.of(0xff))), critical),
-    // Signatures, of certificates too.
+    // digitalSignature and keyCertSign.
     extension("keyUsage", writeDer(BIT_STRING, Buffer.of(2, 0x84)), critical),
     extension("extendedKeyUsage", writeDer(SEQUENCE, object("serverAuth"), object("clientAuth"))),
     extension("subjectAltName", writeDer(SEQUENCE, ...names)),
@@ -73,7 +76,7 @@ function object(name: keyof typeof OBJECTS): Uint8Array {
   return writeDer(OBJECT, Buffer.from(OBJECTS[name], "hex"));
 }
 
-/** From 2050 on years have four digits (section 4.1.2.5). */
+/** Encodes a time as UTCTime, or as GeneralizedTime from 2050 on (RFC 5280, section 4.1.2.5). */
 function time(ms: number): Uint8Array {
   const text = new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, "");
   const isLate = text >= "2050";

@@ -1,6 +1,6 @@
 /**
- * A side's TLS files, checked for changes before each connection. The key pair, the CA bundle and the CRL reload independently,
- * so that a broken file cannot hold back a revocation or the removal of a CA.
+ * Loads the client or peer TLS files, and checks them for changes before each connection. The key pair, the CA bundle
+ * and the CRL reload independently, so that one broken file cannot delay a revocation or the removal of a CA.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
@@ -13,17 +13,20 @@ import { EnvironmentError, isSystemError, messageOf } from "./environment.ts";
 import { revokedSerials } from "./revocations.ts";
 
 export interface TlsFiles {
-  /** The last valid secrets; a different object after each change. */
+  /** Returns the last valid certificate, key and CA bundle. The object's identity changes whenever they do. */
   listening(): TlsSecrets;
   dialling(): TlsSecrets;
-  /** The revoked serial numbers. Throws while the CRL is unreadable, since it may name any certificate. Null: no CRL. */
+  /**
+   * Returns the revoked serial numbers, and throws while the CRL is unreadable, since it might list any certificate.
+   * Null if no CRL is configured.
+   */
   readonly revoked: (() => ReadonlySet<string>) | null;
 }
 
 const KEPT = "new TLS files cannot be used: keeping the previous ones";
 const REJECTING = "the certificate revocation list cannot be used: rejecting new connections until it is replaced";
 
-/** Throws `EnvironmentError` when a file cannot be used now. */
+/** Throws `EnvironmentError` if a file cannot be loaded initially. */
 export function watchTlsFiles(config: TlsConfig, trace: Trace): TlsFiles {
   const { caFile, revokedFile, certFile, keyFile, dialCertFile, dialKeyFile } = config;
   const ca = caFile === null ? null : new Reloaded([caFile], () => readCaFile(caFile), KEPT, trace);
@@ -49,18 +52,18 @@ export function watchTlsFiles(config: TlsConfig, trace: Trace): TlsFiles {
   return { listening, dialling, revoked };
 }
 
-/** A value that is read from files, and again when one of them changes. */
+/** A value that is loaded from files and reloaded when one of them changes. */
 class Reloaded<Value> {
   readonly #paths: readonly string[];
   readonly #read: () => Value;
   readonly #warning: string;
   readonly #trace: Trace;
-  /** Identifies the contents that were last read; null when reading must be tried again. */
+  /** Fingerprint of the files as last read, or null to force another read. */
   #version: string | null;
   #value: Value;
   #failure: string | null = null;
 
-  /** `warning` is logged once for each failure to reload. Throws `EnvironmentError`. */
+  /** `warning` is logged once for each distinct reload failure. Throws `EnvironmentError`. */
   constructor(paths: readonly string[], read: () => Value, warning: string, trace: Trace) {
     this.#paths = paths;
     this.#read = read;
@@ -74,7 +77,7 @@ class Reloaded<Value> {
     }
   }
 
-  /** The last valid value, and why the files as they are now cannot be used (null: they can). */
+  /** Reloads if needed. Returns the last valid value, and the error if the current files are invalid. */
   refresh(): { readonly value: Value; readonly failure: string | null } {
     try {
       const version = this.#stat();
@@ -82,10 +85,10 @@ class Reloaded<Value> {
         this.#version = version;
         this.#value = this.#read();
         this.#failure = null;
-        this.#trace.info("took new certificates", { files: this.#paths });
+        this.#trace.info("reloaded TLS files", { files: this.#paths });
       }
     } catch (error) {
-      // A system error, such as running out of file descriptors, can pass without any change to the files.
+      // A system error, such as running out of file descriptors, can clear up without any change to the files.
       if (isSystemError(error)) this.#version = null;
       const failure = messageOf(error);
       if (failure !== this.#failure) this.#trace.warn(this.#warning, { error: failure });
@@ -94,7 +97,9 @@ class Reloaded<Value> {
     return { value: this.#value, failure: this.#failure };
   }
 
-  /** With the change time, because `cp -p` and `rsync --inplace` can preserve the inode, size and modification time. */
+  /**
+   * Fingerprints the files. Includes ctime, because `cp -p` and `rsync --inplace` can preserve inode, size and mtime.
+   */
   #stat(): string {
     const stats = this.#paths.map((path) => statSync(path, { bigint: true }));
     return stats.map(({ ino, size, mtimeNs, ctimeNs }) => `${ino} ${size} ${mtimeNs} ${ctimeNs}`).join();
@@ -105,9 +110,9 @@ function readKeyPair(certFile: string, keyFile: string): { readonly cert: string
   const pair = { cert: readPemFile(certFile), key: readPemFile(keyFile) };
   try {
     createSecureContext(pair);
-    // OpenSSL compares a key with the certificate only if both are of one algorithm.
+    // OpenSSL checks that a key matches the certificate only if both use the same algorithm.
     if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair;
-    throw new Error("the key does not belong to the certificate");
+    throw new Error("the private key does not match the certificate");
   } catch (error) {
     throw new Error(`${certFile}, ${keyFile}: ${messageOf(error)}`);
   }

@@ -1,4 +1,4 @@
-/** Who founds the cluster, and where members are reached: flags that must agree with each other. */
+/** Parses and cross-checks the flags that define the initial cluster and how its members are reached. */
 import { ConfigError } from "./flags.ts";
 import { DEFAULTS } from "./table.ts";
 import { parseUrl, parseUrls, type Url } from "./url.ts";
@@ -7,20 +7,25 @@ import type { Values } from "./values.ts";
 export interface ClusterConfig {
   readonly name: string;
   readonly advertisePeerUrls: readonly string[];
-  /** Peer URLs of the initial members by name. It counts at the first start only, so `checkInitialCluster` validates it then. */
+  /**
+   * Peer URLs of the initial members, by name. Used only on the first start, when `checkInitialCluster` validates it.
+   */
   readonly initialCluster: ReadonlyMap<string, readonly Url[]>;
-  /** Why --initial-cluster cannot be parsed, in which case `initialCluster` is empty; null: it can. */
+  /** The parse error of --initial-cluster, if any. `initialCluster` is then empty. */
   readonly initialClusterError: string | null;
   readonly initialClusterState: "new" | "existing";
   readonly initialClusterToken: string;
-  /** Where to dial a member instead of at its peer URLs (D7), by its name in `initialCluster`, by one of those URLs, or by its id. */
+  /**
+   * Addresses to dial instead of a member's peer URLs (docs/decisions.md, D7). Keyed by the member's name in
+   * `initialCluster`, one of its peer URLs, or its id.
+   */
   readonly peerDialOverrides: ReadonlyMap<string, Url>;
 }
 
 export function clusterConfig(values: Values): ClusterConfig {
   const name = values.text("name", "default");
   if (!/^[^=,\p{Cc}]+$/u.test(name) || name !== name.trim())
-    throw new ConfigError(`--name: "${name}" must have no comma, no "=" and no space at either end`);
+    throw new ConfigError(`--name: "${name}" must not contain "," or "=", or start or end with a space`);
   const advertised = parseUrls(
     "initial-advertise-peer-urls",
     values.text("initial-advertise-peer-urls", DEFAULTS.peerUrls),
@@ -29,7 +34,7 @@ export function clusterConfig(values: Values): ClusterConfig {
     ? parseInitialCluster(values.text("initial-cluster", ""))
     : { initialCluster: new Map([[name, advertised]]), initialClusterError: null };
   const overrides = parseNamedUrls("peer-dial-override", values.all("peer-dial-override").join(","));
-  // An override may name its member by --initial-cluster, at any start.
+  // Overrides may refer to names in --initial-cluster, so with overrides it must parse on every start.
   if (overrides.size > 0 && initialClusterError !== null) throw new ConfigError(initialClusterError);
   return {
     name,
@@ -42,7 +47,7 @@ export function clusterConfig(values: Values): ClusterConfig {
   };
 }
 
-/** With the initial members that discovery has found, not yet validated. */
+/** Returns `config` with the initial cluster that discovery found, not yet validated. */
 export function withCluster<Some extends ClusterConfig>(config: Some, members: string, token: string): Some {
   return { ...config, ...parseInitialCluster(members), initialClusterToken: token };
 }
@@ -56,7 +61,7 @@ function parseInitialCluster(text: string): Pick<ClusterConfig, "initialCluster"
   }
 }
 
-/** `a=http://...,b=http://...`; a name that repeats has several URLs. */
+/** Parses `a=http://...,b=http://...`. A repeated name gets several URLs. */
 function parseNamedUrls(flag: string, text: string): Map<string, readonly Url[]> {
   const result = new Map<string, Url[]>();
   for (const part of text.split(",").filter((item) => item.trim() !== "")) {
@@ -69,7 +74,10 @@ function parseNamedUrls(flag: string, text: string): Map<string, readonly Url[]>
   return result;
 }
 
-/** For a first start or a restore: the initial cluster has this member at its advertised URLs. Throws `ConfigError`. */
+/**
+ * Checks, for a first start or a restore, that the initial cluster lists this member with exactly its advertised URLs
+ * and has no duplicate URL. Throws `ConfigError`.
+ */
 export function checkInitialCluster(config: ClusterConfig): void {
   const { name, initialCluster: cluster, advertisePeerUrls, initialClusterError } = config;
   if (initialClusterError !== null) throw new ConfigError(initialClusterError);
@@ -78,10 +86,10 @@ export function checkInitialCluster(config: ClusterConfig): void {
   const [listed, advertised] = [new Set(cluster.get(name)?.map(({ text }) => text)), new Set(advertisePeerUrls)];
   const missing = advertisePeerUrls.find((url) => !listed.has(url));
   if (missing !== undefined)
-    throw new ConfigError(`--initial-cluster lacks ${name}=${missing}, which --initial-advertise-peer-urls names`);
+    throw new ConfigError(`--initial-cluster lacks ${name}=${missing}, which is in --initial-advertise-peer-urls`);
   const extra = [...listed].find((url) => !advertised.has(url));
   if (extra !== undefined)
-    throw new ConfigError(`--initial-advertise-peer-urls lacks ${extra}, which --initial-cluster names for ${name}`);
+    throw new ConfigError(`--initial-advertise-peer-urls lacks ${extra}, which --initial-cluster lists for ${name}`);
   const seen = new Map<string, string>();
   for (const [owner, urls] of cluster) {
     for (const { text } of urls) {

@@ -1,4 +1,7 @@
-/** etcd's flags and environment -> one Config, or a sentence that says what is wrong, where, and what to do. */
+/**
+ * Parses etcd's flags and environment variables into a `Config`, or into a one-line error that names the flag and the
+ * fix.
+ */
 import { parseDurationMs } from "../../base/duration.ts";
 import type { Retention } from "../model.ts";
 import { type AuthConfig, authConfig } from "./auth.ts";
@@ -13,73 +16,73 @@ import { parseListenUrls, parseUrls, type Url } from "./url.ts";
 import { Values } from "./values.ts";
 
 export interface Config extends ClusterConfig {
-  /** Null: `initialCluster` has every founder. */
+  /** How to discover the initial members. Null if `initialCluster` lists them. */
   readonly discovery: Discovery | null;
   readonly dataDir: string;
-  /** Where the log lies instead; null: with the rest. */
+  /** Separate directory for the WAL, or null to keep it in `dataDir`. */
   readonly walDir: string | null;
-  /** This member goes on alone with its data, whoever belonged to its cluster. */
+  /** Restart from the existing data as a single-member cluster, removing all other members. */
   readonly forceNewCluster: boolean;
   readonly listenPeerUrls: readonly Url[];
   readonly listenClientUrls: readonly Url[];
-  /** HTTP alone; empty: at `listenClientUrls` with all else. */
+  /** URLs that serve only HTTP. If empty, HTTP is served on `listenClientUrls`. */
   readonly listenHttpUrls: readonly Url[];
-  /** More places for those who watch over this member. */
+  /** Additional URLs for metrics and health probes. */
   readonly listenMetricsUrls: readonly Url[];
-  /** Null: nobody speaks TLS there. */
+  /** TLS settings for clients, or null if no client URL uses TLS. `peerTls` is the same for peers. */
   readonly clientTls: TlsConfig | null;
   readonly peerTls: TlsConfig | null;
   readonly auth: AuthConfig;
   readonly hasGateway: boolean;
-  /** Whose pages may read what is answered over HTTP, and under which names it is asked. Null: all. */
+  /** Allowed CORS origins, or null for any. `httpHosts` is the same for the Host header. */
   readonly httpOrigins: ReadonlySet<string> | null;
   readonly httpHosts: ReadonlySet<string> | null;
   readonly advertiseClientUrls: readonly string[];
   readonly heartbeatMs: number;
   readonly electionMs: number;
-  /** Calls of clients are timed. */
+  /** Whether client call durations are measured (--metrics=extensive). */
   readonly extensiveMetrics: boolean;
   readonly logLevel: LogLevel;
   /** "stderr", "stdout", or a file to append to. */
   readonly logOutputs: readonly string[];
-  /** Null: its files grow. */
+  /** Null if log files are not rotated. */
   readonly logRotation: LogRotation | null;
-  /** Whether changes of the membership that would endanger the quorum are refused. */
+  /** Whether to reject membership changes that would cause quorum loss. */
   readonly strictReconfigCheck: boolean;
   readonly learnersMax: number;
-  /** The log is cut after so many entries. */
+  /** Number of applied entries that triggers log compaction. */
   readonly snapshotCount: number;
-  /** Entries kept behind the cut, for followers that lag a little. */
+  /** Entries retained after log compaction, so that slow followers can catch up without a snapshot. */
   readonly catchUpEntries: number;
-  /** Null: no quota. */
+  /** The backend quota, or null if unlimited. */
   readonly quotaBytes: number | null;
-  /** What the cluster keeps of its history; null: all that nobody compacts. */
+  /** How much history auto-compaction keeps. Null disables auto-compaction. */
   readonly retention: Retention | null;
-  /** Whether members hold the same. */
+  /** When to compare the members' data hashes. */
   readonly corruption: CorruptionConfig;
   readonly requestMaxBytes: number;
   readonly txnOperationsMax: number;
   readonly txnReadMaxBytes: number;
-  /** Calls at a time on one connection of a client. */
+  /** Maximum number of concurrent streams per client connection. */
   readonly streamsMax: number;
-  /** Requests that take longer are logged. */
+  /** Unary requests that take longer than this are logged. */
   readonly slowRequestMs: number;
-  /** Clients may ask whether their connection lives this often; null: as often as they like. */
-  readonly pingMinMs: number | null;
-  /** At a start the store is defragmented when the disk gets so much back. */
-  readonly defragmentFromBytes: number;
-  /** What was applied goes into the store's file after so long, or so many operations. */
+  /** Minimum interval between a client's keepalive pings, or null for no limit. */
+  readonly minPingIntervalMs: number | null;
+  /** Defragment at startup if that would free at least this many bytes. */
+  readonly defragmentThresholdBytes: number;
+  /** Maximum time before applied writes are committed to the backend. `backendOperationsMax` limits their number. */
   readonly backendCommitMs: number;
   readonly backendOperationsMax: number;
-  /** How often watchers that asked for it and were sent nothing are told how far they are. */
+  /** Interval of progress notifications to idle watchers that requested them. */
   readonly watchProgressMs: number;
 }
 
 export interface CorruptionConfig {
   readonly atStart: boolean;
-  /** How often the leader compares everybody's data; null: never. */
+  /** Interval at which the leader compares all members' hashes, or null to disable. */
   readonly everyMs: number | null;
-  /** How often it looks whether there was a compaction, to do so after it; null: never. */
+  /** Interval at which the leader checks for a new compaction and then compares hashes, or null to disable. */
   readonly afterCompactionsMs: number | null;
 }
 
@@ -87,7 +90,7 @@ export type LogLevel = (typeof LOG_LEVELS)[number];
 
 export type ConfigResult =
   | { readonly kind: "config"; readonly config: Config; readonly warnings: readonly string[] }
-  /** All is in a file; `others`: flags and variables that were given beside it, and do not count. */
+  /** The configuration is in a file. `others` lists the flags and variables that are ignored as a result. */
   | { readonly kind: "file"; readonly path: string; readonly others: readonly string[] }
   | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "version" }
@@ -101,16 +104,17 @@ const DEFAULT_COMPACT_HASH_CHECK_MS = 60_000;
 const ELECTION_MAX_MS = 50_000;
 const TICKS_PER_ELECTION_MIN = 5;
 const HOUR_MS = 3_600_000;
-/** What etcd's program can be beside a server. */
+/** Subcommands of the etcd binary that etcd-ts does not implement. */
 const OTHER_PROGRAMS: ReadonlySet<string> = new Set(["gateway", "grpc-proxy"]);
 
-/** `argv` without node and script. Never touches the system. */
+/** Parses the configuration without any I/O. `argv` excludes the Node executable and the script. */
 export function parseConfig(argv: readonly string[], env: Environment): ConfigResult {
   if (argv.some((word) => /^--?(help|h)$/.test(word))) return { kind: "help", text: helpText() };
   if (argv.some((word) => /^--?version$/.test(word))) return { kind: "version" };
   return orError(() => {
     const [word = ""] = argv;
-    if (OTHER_PROGRAMS.has(word)) throw new ConfigError(`etcd-ts is a server, and has no "${word}": run etcd's own`);
+    if (OTHER_PROGRAMS.has(word))
+      throw new ConfigError(`the "${word}" subcommand is not supported: use Go etcd for it`);
     const given = readArguments(argv);
     const file = configFile(given, env);
     if (file !== null) return { kind: "file", ...file };
@@ -121,7 +125,7 @@ export function parseConfig(argv: readonly string[], env: Environment): ConfigRe
   });
 }
 
-/** In etcd's words. */
+/** Requires a certificate for https metrics URLs, with etcd's error text. */
 function checkMetrics(values: Values, urls: readonly Url[]): void {
   const isNamed = values.text("cert-file", "") !== "" && values.text("key-file", "") !== "";
   if (urls.some(({ secure }) => secure) && !isNamed && !values.bool("auto-tls", false))
@@ -137,7 +141,7 @@ export function orError(make: () => ConfigResult): ConfigResult {
   }
 }
 
-/** Throws `ConfigError`. */
+/** Builds the configuration from resolved flags. Throws `ConfigError`. */
 export function configOf(flags: FlagValues): ConfigResult {
   return { kind: "config", config: buildConfig(new Values(flags)), warnings: [...new Set(flags.warnings)] };
 }
@@ -151,7 +155,7 @@ function buildConfig(values: Values): Config {
   ) as [readonly Url[], readonly Url[]];
   checkMetrics(values, metricsUrls);
   const heartbeatMs = values.positive("heartbeat-interval", 100);
-  // An empty value is etcd's default too: nobody means a directory without a name.
+  // As in etcd, an empty --data-dir means the default.
   const dataDir = values.text("data-dir", "") || `${cluster.name}.etcd`;
   const advertised = values.text("advertise-client-urls", DEFAULTS.clientUrls);
   const outputs = logOutputs(values.text("log-outputs", "default"));
@@ -196,10 +200,10 @@ function buildConfig(values: Values): Config {
     txnReadMaxBytes: values.positive("max-txn-read-bytes", DEFAULTS.txnReadBytes),
     streamsMax: streamsMax(values),
     slowRequestMs: values.durationMs("warning-unary-request-duration", "300ms"),
-    pingMinMs: values.durationMs("grpc-keepalive-min-time", "0") || null,
-    defragmentFromBytes:
+    minPingIntervalMs: values.durationMs("grpc-keepalive-min-time", "0") || null,
+    defragmentThresholdBytes:
       values.natural("bootstrap-defrag-threshold-megabytes", 0) * 1024 ** 2 || Number.POSITIVE_INFINITY,
-    // 0: the default, as in etcd; so with the next ones.
+    // As in etcd, 0 selects the default, here and for the next two flags.
     backendCommitMs: values.durationMs("backend-batch-interval", "0") || DEFAULT_BATCH_INTERVAL_MS,
     backendOperationsMax: values.positiveOrDefault("backend-batch-limit", DEFAULTS.batchOperations),
     watchProgressMs: watchProgressMs(values),
@@ -221,7 +225,10 @@ function electionMs(values: Values, heartbeatMs: number): number {
   return ms;
 }
 
-/** Each once. "default" is the journal under systemd in etcd, which also keeps what is said on stderr. */
+/**
+ * Parses and deduplicates --log-outputs. etcd's "default" and "systemd/journal" map to stderr, which the journal
+ * captures.
+ */
 function logOutputs(text: string): readonly string[] {
   const outputs = text.split(",").map((output) => output.trim());
   return [...new Set(outputs.map((output) => (/^(default|systemd\/journal|)$/.test(output) ? "stderr" : output)))];
@@ -233,7 +240,10 @@ function quotaBytes(values: Values): number | null {
   return bytes === 0 ? DEFAULT_QUOTA_BYTES : bytes;
 }
 
-/** A number counts hours, or revisions; anything else is a duration. */
+/**
+ * Parses the auto-compaction retention. A bare number means hours or revisions, depending on the mode. Anything else is
+ * a duration.
+ */
 function retention(values: Values): Retention | null {
   const flag = "auto-compaction-retention";
   const text = values.text(flag, "0") || "0";
@@ -241,23 +251,21 @@ function retention(values: Values): Retention | null {
   const mode = values.oneOf("auto-compaction-mode", ["periodic", "revision"], "periodic");
   const kept = isNumber ? Number(text) * (mode === "periodic" ? HOUR_MS : 1) : parseDurationMs(text);
   if (mode === "revision" && !isNumber)
-    throw new ConfigError(
-      `--${flag}: "${text}" is no number of revisions, which --auto-compaction-mode=revision wants`,
-    );
+    throw new ConfigError(`--${flag}: "${text}" must be a number of revisions with --auto-compaction-mode=revision`);
   if (kept === null || !Number.isSafeInteger(Math.ceil(kept)))
-    throw new ConfigError(`--${flag}: "${text}" is neither a duration like 30m nor a number of hours`);
+    throw new ConfigError(`--${flag}: "${text}" must be a duration such as 30m, or a number of hours`);
   if (kept === 0) return null;
   return mode === "periodic" ? { kind: "time", ms: kept } : { kind: "revisions", count: kept };
 }
 
-/** As many as HTTP/2 can say. */
+/** Parses --max-concurrent-streams, whose maximum is the largest value of an HTTP/2 setting. */
 function streamsMax(values: Values): number {
   const count = values.positiveOrDefault("max-concurrent-streams", DEFAULTS.streams);
   if (count <= DEFAULTS.streams) return count;
   throw new ConfigError(`--max-concurrent-streams: "${count}" must be at most ${DEFAULTS.streams}`);
 }
 
-/** Too short is as short as allowed. */
+/** Parses the progress interval, raising it to the minimum if it is shorter. */
 function watchProgressMs(values: Values): number {
   const ms = values.durationMs("watch-progress-notify-interval", "0");
   return ms === 0 ? DEFAULT_WATCH_PROGRESS_MS : Math.max(ms, WATCH_PROGRESS_MIN_MS);

@@ -1,10 +1,15 @@
-/** Where a member is dialled: at its peer URLs, or where the flags say instead (D7). */
+/**
+ * Resolves the addresses at which to dial a member: its peer URLs, or a --peer-dial-override (docs/decisions.md, D7).
+ */
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Config } from "./config.ts";
 import { ConfigError } from "./flags.ts";
 import { parseUrl, type Url } from "./url.ts";
 
-/** None when no URL can be dialled: whoever added the member may have given any. */
+/**
+ * Returns the addresses to dial. Unparsable peer URLs are skipped, since MemberAdd may have stored any, so the result
+ * can be empty.
+ */
 export function addressesOf(
   { initialCluster, peerDialOverrides }: Pick<Config, "initialCluster" | "peerDialOverrides">,
   member: MemberId,

@@ -1,57 +1,60 @@
-/** The command line as Go's flag package reads it, one dash or two, `--name=value` or `--name value`, and the environment. */
-import { type FlagRow, GATES, ONCE_EXPERIMENTAL, type OtherFlag, TABLE } from "./table.ts";
+/**
+ * Reads flags from the command line in the syntax of Go's flag package (one or two dashes, `--name=value` or `--name
+ * value`), and from ETCD_* environment variables.
+ */
+import { type FlagRow, GATES, ONCE_EXPERIMENTAL, TABLE, type UnsupportedFlag } from "./table.ts";
 
-/** What a user got wrong: the message says what, where, and what to do. */
+/** An invalid configuration. The message names the flag, the problem and the fix. */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
 
-  /** Messages quote the user's text, whose line breaks and other control characters are escaped. */
+  /** Escapes control characters, because messages quote user input and must stay on one line. */
   constructor(message: string) {
     super(message.replace(/\p{Cc}/gu, (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`));
   }
 }
 
 export interface FlagValues {
-  /** Of a flag given more than once, all values in order. */
+  /** The values of each flag, in order. A repeated flag has several. */
   readonly values: ReadonlyMap<string, readonly string[]>;
   readonly warnings: readonly string[];
 }
 
-/** Every name that a flag may be given by -> the flag. */
+/** Maps every accepted name, including `experimental-` aliases, to its canonical flag. */
 const FLAGS: ReadonlyMap<string, string> = new Map([
   ...Object.keys(TABLE).map((flag) => [flag, flag] as const),
   ...ONCE_EXPERIMENTAL.map((flag) => [`experimental-${flag}`, flag] as const),
 ]);
 
-/** Values by the names they were given by, which `flagNamed` knows. */
+/** Raw values, keyed by the name that the user typed. `flagNamed` resolves those names. */
 export type GivenFlags = Map<string, readonly string[]>;
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The flag that `name` is, or is an alias of. */
+/** Returns the canonical flag for a name or alias, or undefined if it is unknown. */
 export function flagNamed(name: string): string | undefined {
   return FLAGS.get(name);
 }
 
 /**
- * Values by flag, from the command line and from the environment (`--data-dir` is ETCD_DATA_DIR there). A flag given in both places is
- * refused, as in etcd: one of them would silently lose. An unknown ETCD_ variable is only worth a warning, as is a flag without effect.
+ * Merges the command line with the environment (ETCD_DATA_DIR for `--data-dir`). As in etcd, setting a flag in both
+ * places is an error. Unknown ETCD_ variables and flags without effect produce warnings.
  */
-export function readFlags(onLine: GivenFlags, env: Environment): FlagValues {
-  const given = new Map(onLine);
+export function readFlags(commandLine: GivenFlags, env: Environment): FlagValues {
+  const given = new Map(commandLine);
   const warnings: string[] = [];
   const names = new Map([...FLAGS.keys()].map((name) => [variableOf(name), name]));
   for (const [variable, value] of Object.entries(env)) {
     if (!variable.startsWith("ETCD_") || value === undefined || value === "") continue;
     const name = names.get(variable);
-    // Without its value, which may be a password.
+    // Do not log the value, which may be a password.
     if (name === undefined) warnings.push(`unrecognized environment variable ${variable}`);
     else if (given.has(name)) throw new ConfigError(`both ${variable} and --${name} are set: unset one of them`);
     else given.set(name, [value]);
   }
-  return settleFlags(given, warnings);
+  return resolveFlags(given, warnings);
 }
 
-/** The file that stands for all flags, and what was given beside it; null: there is none. */
+/** Returns the --config-file path and the other flags and variables that it overrides, or null if there is none. */
 export function configFile(
   given: GivenFlags,
   env: Environment,
@@ -67,7 +70,7 @@ export function variableOf(flag: string): string {
   return `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
 }
 
-/** Throws `ConfigError`. */
+/** Parses the command line. Throws `ConfigError` for an unknown flag, a missing value or a positional argument. */
 export function readArguments(argv: readonly string[]): GivenFlags {
   const given = new Map<string, string[]>();
   for (let at = 0; at < argv.length; at++) {
@@ -86,48 +89,51 @@ export function readArguments(argv: readonly string[]): GivenFlags {
 }
 
 export function placeholderOf(row: FlagRow): string {
-  return row.kind === "works" ? row.placeholder : "VALUE";
+  return row.kind === "supported" ? row.placeholder : "VALUE";
 }
 
-/** Sorts out what works here; says what has no effect, and refuses what would guard the store elsewhere. */
-export function settleFlags(given: GivenFlags, warnings: string[]): FlagValues {
+/**
+ * Resolves aliases and feature gates. Adds a warning for each ignored flag, and throws `ConfigError` for a rejected
+ * one.
+ */
+export function resolveFlags(given: GivenFlags, warnings: string[]): FlagValues {
   const values = new Map<string, readonly string[]>();
   const names = new Map<string, string>();
   const take = (flag: string, name: string, all: readonly string[]): void => {
     const other = names.get(flag);
-    if (other !== undefined) throw new ConfigError(`both ${other} and ${name} are set: leave one out`);
+    if (other !== undefined) throw new ConfigError(`both ${other} and ${name} are set: remove one`);
     names.set(flag, name);
     values.set(flag, all);
-    warnings.push(...wordsOn(name, TABLE[flag] as FlagRow, all.at(-1) as string));
+    warnings.push(...warningsFor(name, TABLE[flag] as FlagRow, all.at(-1) as string));
   };
   for (const [name, all] of given) take(FLAGS.get(name) as string, `--${name}`, all);
   for (const text of (values.get("feature-gates")?.at(-1) ?? "").split(",").filter((part) => part.trim() !== "")) {
     const [gate, meaning, value] = readGate(text);
     if (typeof meaning === "string") take(meaning, `--feature-gates ${gate}`, [value]);
-    else warnings.push(...wordsOn(`--feature-gates ${gate}`, meaning, value));
+    else warnings.push(...warningsFor(`--feature-gates ${gate}`, meaning, value));
   }
   return { values, warnings };
 }
 
-function readGate(text: string): readonly [gate: string, meaning: string | OtherFlag, value: string] {
+function readGate(text: string): readonly [gate: string, meaning: string | UnsupportedFlag, value: string] {
   const [gate = "", value] = text.split("=").map((part) => part.trim());
   const meaning = GATES.get(gate);
   if (meaning === undefined)
-    throw new ConfigError(`--feature-gates: "${gate}" is none of ${[...GATES.keys()].join(", ")}`);
+    throw new ConfigError(`--feature-gates: "${gate}" must be one of ${[...GATES.keys()].join(", ")}`);
   if (value === undefined) throw new ConfigError(`--feature-gates: "${text}" is not of the form ${gate}=true`);
   return [gate, meaning, value];
 }
 
-function wordsOn(name: string, row: FlagRow, text: string): readonly string[] {
+function warningsFor(name: string, row: FlagRow, text: string): readonly string[] {
   const value = row.isSwitch ? String(bool(name, text)) : text;
-  if (row.kind === "works" || row.harmless.includes(value)) return [];
-  if (row.kind === "refused") throw new ConfigError(`${name}: ${row.because}: leave it out`);
+  if (row.kind === "supported" || row.harmless.includes(value)) return [];
+  if (row.kind === "rejected") throw new ConfigError(`${name}: ${row.because}; remove the flag`);
   return [`${name} has no effect: ${row.because}`];
 }
 
-/** As Go reads them. */
+/** Parses a boolean like Go's strconv.ParseBool. Throws `ConfigError`. */
 export function bool(name: string, text: string): boolean {
   if (/^(1|t|T|true|TRUE|True)$/.test(text)) return true;
   if (/^(0|f|F|false|FALSE|False)$/.test(text)) return false;
-  throw new ConfigError(`${name}: "${text}" is neither true nor false`);
+  throw new ConfigError(`${name}: "${text}" must be true or false`);
 }

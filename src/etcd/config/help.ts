@@ -1,3 +1,4 @@
+/** Formats `etcd-ts --help` from the flag table. */
 import { placeholderOf, variableOf } from "./flags.ts";
 import { type FlagRow, TABLE } from "./table.ts";
 
@@ -6,7 +7,7 @@ const WIDTH = 100;
 export function helpText(): string {
   const rows = Object.entries<FlagRow>(TABLE);
   const working = rows.flatMap(([flag, row]) =>
-    row.kind === "works" ? [[`--${flag}=${placeholderOf(row)}`, row.help] as const] : [],
+    row.kind === "supported" ? [[`--${flag}=${placeholderOf(row)}`, row.help] as const] : [],
   );
   const width = Math.max(...working.map(([left]) => left.length));
   const others = (kind: FlagRow["kind"]): readonly string[] =>
@@ -14,16 +15,16 @@ export function helpText(): string {
   return [
     "Usage: etcd-ts [flags]",
     "",
-    "An etcd v3 server. Flags take one dash or two, and = or a space before the value.",
-    `Each can also come from the environment: --data-dir from ${variableOf("data-dir")}.`,
+    "An etcd v3 server. Flags accept one or two dashes, and either --flag=value or --flag value.",
+    `Each flag can also be set in the environment, for example --data-dir as ${variableOf("data-dir")}.`,
     "",
     ...working.map(([left, right]) => `  ${left.padEnd(width)}  ${right}`),
     "",
-    "Flags of etcd's that are taken and have no effect; the log says why:",
-    ...others("idle"),
+    "etcd flags that are accepted but ignored (a warning gives the reason):",
+    ...others("ignored"),
     "",
-    "Flags of etcd's that end the start, because it would not do what they ask for:",
-    ...others("refused"),
+    "etcd flags that are rejected, because ignoring them would be unsafe:",
+    ...others("rejected"),
     "",
   ].join("\n");
 }

@@ -1,11 +1,11 @@
-/** --enable-log-rotation and its JSON, as etcd hands it to its logger's files (lumberjack). */
+/** Parses --enable-log-rotation and --log-rotation-config-json, which uses the format of etcd's logger (lumberjack). */
 import { ConfigError } from "./flags.ts";
 import type { Values } from "./values.ts";
 
 export interface LogRotation {
-  /** A file that would become larger gets another name, and a new one is begun. */
+  /** A log file is rotated before it would exceed this size. */
   readonly maxBytes: number;
-  /** Null, as the next: older files stay. */
+  /** Maximum age of rotated files, or null for no limit. `maxBackups` likewise limits their number. */
   readonly maxAgeMs: number | null;
   readonly maxBackups: number | null;
   readonly isLocalTime: boolean;
@@ -13,7 +13,7 @@ export interface LogRotation {
 }
 
 interface Rules {
-  /** In MiB, days and files; 0: the default of the first, no limit for the others. */
+  /** `maxsize` is in MiB (0 means the default), `maxage` in days and `maxbackups` in files (0 means no limit). */
   readonly maxsize: number;
   readonly maxage: number;
   readonly maxbackups: number;
@@ -24,11 +24,11 @@ interface Rules {
 const DEFAULTS: Rules = { maxsize: 100, maxage: 0, maxbackups: 0, localtime: false, compress: false };
 const DAY_MS = 24 * 3_600_000;
 
-/** Null: nobody asks for it. */
+/** Returns null unless rotation is enabled. Throws `ConfigError`. */
 export function logRotation(values: Values, outputs: readonly string[]): LogRotation | null {
   if (!values.bool("enable-log-rotation", false)) return null;
   if (outputs.every((output) => output === "stderr" || output === "stdout"))
-    throw new ConfigError("--enable-log-rotation needs a file among --log-outputs");
+    throw new ConfigError("--enable-log-rotation requires a file in --log-outputs");
   const rules = { ...DEFAULTS, ...parse(values.text("log-rotation-config-json", "{}")) };
   return {
     maxBytes: (rules.maxsize || DEFAULTS.maxsize) * 1024 ** 2,
@@ -45,18 +45,18 @@ function parse(text: string): Partial<Rules> {
   try {
     rules = JSON.parse(text);
   } catch {
-    throw wrong(`${JSON.stringify(text)} is no JSON`);
+    throw wrong(`${JSON.stringify(text)} is not valid JSON`);
   }
-  if (typeof rules !== "object" || rules === null) throw wrong("an object is wanted");
+  if (typeof rules !== "object" || rules === null) throw wrong("expected an object");
   // Go matches keys without regard to case, and etcd overrides `filename`.
   const lowered = Object.entries(rules).map(([name, value]) => [name.toLowerCase(), value] as const);
   const entries = lowered.filter(([name]) => name !== "filename");
   for (const [name, value] of entries) {
-    const usual = DEFAULTS[name as keyof Rules];
-    if (usual === undefined) throw wrong(`"${name}" is none of ${Object.keys(DEFAULTS).join(", ")}`);
+    const fallback = DEFAULTS[name as keyof Rules];
+    if (fallback === undefined) throw wrong(`"${name}" must be one of ${Object.keys(DEFAULTS).join(", ")}`);
     const isNatural = Number.isSafeInteger(value) && (value as number) >= 0;
-    if (typeof value !== typeof usual || (typeof usual === "number" && !isNatural))
-      throw wrong(`"${name}" is to be ${typeof usual === "number" ? "a whole number" : "true or false"}`);
+    if (typeof value !== typeof fallback || (typeof fallback === "number" && !isNatural))
+      throw wrong(`"${name}" must be ${typeof fallback === "number" ? "a non-negative integer" : "true or false"}`);
   }
   return Object.fromEntries(entries);
 }

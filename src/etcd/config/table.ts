@@ -1,25 +1,25 @@
 /**
- * Every flag that etcd 3.4 to 3.7 has, and a few of our own: what it does here, why it does nothing, or why a server that is asked for it
- * does not start. A flag that guards the store, or says who belongs to the cluster, is never overlooked.
+ * Every flag of etcd 3.4 to 3.7, plus a few of our own. Each is supported, ignored with a warning, or rejected at
+ * startup. Flags that affect security or cluster membership are never ignored.
  */
 
-export interface WorkingFlag {
-  readonly kind: "works";
+export interface SupportedFlag {
+  readonly kind: "supported";
   readonly placeholder: string;
   readonly help: string;
-  /** Without a value it is true; the word after it is not its value. */
+  /** A boolean flag: true if given without a value, and it never consumes the next argument. */
   readonly isSwitch?: true;
 }
 
-/** Why it has no effect, or ends the start; not so with a value that asks for nothing. */
-export interface OtherFlag {
-  readonly kind: "idle" | "refused";
+/** An ignored or rejected flag. `because` gives the reason, and the values in `harmless` are accepted silently. */
+export interface UnsupportedFlag {
+  readonly kind: "ignored" | "rejected";
   readonly because: string;
   readonly harmless: readonly string[];
   readonly isSwitch?: true;
 }
 
-export type FlagRow = WorkingFlag | OtherFlag;
+export type FlagRow = SupportedFlag | UnsupportedFlag;
 
 export const DEFAULTS = {
   peerUrls: "http://localhost:2380",
@@ -36,215 +36,247 @@ export const CONFIG_FILE_MAX_BYTES: number = 256 * 1024;
 export const LOG_LEVELS = ["debug", "info", "warn", "error", "panic", "fatal"] as const;
 
 type Values = readonly string[];
-const works = (placeholder: string, help: string): WorkingFlag => ({ kind: "works", placeholder, help });
-const idle = (because: string, ...harmless: Values): OtherFlag => ({ kind: "idle", because, harmless });
-const refused = (because: string, ...harmless: Values): OtherFlag => ({ kind: "refused", because, harmless });
+const supported = (placeholder: string, help: string): SupportedFlag => ({ kind: "supported", placeholder, help });
+const ignored = (because: string, ...harmless: Values): UnsupportedFlag => ({ kind: "ignored", because, harmless });
+const rejected = (because: string, ...harmless: Values): UnsupportedFlag => ({ kind: "rejected", because, harmless });
 const switched = <Row extends FlagRow>(row: Row): Row => ({ ...row, isSwitch: true });
-/** Switches that are off unless somebody turns them on. */
-const idleIfOn = (because: string): OtherFlag => switched(idle(because, "false"));
-const refusedIfOn = (because: string): OtherFlag => switched(refused(because, "false"));
+/** Helpers for boolean flags that are off by default, and harmless while they stay off. */
+const ignoredIfOn = (because: string): UnsupportedFlag => switched(ignored(because, "false"));
+const rejectedIfOn = (because: string): UnsupportedFlag => switched(rejected(because, "false"));
 
-const ANCIENT = idleIfOn("etcd overlooks it, too");
-const CHECKPOINTS = switched(idle("what is left of long leases is always recorded", "true"));
-const FILES = "files go when nothing needs them";
-const NO_DISCOVERY = "discovery asks until it is answered";
-const NO_PROXY = "etcd-ts is no proxy";
+const OBSOLETE = ignoredIfOn("it is obsolete, and etcd ignores it too");
+const CHECKPOINTS = switched(ignored("the remaining TTL of long leases is always checkpointed", "true"));
+const FILES = "files are deleted as soon as they are no longer needed";
+const NO_DISCOVERY = "discovery retries until it succeeds";
+const NO_PROXY = "etcd-ts has no proxy mode";
 const NO_DIALLING = "etcd-ts does not dial itself";
-const NO_TRACES = "etcd-ts sends no traces";
-const NO_V2 = "etcd-ts has nothing of the v2 API";
-const PEERS = "connections of members follow --heartbeat-interval and --election-timeout";
-const PINGS = "the system finds out which connections are dead";
-const REMOVAL = "what a compaction removes goes in small steps anyway";
+const NO_TRACES = "etcd-ts does not support distributed tracing";
+const NO_V2 = "etcd-ts does not support the v2 API";
+const PEERS = "peer timeouts are derived from --heartbeat-interval and --election-timeout";
+const PINGS = "dead connections are detected by the operating system";
+const COMPACTION = "compaction always deletes in small batches";
 
 export const TABLE: Readonly<Record<string, FlagRow>> = {
-  // ------------------------------------------------------------------------------------------------------------ member
-  name: works("NAME", "this member's name (default)"),
-  "data-dir": works("DIR", "where its data lies (NAME.etcd)"),
-  "wal-dir": works("DIR", "where its log lies instead (--data-dir)"),
-  "listen-peer-urls": works("URL,...", `where it listens for members (${DEFAULTS.peerUrls})`),
-  "listen-client-urls": works("URL,...", `where it listens for clients (${DEFAULTS.clientUrls})`),
-  "listen-client-http-urls": works("URL,...", "where it listens for HTTP, and no more at --listen-client-urls (none)"),
-  "listen-metrics-urls": works("URL,...", "where it listens for /metrics, /health, /livez and /readyz, too (none)"),
-  "heartbeat-interval": works("MS", "between a leader's heartbeats (100)"),
-  "election-timeout": works("MS", "without a leader before an election, at least 5 heartbeats (1000)"),
-  "initial-election-tick-advance": switched(idle("who starts waits for its leader as ever", "true")),
-  "pre-vote": switched(idle("every election begins with a pre-vote", "true")),
-  "snapshot-count": works("N", `entries after which the log is cut (${DEFAULTS.snapshotCount})`),
-  "snapshot-catchup-entries": works("N", `entries kept behind the cut (${DEFAULTS.catchUpEntries})`),
-  "max-snapshots": idle(FILES),
-  "max-wals": idle(FILES),
-  "quota-backend-bytes": works("BYTES", "refuse writes above this size; 0: 2 GiB, negative: never (0)"),
-  "backend-batch-interval": works("DURATION", "how long what was applied may wait for the store's file (100ms)"),
-  "backend-batch-limit": works("N", `operations that wait for it at most (${DEFAULTS.batchOperations})`),
-  "backend-bbolt-freelist-type": idle("the store is no bbolt file"),
-  "max-request-bytes": works("BYTES", `largest request (${DEFAULTS.requestBytes})`),
-  "max-txn-ops": works("N", `operations in a transaction (${DEFAULTS.txnOperations})`),
-  "max-txn-read-bytes": works("BYTES", `what one transaction may read; not in etcd (${DEFAULTS.txnReadBytes})`),
-  "max-concurrent-streams": works("N", `requests and watch streams at a time on a connection (${DEFAULTS.streams})`),
-  "grpc-keepalive-min-time": works("DURATION", "how rarely clients may ask whether their connection lives (any time)"),
-  "grpc-keepalive-interval": idle(PINGS),
-  "grpc-keepalive-timeout": idle(PINGS),
-  "socket-reuse-port": idleIfOn("a port has one owner"),
-  "socket-reuse-address": idleIfOn("addresses are reused anyway"),
-  "raft-read-timeout": idle(PEERS),
-  "raft-write-timeout": idle(PEERS),
-  "memory-mlock": idleIfOn("memory is left to the system"),
-  "unsafe-no-fsync": idleIfOn("what is acknowledged is on the disk all the same"),
-  "watch-progress-notify-interval": works(
+  // ---- Member ----
+  name: supported("NAME", "member name (default: default)"),
+  "data-dir": supported("DIR", "data directory (default: NAME.etcd)"),
+  "wal-dir": supported("DIR", "separate directory for the WAL (default: inside --data-dir)"),
+  "listen-peer-urls": supported("URL,...", `URLs to listen on for peers (default: ${DEFAULTS.peerUrls})`),
+  "listen-client-urls": supported("URL,...", `URLs to listen on for clients (default: ${DEFAULTS.clientUrls})`),
+  "listen-client-http-urls": supported("URL,...", "serve HTTP on these URLs instead of on --listen-client-urls"),
+  "listen-metrics-urls": supported("URL,...", "additional URLs for /metrics, /health, /livez and /readyz"),
+  "heartbeat-interval": supported("MS", "interval between the leader's heartbeats (default: 100)"),
+  "election-timeout": supported("MS", "election timeout, at least 5 heartbeat intervals (default: 1000)"),
+  "initial-election-tick-advance": switched(
+    ignored("a starting member always uses the normal election timeout", "true"),
+  ),
+  "pre-vote": switched(ignored("pre-vote is always enabled", "true")),
+  "snapshot-count": supported("N", `entries that trigger log compaction (default: ${DEFAULTS.snapshotCount})`),
+  "snapshot-catchup-entries": supported("N", `entries kept after log compaction (default: ${DEFAULTS.catchUpEntries})`),
+  "max-snapshots": ignored(FILES),
+  "max-wals": ignored(FILES),
+  "quota-backend-bytes": supported("BYTES", "reject writes above this store size; negative: no quota (default: 2 GiB)"),
+  "backend-batch-interval": supported("DURATION", "maximum time between backend commits (default: 100ms)"),
+  "backend-batch-limit": supported("N", `maximum operations per backend commit (default: ${DEFAULTS.batchOperations})`),
+  "backend-bbolt-freelist-type": ignored("the backend is LMDB, not bbolt"),
+  "max-request-bytes": supported("BYTES", `maximum request size (default: ${DEFAULTS.requestBytes})`),
+  "max-txn-ops": supported("N", `maximum operations per transaction (default: ${DEFAULTS.txnOperations})`),
+  "max-txn-read-bytes": supported(
+    "BYTES",
+    `maximum bytes read per transaction; not in etcd (default: ${DEFAULTS.txnReadBytes})`,
+  ),
+  "max-concurrent-streams": supported("N", `maximum streams per client connection (default: ${DEFAULTS.streams})`),
+  "grpc-keepalive-min-time": supported("DURATION", "minimum interval between a client's pings (default: no limit)"),
+  "grpc-keepalive-interval": ignored(PINGS),
+  "grpc-keepalive-timeout": ignored(PINGS),
+  "socket-reuse-port": ignoredIfOn("SO_REUSEPORT is not supported"),
+  "socket-reuse-address": ignoredIfOn("SO_REUSEADDR is always set"),
+  "raft-read-timeout": ignored(PEERS),
+  "raft-write-timeout": ignored(PEERS),
+  "memory-mlock": ignoredIfOn("memory is never locked"),
+  "unsafe-no-fsync": ignoredIfOn("writes are always synced before they are acknowledged"),
+  "watch-progress-notify-interval": supported(
     "DURATION",
-    "how often idle watchers that asked for it are told the progress, at least 100ms (10m)",
+    "interval of watch progress notifications, at least 100ms (default: 10m)",
   ),
-  "warning-apply-duration": idle("--warning-unary-request-duration logs slow requests"),
-  "warning-unary-request-duration": works("DURATION", "requests that take longer are logged (300ms)"),
+  "warning-apply-duration": ignored("use --warning-unary-request-duration to log slow requests"),
+  "warning-unary-request-duration": supported("DURATION", "log requests slower than this (default: 300ms)"),
 
-  // ----------------------------------------------------------------------------------------------------------- cluster
-  "initial-advertise-peer-urls": works("URL,...", `where members reach it (${DEFAULTS.peerUrls})`),
-  "advertise-client-urls": works("URL,...", `where clients reach it (${DEFAULTS.clientUrls})`),
-  "initial-cluster": works("NAME=URL,...", "every founder with its peer URLs (this member alone)"),
-  "initial-cluster-state": works("new|existing", "whether it founds the cluster or joins one (new)"),
-  "initial-cluster-token": works("TOKEN", "tells clusters with equal URLs apart (etcd-cluster)"),
-  "strict-reconfig-check": switched(works("BOOL", "refuse changes of members that would lose the quorum (true)")),
-  "max-learners": works("N", "learners at a time (1)"),
+  // ---- Clustering ----
+  "initial-advertise-peer-urls": supported("URL,...", `URLs to advertise to peers (default: ${DEFAULTS.peerUrls})`),
+  "advertise-client-urls": supported("URL,...", `URLs to advertise to clients (default: ${DEFAULTS.clientUrls})`),
+  "initial-cluster": supported("NAME=URL,...", "initial members and their peer URLs (default: only this member)"),
+  "initial-cluster-state": supported("new|existing", "bootstrap a new cluster or join an existing one (default: new)"),
+  "initial-cluster-token": supported("TOKEN", "distinguishes clusters with the same URLs (default: etcd-cluster)"),
+  "strict-reconfig-check": switched(
+    supported("BOOL", "reject membership changes that would lose quorum (default: true)"),
+  ),
+  "max-learners": supported("N", "maximum number of learners (default: 1)"),
   "force-new-cluster": switched(
-    works("BOOL", "go on alone with the data that are here: the other members are lost for good (false)"),
+    supported("BOOL", "keep the data but permanently remove all other members (default: false)"),
   ),
-  discovery: refused("the v2 API has gone, and its discovery: use --discovery-endpoints", ""),
-  "discovery-token": works("TOKEN", "found it with those who have this token at --discovery-endpoints"),
-  "discovery-endpoints": works("URL,...", "another etcd, whose /_etcd/registry/TOKEN/_config/size says how many"),
-  "discovery-srv": works("DOMAIN", "found it with those whom the domain's SRV records name"),
-  "discovery-srv-name": works("NAME", "behind the usual names of these records"),
-  "discovery-fallback": idle(NO_DISCOVERY, "exit", "proxy"),
-  "discovery-proxy": idle(NO_DISCOVERY, ""),
-  "discovery-dial-timeout": idle(NO_DISCOVERY),
-  "discovery-request-timeout": idle(NO_DISCOVERY),
-  "discovery-keepalive-time": idle(NO_DISCOVERY),
-  "discovery-keepalive-timeout": idle(NO_DISCOVERY),
+  discovery: rejected("v2 discovery is not supported (use --discovery-endpoints)", ""),
+  "discovery-token": supported("TOKEN", "token that the initial members share at --discovery-endpoints"),
+  "discovery-endpoints": supported(
+    "URL,...",
+    "discovery etcd; its /_etcd/registry/TOKEN/_config/size is the cluster size",
+  ),
+  "discovery-srv": supported("DOMAIN", "discover the initial members from this domain's SRV records"),
+  "discovery-srv-name": supported("NAME", "suffix for the SRV service names"),
+  "discovery-fallback": ignored(NO_DISCOVERY, "exit", "proxy"),
+  "discovery-proxy": ignored(NO_DISCOVERY, ""),
+  "discovery-dial-timeout": ignored(NO_DISCOVERY),
+  "discovery-request-timeout": ignored(NO_DISCOVERY),
+  "discovery-keepalive-time": ignored(NO_DISCOVERY),
+  "discovery-keepalive-timeout": ignored(NO_DISCOVERY),
   "discovery-insecure-transport": switched(
-    works("BOOL", "false: use TLS for endpoints without a scheme, even without TLS files (true)"),
+    supported("BOOL", "if false, use TLS for discovery endpoints without a scheme (default: true)"),
   ),
-  "discovery-insecure-skip-tls-verify": switched(works("BOOL", "believe anybody there (false)")),
-  "discovery-cert": works("FILE", "this member's certificate for them"),
-  "discovery-key": works("FILE", "the key of that"),
-  "discovery-cacert": works("FILE", "whose certificates count there"),
-  "discovery-user": works("NAME[:PASSWORD]", "the user that logs in there (none)"),
-  "discovery-password": works("PASSWORD", "that user's password"),
+  "discovery-insecure-skip-tls-verify": switched(
+    supported("BOOL", "do not verify the discovery service's certificate (default: false)"),
+  ),
+  "discovery-cert": supported("FILE", "client certificate for the discovery service"),
+  "discovery-key": supported("FILE", "private key for --discovery-cert"),
+  "discovery-cacert": supported("FILE", "CA bundle for verifying the discovery service"),
+  "discovery-user": supported("NAME[:PASSWORD]", "user name for the discovery service"),
+  "discovery-password": supported("PASSWORD", "password for --discovery-user"),
 
-  // ----------------------------------------------------------------------------------------------------------- history
-  "auto-compaction-mode": works("periodic|revision", "what --auto-compaction-retention counts (periodic)"),
-  "auto-compaction-retention": works(
+  // ---- Compaction and defragmentation ----
+  "auto-compaction-mode": supported(
+    "periodic|revision",
+    "how to interpret --auto-compaction-retention (default: periodic)",
+  ),
+  "auto-compaction-retention": supported(
     "TIME|N",
-    "keep the changes of so long, as 30m or 10 (hours), or so many revisions; 0: all of them (0)",
+    "history to keep: a duration, hours, or revisions; 0 disables auto-compaction (default: 0)",
   ),
-  "compaction-batch-limit": idle(REMOVAL),
-  "compaction-sleep-interval": idle(REMOVAL),
-  "bootstrap-defrag-threshold-megabytes": works(
+  "compaction-batch-limit": ignored(COMPACTION),
+  "compaction-sleep-interval": ignored(COMPACTION),
+  "bootstrap-defrag-threshold-megabytes": supported(
     "N",
-    "defragment at a start that so much space comes from; 0: never (0)",
+    "defragment at startup if that frees at least this much; 0 disables (default: 0)",
   ),
 
-  // ---------------------------------------------------------------------------------------------------------- security
-  "cert-file": works("FILE", "its certificate for clients, in PEM: --listen-client-urls with https:// need it"),
-  "key-file": works("FILE", "the key of that"),
-  "trusted-ca-file": works("FILE", "clients must have a certificate of this authority's"),
-  "client-cert-auth": switched(works("BOOL", "the same: it needs --trusted-ca-file (false)")),
-  "client-cert-allowed-hostname": works("HOST,...", "and one that is valid for one of these (any)"),
-  "client-cert-allowed-cn": works("NAME,...", "or one with one of these common names (any)"),
-  "peer-cert-file": works("FILE", "the same for members: --listen-peer-urls with https:// need it"),
-  "peer-key-file": works("FILE", "the key of that"),
-  "peer-client-cert-file": works("FILE", "its certificate where it dials members (--peer-cert-file)"),
-  "peer-client-key-file": works("FILE", "the key of that"),
-  "peer-trusted-ca-file": works("FILE", "members must have a certificate of this authority's"),
-  "peer-client-cert-auth": switched(works("BOOL", "the same: it needs --peer-trusted-ca-file (false)")),
-  "peer-cert-allowed-cn": works("NAME,...", "and one of these common names (any)"),
-  "peer-cert-allowed-hostname": works("HOST,...", "or one that is valid for one of these (any)"),
-  "cipher-suites": works("SUITE,...", "by their standard names (Node's)"),
-  "tls-min-version": works("TLS1.2|TLS1.3", "the oldest that is spoken (TLS1.2)"),
-  "tls-max-version": works("TLS1.2|TLS1.3", "the newest that is spoken (TLS1.3)"),
-  "client-cert-file": idle(NO_DIALLING, ""),
-  "client-key-file": idle(NO_DIALLING, ""),
-  "client-crl-file": works("FILE", "and none that this list names as revoked, in DER or PEM"),
-  "peer-crl-file": works("FILE", "the same for members"),
-  "auto-tls": switched(works("BOOL", "make a certificate for clients that nobody vouches for (false)")),
-  "peer-auto-tls": switched(works("BOOL", "the same for members, who believe any (false)")),
-  "self-signed-cert-validity": works("YEARS", "how long these are good (1)"),
+  // ---- Security ----
+  "cert-file": supported("FILE", "server certificate (PEM), required for https:// client URLs"),
+  "key-file": supported("FILE", "private key for --cert-file"),
+  "trusted-ca-file": supported("FILE", "CA bundle; clients must present a certificate that it verifies"),
+  "client-cert-auth": switched(
+    supported("BOOL", "authenticate clients by certificate; requires --trusted-ca-file (default: false)"),
+  ),
+  "client-cert-allowed-hostname": supported("HOST,...", "accept only client certificates valid for one of these hosts"),
+  "client-cert-allowed-cn": supported("NAME,...", "accept only client certificates with one of these common names"),
+  "peer-cert-file": supported("FILE", "peer certificate (PEM), required for https:// peer URLs"),
+  "peer-key-file": supported("FILE", "private key for --peer-cert-file"),
+  "peer-client-cert-file": supported("FILE", "certificate for dialling peers (default: --peer-cert-file)"),
+  "peer-client-key-file": supported("FILE", "private key for --peer-client-cert-file"),
+  "peer-trusted-ca-file": supported("FILE", "CA bundle; peers must present a certificate that it verifies"),
+  "peer-client-cert-auth": switched(
+    supported("BOOL", "require peer certificates; requires --peer-trusted-ca-file (default: false)"),
+  ),
+  "peer-cert-allowed-cn": supported("NAME,...", "accept only peer certificates with one of these common names"),
+  "peer-cert-allowed-hostname": supported("HOST,...", "accept only peer certificates valid for one of these hosts"),
+  "cipher-suites": supported("SUITE,...", "TLS 1.2 cipher suites by IANA name (default: Node's list)"),
+  "tls-min-version": supported("TLS1.2|TLS1.3", "minimum TLS version (default: TLS1.2)"),
+  "tls-max-version": supported("TLS1.2|TLS1.3", "maximum TLS version (default: TLS1.3)"),
+  "client-cert-file": ignored(NO_DIALLING, ""),
+  "client-key-file": ignored(NO_DIALLING, ""),
+  "client-crl-file": supported("FILE", "revocation list for client certificates (DER or PEM)"),
+  "peer-crl-file": supported("FILE", "revocation list for peer certificates (DER or PEM)"),
+  "auto-tls": switched(supported("BOOL", "generate a self-signed certificate for client TLS (default: false)")),
+  "peer-auto-tls": switched(
+    supported("BOOL", "generate a self-signed peer certificate; dialled peers are not verified (default: false)"),
+  ),
+  "self-signed-cert-validity": supported("YEARS", "validity of generated certificates (default: 1)"),
   "peer-skip-client-san-verification": switched(
-    works("BOOL", "do not check a peer's certificate against its IP address (false)"),
+    supported("BOOL", "do not check a peer's certificate against its IP address (default: false)"),
   ),
   "peer-enforce-client-san-verification": switched(
-    works("BOOL", "reject a peer that fails that check, as etcd does; otherwise log a warning (false)"),
+    supported(
+      "BOOL",
+      "reject, as etcd does, a peer whose certificate does not match its IP address (default: only warn)",
+    ),
   ),
-  cors: works("ORIGIN,...", "whose pages may read what it answers over HTTP (*)"),
-  "host-whitelist": works("HOST,...", "under which names it answers over HTTP (*)"),
-  "auth-token": works(
+  cors: supported("ORIGIN,...", "origins allowed by CORS (default: *)"),
+  "host-whitelist": supported("HOST,...", "Host header values accepted over plain HTTP (default: *)"),
+  "auth-token": supported(
     "simple|jwt,...",
-    "how users who logged in are known; jwt,sign-method=RS256,priv-key=FILE (simple)",
+    "auth token type, such as jwt,sign-method=RS256,priv-key=FILE (default: simple)",
   ),
-  "auth-token-ttl": works("SECONDS", "how long a simple token is good that nobody uses (300)"),
-  "bcrypt-cost": works("N", "2 to this many rounds hash a password, 4 to 31 (10)"),
-  "corrupt-check-time": works("DURATION", "how often the leader compares the members' data; 0: never (0)"),
+  "auth-token-ttl": supported("SECONDS", "lifetime of an unused simple token (default: 300)"),
+  "bcrypt-cost": supported("N", "bcrypt cost for password hashes, 4 to 31 (default: 10)"),
+  "corrupt-check-time": supported("DURATION", "interval of the leader's corruption check; 0 disables (default: 0)"),
   "experimental-initial-corrupt-check": switched(
-    works("BOOL", "serve nobody when it starts with other data than another member (false)"),
+    supported("BOOL", "exit at startup if the data differs from a peer's (default: false)"),
   ),
   "experimental-compact-hash-check-enabled": switched(
-    works("BOOL", "have the leader compare the members' data after compactions (false)"),
+    supported("BOOL", "compare the members' hashes after each compaction (default: false)"),
   ),
-  "compact-hash-check-time": works("DURATION", "between two looks whether there was one (1m)"),
-  "downgrade-check-time": idle("a cluster of etcd-ts has one version"),
+  "compact-hash-check-time": supported(
+    "DURATION",
+    "how often the leader looks for a compaction to check (default: 1m)",
+  ),
+  "downgrade-check-time": ignored("an etcd-ts cluster has a single version"),
 
-  // ---------------------------------------------------------------------------------------------- what it says of itself
-  "log-level": works("LEVEL", `${LOG_LEVELS.join(", ")} (info)`),
-  "log-outputs": works("OUTPUT,...", "stderr, stdout, or files to append to (stderr)"),
-  "log-format": idle("every line is a JSON object", "json"),
-  logger: idle("every line is a JSON object", "zap"),
-  "log-package-levels": idle("--log-level is for all", ""),
-  "enable-log-rotation": switched(works("BOOL", "begin a new file when one of --log-outputs is full (false)")),
-  "log-rotation-config-json": works("JSON", 'when: {"maxsize": MB, "maxage": DAYS, "maxbackups": N} (100, 0, 0)'),
-  debug: idleIfOn("--log-level=debug says more"),
-  metrics: works("basic|extensive", "extensive: also how long calls take (basic)"),
-  "enable-pprof": idleIfOn("Node's --cpu-prof and --inspect show where time goes"),
-  "enable-distributed-tracing": idleIfOn(NO_TRACES),
-  "distributed-tracing-address": idle(NO_TRACES),
-  "distributed-tracing-service-name": idle(NO_TRACES),
-  "distributed-tracing-instance-id": idle(NO_TRACES),
-  "distributed-tracing-sampling-rate": idle(NO_TRACES),
+  // ---- Logging and monitoring ----
+  "log-level": supported("LEVEL", `${LOG_LEVELS.join(", ")} (default: info)`),
+  "log-outputs": supported("OUTPUT,...", "stderr, stdout, or files to append to (default: stderr)"),
+  "log-format": ignored("logs are always JSON", "json"),
+  logger: ignored("logs are always JSON", "zap"),
+  "log-package-levels": ignored("--log-level applies to all packages", ""),
+  "enable-log-rotation": switched(supported("BOOL", "rotate the files in --log-outputs (default: false)")),
+  "log-rotation-config-json": supported(
+    "JSON",
+    '{"maxsize": MB, "maxage": DAYS, "maxbackups": N} (default: 100, 0, 0)',
+  ),
+  debug: ignoredIfOn("use --log-level=debug"),
+  metrics: supported("basic|extensive", "extensive adds gRPC latency histograms (default: basic)"),
+  "enable-pprof": ignoredIfOn("use Node's --cpu-prof or --inspect for profiling"),
+  "enable-distributed-tracing": ignoredIfOn(NO_TRACES),
+  "distributed-tracing-address": ignored(NO_TRACES),
+  "distributed-tracing-service-name": ignored(NO_TRACES),
+  "distributed-tracing-instance-id": ignored(NO_TRACES),
+  "distributed-tracing-sampling-rate": ignored(NO_TRACES),
 
-  // --------------------------------------------------------------------------------------------------- new, old and ours
-  "config-file": works("FILE", "YAML or JSON with all flags: whatever else is given does not count"),
-  "feature-gates": works("GATE=BOOL,...", "etcd's, each in place of the flag that says the same"),
+  // ---- Other, experimental and obsolete flags ----
+  "config-file": supported("FILE", "YAML or JSON configuration; all other flags and variables are then ignored"),
+  "feature-gates": supported("GATE=BOOL,...", "etcd's feature gates, an alternative to the equivalent flags"),
   "experimental-enable-lease-checkpoint": CHECKPOINTS,
   "experimental-enable-lease-checkpoint-persist": CHECKPOINTS,
-  "experimental-stop-grpc-service-on-defrag": idleIfOn("requests go on meanwhile"),
-  "experimental-txn-mode-write-with-shared-buffer": switched(idle("transactions have no such buffer", "true")),
-  "enable-grpc-gateway": switched(works("BOOL", "answer JSON at /v3/... of the client URLs, too (true)")),
-  "enable-v2": idleIfOn(NO_V2),
-  "experimental-enable-v2v3": idle(NO_V2, ""),
-  "v2-deprecation": idle(NO_V2),
-  proxy: refused(NO_PROXY, "off"),
-  "proxy-dial-timeout": idle(NO_PROXY),
-  "proxy-failure-wait": idle(NO_PROXY),
-  "proxy-read-timeout": idle(NO_PROXY),
-  "proxy-refresh-interval": idle(NO_PROXY),
-  "proxy-write-timeout": idle(NO_PROXY),
-  "cluster-active-size": ANCIENT,
-  "cluster-remove-delay": ANCIENT,
-  "cluster-sync-interval": ANCIENT,
-  config: ANCIENT,
-  force: ANCIENT,
-  "max-result-buffer": ANCIENT,
-  "max-retry-attempts": ANCIENT,
-  "peer-heartbeat-interval": ANCIENT,
-  "peer-election-timeout": ANCIENT,
-  "retry-interval": ANCIENT,
-  snapshot: ANCIENT,
-  v: ANCIENT,
-  vv: ANCIENT,
-  "peer-dial-override": works(
+  "experimental-stop-grpc-service-on-defrag": ignoredIfOn("requests are served during defragmentation"),
+  "experimental-txn-mode-write-with-shared-buffer": switched(
+    ignored("transactions do not use a shared buffer", "true"),
+  ),
+  "enable-grpc-gateway": switched(supported("BOOL", "serve the JSON gateway at /v3/... (default: true)")),
+  "enable-v2": ignoredIfOn(NO_V2),
+  "experimental-enable-v2v3": ignored(NO_V2, ""),
+  "v2-deprecation": ignored(NO_V2),
+  proxy: rejected(NO_PROXY, "off"),
+  "proxy-dial-timeout": ignored(NO_PROXY),
+  "proxy-failure-wait": ignored(NO_PROXY),
+  "proxy-read-timeout": ignored(NO_PROXY),
+  "proxy-refresh-interval": ignored(NO_PROXY),
+  "proxy-write-timeout": ignored(NO_PROXY),
+  "cluster-active-size": OBSOLETE,
+  "cluster-remove-delay": OBSOLETE,
+  "cluster-sync-interval": OBSOLETE,
+  config: OBSOLETE,
+  force: OBSOLETE,
+  "max-result-buffer": OBSOLETE,
+  "max-retry-attempts": OBSOLETE,
+  "peer-heartbeat-interval": OBSOLETE,
+  "peer-election-timeout": OBSOLETE,
+  "retry-interval": OBSOLETE,
+  snapshot: OBSOLETE,
+  v: OBSOLETE,
+  vv: OBSOLETE,
+  "peer-dial-override": supported(
     "MEMBER=URL,...",
-    "dial members, given by name, peer URL or id, there instead; may be repeated",
+    "dial a member (by name, peer URL or id) at this URL instead; repeatable",
   ),
 };
 
-/** Flags that some releases have behind `--experimental-`, too. */
+/** Flags that some etcd releases accept with an `--experimental-` prefix. */
 export const ONCE_EXPERIMENTAL: readonly string[] = [
   "backend-bbolt-freelist-type",
   "bootstrap-defrag-threshold-megabytes",
@@ -266,17 +298,17 @@ export const ONCE_EXPERIMENTAL: readonly string[] = [
   "watch-progress-notify-interval",
 ];
 
-/** What `--feature-gates` can say: a flag that says the same, or a switch like the others. */
-export const GATES: ReadonlyMap<string, string | OtherFlag> = new Map<string, string | OtherFlag>([
-  ["AllAlpha", refusedIfOn("name the gates that are meant")],
-  ["AllBeta", idleIfOn("what they do is always done")],
+/** The gates of `--feature-gates`. Each maps to its equivalent flag, or is itself ignored or rejected. */
+export const GATES: ReadonlyMap<string, string | UnsupportedFlag> = new Map<string, string | UnsupportedFlag>([
+  ["AllAlpha", rejectedIfOn("alpha gates must be enabled individually")],
+  ["AllBeta", ignoredIfOn("the beta features are always enabled")],
   ["CompactHashCheck", "experimental-compact-hash-check-enabled"],
-  ["FastLeaseKeepAlive", switched(idle("keepalives wait for nothing they need not", "true"))],
+  ["FastLeaseKeepAlive", switched(ignored("keepalives always take the fast path", "true"))],
   ["InitialCorruptCheck", "experimental-initial-corrupt-check"],
   ["LeaseCheckpoint", "experimental-enable-lease-checkpoint"],
   ["LeaseCheckpointPersist", "experimental-enable-lease-checkpoint-persist"],
-  ["PriorityRequest", idleIfOn("no request goes before others")],
-  ["SetMemberLocalAddr", idleIfOn("the system chooses the address from which members are dialled")],
+  ["PriorityRequest", ignoredIfOn("requests are not prioritized")],
+  ["SetMemberLocalAddr", ignoredIfOn("the operating system chooses the source address of peer connections")],
   ["StopGRPCServiceOnDefrag", "experimental-stop-grpc-service-on-defrag"],
   ["TxnModeWriteWithSharedBuffer", "experimental-txn-mode-write-with-shared-buffer"],
 ]);
@@ -290,7 +322,7 @@ const SECURITY = [
   "trusted-ca-file",
 ];
 
-/** Headings of a configuration file, and the flags that stand under them by their keys there. */
+/** The sections of a configuration file, each with the flag that its keys stand for. */
 export const SECTIONS: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
   [
     "client-transport-security",

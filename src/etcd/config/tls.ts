@@ -1,36 +1,41 @@
-/** What the flags say of TLS: which files prove who this member is, and whom it believes. */
+/** Parses and validates the client and peer TLS flags. */
 import { ConfigError } from "./flags.ts";
 import type { Url } from "./url.ts";
 import type { Values } from "./values.ts";
 
 export interface TlsConfig {
   readonly side: "client" | "peer";
-  /** The first two files are made at the start, unless they are there; who dials believes any such member. Null: somebody brings them. */
+  /**
+   * Set for auto-TLS: `certFile` and `keyFile` are generated at startup if missing, and outgoing connections do not
+   * verify the server. Null if the user supplies the files.
+   */
   readonly selfSigned: SelfSigned | null;
   readonly certFile: string;
   readonly keyFile: string;
-  /** With what this member dials; the same files unless others are named. */
+  /** Certificate for outgoing connections. Defaults to `certFile`, as `dialKeyFile` does to `keyFile`. */
   readonly dialCertFile: string;
   readonly dialKeyFile: string;
-  /** Null: the authorities that Node brings along. */
+  /** Path of the CA bundle, or null to use Node's bundled CAs. */
   readonly caFile: string | null;
-  /** Who dials must have a certificate of `caFile`'s. */
+  /** Whether incoming connections must present a certificate signed by a CA in `caFile`. */
   readonly requireClientCert: boolean;
-  /** That certificate must be of one of these common names, or hosts. Empty: of any. */
+  /**
+   * Common names that the other end's certificate may have. `allowedHosts` does the same for SANs. Empty allows any.
+   */
   readonly allowedNames: readonly string[];
   readonly allowedHosts: readonly string[];
-  /** What follows when a certificate does not name the address that it comes from. */
+  /** What to do when a peer's certificate does not match the address it connects from. */
   readonly addressCheck: "skip" | "warn" | "enforce";
-  /** Null: nobody's certificate was revoked. */
+  /** Path of the certificate revocation list, if any. */
   readonly revokedFile: string | null;
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;
-  /** By OpenSSL's names. Empty: those that Node prefers. */
+  /** Cipher suites by their OpenSSL names. Empty selects Node's defaults. */
   readonly ciphers: readonly string[];
 }
 
 export interface SelfSigned {
-  /** Whom the certificate names. */
+  /** The certificate's subject alternative names. */
   readonly hosts: readonly string[];
   readonly years: number;
 }
@@ -41,8 +46,8 @@ const VERSIONS = { "": null, "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const
 type VersionName = keyof typeof VERSIONS;
 const VERSION_NAMES = Object.keys(VERSIONS) as VersionName[];
 
-/** Each of these asks for TLS at that side. */
-const ASKING = {
+/** Flags that imply TLS, and are therefore an error without an https listen URL. */
+const TLS_FLAGS = {
   client: [
     "cert-file",
     "key-file",
@@ -57,7 +62,7 @@ const ASKING = {
   ],
 } as const;
 
-/** `urls`: where that side is listened for. Null: nobody speaks TLS there. */
+/** Returns the TLS settings for one side, or null if none of its listen `urls` uses TLS. Throws `ConfigError`. */
 export function tlsConfig(
   values: Values,
   side: TlsConfig["side"],
@@ -70,20 +75,20 @@ export function tlsConfig(
   const wantsCert = values.bool(`${prefix}client-cert-auth`, false);
   const switches = ["client-cert-auth", "auto-tls"].map((flag) => `${prefix}${flag}`);
   if (side === "peer") switches.push("peer-enforce-client-san-verification");
-  const asking = [...switches.filter((flag) => values.bool(flag, false)), ...ASKING[side]].find((flag) =>
+  const tlsFlag = [...switches.filter((flag) => values.bool(flag, false)), ...TLS_FLAGS[side]].find((flag) =>
     values.text(flag, ""),
   );
   if (secure === undefined) {
-    if (asking === undefined) return null;
-    throw new ConfigError(`--${asking} asks for TLS: no URL of --listen-${side}-urls begins with https://`);
+    if (tlsFlag === undefined) return null;
+    throw new ConfigError(`--${tlsFlag} requires an https:// URL in --listen-${side}-urls`);
   }
   const selfSigned = selfSignedFor(values, prefix, urls);
-  const made = (name: string): string => (selfSigned === null ? "" : `${dataDir}/fixtures/${side}/${name}.pem`);
-  const [certFile, keyFile] = [file("cert-file") || made("cert"), file("key-file") || made("key")];
+  const generated = (name: string): string => (selfSigned === null ? "" : `${dataDir}/fixtures/${side}/${name}.pem`);
+  const [certFile, keyFile] = [file("cert-file") || generated("cert"), file("key-file") || generated("key")];
   const caFile = file("trusted-ca-file");
   if (certFile === "" || keyFile === "")
     throw new ConfigError(
-      `"${secure.text}" needs --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls`,
+      `"${secure.text}" requires --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls`,
     );
   const allowedNames = values.list(`${side}-cert-allowed-cn`);
   const allowedHosts = values.list(`${side}-cert-allowed-hostname`);
@@ -91,7 +96,7 @@ export function tlsConfig(
   const revokedFile = values.text(`${side}-crl-file`, "") || null;
   const hasRules = revokedFile !== null || allowedNames.length + allowedHosts.length > 0 || addressCheck === "enforce";
   if (caFile === "" && (wantsCert || hasRules))
-    throw new ConfigError(`only --${prefix}trusted-ca-file says whose certificates count`);
+    throw new ConfigError(`--${prefix}trusted-ca-file is required to verify certificates`);
   return {
     side,
     selfSigned,
@@ -101,7 +106,7 @@ export function tlsConfig(
     addressCheck,
     ...dialling(values, side, { certFile, keyFile }),
     caFile: caFile || null,
-    // As in etcd: whoever names an authority wants certificates.
+    // As in etcd, setting a CA bundle implies that client certificates are required.
     requireClientCert: caFile !== "",
     allowedNames,
     allowedHosts,
@@ -113,11 +118,11 @@ export function tlsConfig(
 function peerAddressCheck(values: Values): TlsConfig["addressCheck"] {
   const [skip, enforce] = ["peer-skip-client-san-verification", "peer-enforce-client-san-verification"] as const;
   if (!values.bool(enforce, false)) return values.bool(skip, false) ? "skip" : "warn";
-  if (values.bool(skip, false)) throw new ConfigError(`--${skip} and --${enforce} exclude each other: choose one`);
+  if (values.bool(skip, false)) throw new ConfigError(`--${skip} and --${enforce} are mutually exclusive`);
   return "enforce";
 }
 
-/** Null: files are named, or nobody asks for it. */
+/** Returns the auto-TLS settings, or null if auto-TLS is off or certificate files are given. */
 function selfSignedFor(values: Values, prefix: string, urls: readonly Url[]): SelfSigned | null {
   const isNamed = values.text(`${prefix}cert-file`, "") !== "" || values.text(`${prefix}key-file`, "") !== "";
   if (!values.bool(`${prefix}auto-tls`, false) || isNamed) return null;
@@ -131,7 +136,7 @@ function dialling(
   own: Pick<TlsConfig, "certFile" | "keyFile">,
 ): Pick<TlsConfig, "dialCertFile" | "dialKeyFile"> {
   const [cert, key] = ["peer-client-cert-file", "peer-client-key-file"].map((flag) => values.text(flag, ""));
-  if (!cert !== !key) throw new ConfigError("--peer-client-cert-file and --peer-client-key-file go together");
+  if (!cert !== !key) throw new ConfigError("--peer-client-cert-file and --peer-client-key-file must be set together");
   const isOwn = side === "client" || !cert || !key;
   return isOwn ? { dialCertFile: own.certFile, dialKeyFile: own.keyFile } : { dialCertFile: cert, dialKeyFile: key };
 }
@@ -139,18 +144,24 @@ function dialling(
 function versions(values: Values): Pick<TlsConfig, "minVersion" | "maxVersion"> {
   const minVersion = VERSIONS[values.oneOf("tls-min-version", VERSION_NAMES, "")] ?? "TLSv1.2";
   const maxVersion = VERSIONS[values.oneOf("tls-max-version", VERSION_NAMES, "")] ?? "TLSv1.3";
-  if (minVersion > maxVersion) throw new ConfigError("--tls-min-version is above --tls-max-version");
+  if (minVersion > maxVersion) throw new ConfigError("--tls-min-version must not be above --tls-max-version");
   return { minVersion, maxVersion };
 }
 
-/** Go still knows RC4 and 3DES, and Node does not. Leaving them out only narrows the list, unless nothing would remain. */
+/**
+ * Drops the RC4 and 3DES suites, which Go supports and Node does not. That only narrows the list. If nothing would
+ * remain, they are kept so that startup fails.
+ */
 function cipherSuites(values: Values): readonly string[] {
   const named = values.list("cipher-suites");
   const usable = named.filter((suite) => !/_WITH_(RC4_128|3DES_EDE_CBC)_SHA$/.test(suite));
   return (usable.length > 0 ? usable : named).map(opensslName);
 }
 
-/** Go names suites as the standards do: TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256. TLS 1.3's have one name everywhere. */
+/**
+ * Converts an IANA suite name, as used by Go (TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256), to OpenSSL's. TLS 1.3 suites have
+ * the same name in both.
+ */
 function opensslName(suite: string): string {
   const match = /^TLS_(?:(.+)_)?WITH_(.+)$/s.exec(suite);
   if (match === null) return suite;

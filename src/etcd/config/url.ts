@@ -1,20 +1,21 @@
+/** Parses the URLs in etcd's flags: http, https, unix and unixs. */
 import { ConfigError } from "./flags.ts";
 
-/** An address as etcd's flags write it, e.g. `http://127.0.0.1:2380`. `text` is kept as given: member ids are hashes of it. */
+/** A URL such as `http://127.0.0.1:2380`. `text` is kept verbatim, because member ids are hashes of it. */
 export interface Url {
   readonly text: string;
-  /** Of a Unix socket its path, with port 0. */
+  /** The host name or IP address. For a Unix socket, its path (and `port` is 0). */
   readonly host: string;
   readonly port: number;
   readonly path?: string;
-  /** https and unixs: TLS is spoken there. */
+  /** True for https and unixs, which use TLS. */
   readonly secure: boolean;
 }
 
 const UNIX_SHAPE = /^(unixs?):(?:\/\/|(?!\/\/))([^\s?#,]+)$/;
 const URL_SHAPE = /^([a-z]+):\/\/(\[[0-9A-Fa-f:.%a-z]+\]|[^\s/?#:[\]@]+):([0-9]{1,5})$/;
 
-/** A comma-separated list of at least one URL. */
+/** Parses a comma-separated list of at least one URL. Throws `ConfigError`. */
 export function parseUrls(flag: string, text: string): readonly Url[] {
   return text.split(",").map((part) => parseUrl(flag, part.trim()));
 }
@@ -29,13 +30,16 @@ export function parseUrl(flag: string, text: string): Url {
   if (scheme !== "http" && scheme !== "https")
     throw new ConfigError(`--${flag}: "${text}" has the scheme ${scheme}: use http, https, unix or unixs`);
   const port = Number(digits);
-  if (port > 65535) throw new ConfigError(`--${flag}: "${text}" has no valid port: 0 to 65535`);
+  if (port > 65535) throw new ConfigError(`--${flag}: "${text}" has an invalid port: must be 0 to 65535`);
   return { text, host: host.replace(/^\[|\]$/g, ""), port, secure: scheme === "https" };
 }
 
 const IPV4 = /^\d{1,3}(\.\d{1,3}){3}$/;
 
-/** URLs to bind: an IP address or localhost, as etcd demands, since a name may resolve to an address of another machine. */
+/**
+ * Parses URLs to listen on. As in etcd, the host must be an IP address or localhost, since a name may resolve to
+ * another machine.
+ */
 export function parseListenUrls(flag: string, text: string): readonly Url[] {
   return parseUrls(flag, text).map((url) => {
     if (url.path === undefined && url.host !== "localhost" && !url.host.includes(":") && !IPV4.test(url.host))

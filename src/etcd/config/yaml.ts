@@ -1,4 +1,6 @@
-/** Reads a configuration file's YAML into a small tree that keeps duplicate keys, within limits. */
+/**
+ * Parses a configuration file's YAML into a small tree that preserves duplicate keys, with limits on depth and aliases.
+ */
 import { Composer, type CST, type Document, isAlias, isMap, isScalar, isSeq, Lexer, LineCounter, Parser } from "yaml";
 import { ConfigError } from "./flags.ts";
 import { CONFIG_FILE_MAX_BYTES } from "./table.ts";
@@ -11,15 +13,15 @@ export type YamlValue =
 
 const DEPTH_MAX = 16;
 const TOO_DEEP = `nested more than ${DEPTH_MAX} levels deep`;
-/** Resolving an alias searches the whole document. */
+/** Limited because resolving each alias searches the whole document. */
 const ALIASES_MAX = 100;
 
-/** One value for each document, with aliases and merge keys (`<<`) expanded. Throws `ConfigError`. */
+/** Returns one value per document, with aliases and merge keys (`<<`) expanded. Throws `ConfigError`. */
 export function readYaml(text: string): readonly YamlValue[] {
   const lineCounter = new LineCounter();
   const documents = new Composer({ intAsBigInt: true, uniqueKeys: false }).compose(tokensOf(text, lineCounter), true);
   let aliases = 0;
-  // In nodes and characters; only aliases can exhaust it.
+  // Size budget in nodes plus characters. Only alias expansion can exhaust it.
   let budget = 4 * CONFIG_FILE_MAX_BYTES;
   const convert = (node: unknown, document: Document, depth: number): YamlValue => {
     if (depth > DEPTH_MAX) throw new ConfigError(TOO_DEEP);
@@ -43,7 +45,10 @@ export function readYaml(text: string): readonly YamlValue[] {
   });
 }
 
-/** Checks the depth while parsing: composing recurses, and a stack overflow inside a regular expression aborts the process. */
+/**
+ * Tokenizes and checks the depth early, because composing recurses, and a stack overflow inside a regular expression
+ * aborts the process.
+ */
 function* tokensOf(text: string, lineCounter: LineCounter): Generator<CST.Token> {
   const parser = new Parser(lineCounter.addNewLine);
   lineCounter.addNewLine(0);
@@ -69,14 +74,17 @@ function merged(entries: readonly Entry[]): readonly Entry[] {
   const keys = new Set(result.map(([key]) => key));
   const sources = entries.filter(([key]) => key === "<<").map(([, value]) => value);
   for (const source of sources.flatMap((value) => (value.kind === "list" ? value.items : [value]))) {
-    if (source.kind !== "map") throw new ConfigError("<< merges maps only");
+    if (source.kind !== "map") throw new ConfigError("<< can merge only maps");
     for (const entry of source.entries) if (!keys.has(entry[0])) result.push(entry);
     for (const [key] of source.entries) keys.add(key);
   }
   return result;
 }
 
-/** A value as a flag would have it: a list joined by commas, a map as JSON, and "" for null or an empty collection. */
+/**
+ * Converts a value to flag text: a list is joined by commas, a map becomes JSON, and null or an empty collection
+ * becomes "".
+ */
 export function textOf(value: YamlValue): string {
   if (value.kind === "scalar") return String(value.value ?? "");
   if (value.kind === "list") return value.items.map(textOf).join(",");
@@ -92,5 +100,7 @@ function jsonOf(value: YamlValue): string {
 
 function keyOf(key: YamlValue): string {
   if (key.kind === "scalar") return textOf(key);
-  throw new ConfigError("a key is a list or a map: is there a template placeholder such as {{ name }} left?");
+  throw new ConfigError(
+    "a key must not be a list or a map: check for an unexpanded template placeholder such as {{ name }}",
+  );
 }

@@ -16,10 +16,10 @@ import { type OpenBackup, readBackup } from "../backup/file.ts";
 import { SCHEDULED_COMPACTION } from "../backup/schema.ts";
 import { EnvironmentError, isNoSpace, isSystemError, messageOf } from "../boot/environment.ts";
 import { MEMBER_FOLDER, STORE_FILE, UNFINISHED_FOLDER } from "../boot/folders.ts";
-import { foundersIdentity, foundersOf } from "../boot/origin.ts";
+import { initialIdentity, initialMembersOf } from "../boot/origin.ts";
 import { bootstrapStateOf } from "../cluster/bootstrap.ts";
 import { type ClusterConfig, checkInitialCluster, clusterConfig } from "../config/cluster.ts";
-import { ConfigError, type GivenFlags, settleFlags } from "../config/flags.ts";
+import { ConfigError, type GivenFlags, resolveFlags } from "../config/flags.ts";
 import { Values } from "../config/values.ts";
 import { openStorage } from "../member/storage.ts";
 import type { LogBase } from "../model.ts";
@@ -51,7 +51,7 @@ const SPARE_BYTES = 2 * 1024 ** 2;
 
 /** Rejects with `ConfigError` for a bad flag, or with `EnvironmentError`. A failed restore leaves no files behind. */
 export async function restore(path: string, options: RestoreOptions): Promise<Restored> {
-  const values = new Values(settleFlags(options.flags, []));
+  const values = new Values(resolveFlags(options.flags, []));
   if (values.text("wal-dir", "") !== "")
     throw new ConfigError("--wal-dir: not supported; the WAL is always in --data-dir");
   const cluster = clusterConfig(values);
@@ -99,7 +99,7 @@ async function createMemberFolder(
   const changes = isBolt ? changesOfEtcd(contents) : changesOfStore(contents);
   const filling = fill(store, changes, bumpRevision, (bytes) => checkFreeSpace(disk, bytes));
   const revision = await filling.finally(() => store.close());
-  const [identity, bootstrap] = [foundersIdentity(cluster), bootstrapStateOf(foundersOf(cluster))];
+  const [identity, bootstrap] = [initialIdentity(cluster), bootstrapStateOf(initialMembersOf(cluster))];
   const storage = await openStorage({
     disk,
     identity,

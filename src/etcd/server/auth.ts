@@ -27,18 +27,18 @@ export interface Auth {
 }
 
 /** Throws `EnvironmentError` if a JWT key cannot be read or used. */
-export function makeAuth({ tokens, bcryptCost, certificatesCount }: AuthConfig, member: Member, trace: Trace): Auth {
+export function makeAuth({ tokens, bcryptCost, usesClientCertAuth }: AuthConfig, member: Member, trace: Trace): Auth {
   const passwords = new Passwords(bcryptCost);
   const options = { passwords, newToken, audit: new AuditLog(trace, nodeClock) };
   if (tokens?.kind === "simple") {
     const simple = new SimpleTokens(nodeClock, tokens.ttlMs, () => member.users.revision);
     member.users.watch(simple);
-    return { callers: new AuthInfo(member, simple, certificatesCount), requests: new AuthService(member, options) };
+    return { callers: new AuthInfo(member, simple, usesClientCertAuth), requests: new AuthService(member, options) };
   }
   const jwt = tokens === null ? null : makeJwt(tokens);
   const issue = async (caller: Caller): Promise<string | null> => jwt?.issue(caller) ?? null;
   return {
-    callers: new AuthInfo(member, jwt ?? undefined, certificatesCount),
+    callers: new AuthInfo(member, jwt ?? undefined, usesClientCertAuth),
     requests: new AuthService(member, { ...options, issue }),
   };
 }

@@ -144,12 +144,12 @@ async function discoverByEtcd(config: Config, discovery: Of<"etcd">, trace: Trac
 }
 
 function clientFor(discovery: Of<"etcd">): EtcdClient {
-  const { caFile, certFile, keyFile, isUnchecked, scheme, user } = discovery;
+  const { caFile, certFile, keyFile, skipsVerification, scheme, user } = discovery;
   try {
     return new EtcdClient({
       endpoints: discovery.endpoints.map((text) => withDefaultScheme(text, scheme)),
       network: nodeStreams,
-      secureNetwork: tlsStreams({ ...readClientFiles(caFile, certFile, keyFile), verifyServer: !isUnchecked }),
+      secureNetwork: tlsStreams({ ...readClientFiles(caFile, certFile, keyFile), verifyServer: !skipsVerification }),
       clock: nodeClock,
       prng: randomPrng(),
       user,

@@ -8,7 +8,7 @@ import { CLUSTER_VERSION, SERVER_VERSION } from "../api/version.ts";
 import { clearCopies, disksOf } from "../boot/data-directory.ts";
 import { damageLine, EnvironmentError, messageOf, storageFailure } from "../boot/environment.ts";
 import { keepCollectionsShort } from "../boot/gc-tuning.ts";
-import { tellSystemd } from "../boot/systemd.ts";
+import { notifySystemd } from "../boot/systemd.ts";
 import { type Config, type ConfigResult, parseConfig } from "../config/config.ts";
 import { ConfigError } from "../config/flags.ts";
 import { CONFIG_FILE_MAX_BYTES } from "../config/table.ts";
@@ -119,5 +119,5 @@ async function run(config: Config, trace: Trace, hooks: MutationHooks): Promise<
     removed: () => process.exit(0),
   });
   await running.serving;
-  await tellSystemd(process.env["NOTIFY_SOCKET"], trace);
+  await notifySystemd(process.env["NOTIFY_SOCKET"], trace);
 }

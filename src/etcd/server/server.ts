@@ -7,7 +7,7 @@ import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
 import { LatencyHistograms } from "../api/latency-histograms.ts";
-import { type DataEvents, lockDataDirectory, openData } from "../boot/data-directory.ts";
+import { lockDataDirectory, openData, type StorageEvents } from "../boot/data-directory.ts";
 import { messageOf } from "../boot/environment.ts";
 import { describeState } from "../boot/initial-state.ts";
 import { type Network, networkOf } from "../boot/network.ts";
@@ -63,14 +63,14 @@ export async function startServer(
   const config = await resolveInitialCluster(given, trace);
   const durations = new LatencyHistograms(config.extensiveMetrics);
   let failed = (error: Error): void => onExit.failed(error);
-  const events: DataEvents = {
+  const events: StorageEvents = {
     synced: (seconds) => durations.walSynced(seconds),
     committed: (seconds) => durations.committed(seconds),
     failed: (error) => failed(error),
   };
   const [clientNetwork, peerNetwork] = [networkOf(config.clientTls, trace), networkOf(config.peerTls, trace)];
   const { identity, members, storage, initialState, startNumber } = await openData(config, events, trace, hooks);
-  await defragment(storage, config.defragmentFromBytes, trace);
+  await defragment(storage, config.defragmentThresholdBytes, trace);
   trace.info("local member", { "local-member-id": hex(identity.member), "cluster-id": hex(identity.cluster) });
   let ownPeerUrls = (): readonly string[] => config.advertisePeerUrls;
   const transport = makeTransport(config, identity, () => ownPeerUrls(), peerNetwork, durations, trace, {

@@ -67,7 +67,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
     isLearner: () => member.isLearner,
     hasLeader: () => member.leader !== NO_MEMBER,
     electionMs: config.electionMs,
-    ...(config.pingMinMs !== null && { minPingIntervalMs: config.pingMinMs }),
+    ...(config.minPingIntervalMs !== null && { minPingIntervalMs: config.minPingIntervalMs }),
     ...(durations.callEnded && { callEnded: durations.callEnded }),
     slowCalls: new SlowRequests(trace, nodeClock, config.slowRequestMs),
   });
@@ -98,7 +98,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   const endpoints = monitoringEndpoints(member, requests, metrics);
   monitoring.http1(routeEndpoints(endpoints));
   const router = routeEndpoints(clientEndpoints(endpoints, member, ownProcess));
-  const usesCertAuth = (): boolean => config.auth.certificatesCount && member.users.isEnabled;
+  const usesCertAuth = (): boolean => config.auth.usesClientCertAuth && member.users.isEnabled;
   http.http1(
     withAccessControl(config.hasGateway ? withGateway(clients, router, usesCertAuth) : router, {
       origins: config.httpOrigins,

@@ -1,4 +1,6 @@
-/** Which certificates a member's TLS network accepts, as a listener and when it dials, while its files change. */
+/**
+ * Tests which certificates a member accepts on incoming and outgoing TLS connections, including after its files change.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -49,7 +51,10 @@ function echoes(stream: ByteStream): Promise<boolean> {
   });
 }
 
-/** A member's network with an echoing listener. `files` replace its defaults: `cert`, `key`, `ca`, and no `crl`. */
+/**
+ * Starts a member's TLS network with an echo listener. `files` overrides the default `cert`, `key` and `ca`, and may
+ * add a `crl`.
+ */
 async function start(context: TestContext, side: "client" | "peer", files: Files = {}, ...flags: readonly string[]) {
   const folder = mkdtempSync(join(tmpdir(), "faultline-access-"));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -90,7 +95,9 @@ async function start(context: TestContext, side: "client" | "peer", files: Files
   };
 }
 
-/** Connects as `pair`, offering `session`. Resolves to whether it was served, and the session for the next connection. */
+/**
+ * Connects with a key pair, offering `session` for resumption. Resolves to whether it was served, and the new session.
+ */
 function resume(address: StreamAddress, { cert, key }: Pair, maxVersion: tls.SecureVersion, session?: Buffer) {
   return new Promise<{ isServed: boolean; session: Buffer | undefined }>((resolve) => {
     const result = { isServed: false, session };
@@ -161,7 +168,7 @@ test("a revocation takes effect whatever other file is broken, in DER and in PEM
   const member = await start(context, "peer", { crl: revocationList(ca) });
   const breakages = [() => member.write({ key: good.key }), () => member.remove("cert"), () => member.remove("ca")];
   for (const [index, breakFile] of breakages.entries()) {
-    // The last has a negative serial number.
+    // The third victim has a negative serial number.
     const victim = issue("victim", { by: ca, hosts: HERE, serial: Buffer.of([0x7f, 0x02, 0xff][index] ?? 0, 0x35) });
     assert.equal(await member.admits(victim), true);
     breakFile();
@@ -191,14 +198,14 @@ test("a decoy with the name of a revoked intermediate CA does not hide it", asyn
   const leaf = issue("leaf", { by: sibling, hosts: HERE });
   assert.equal(await member.admits(chained(leaf, root, sibling)), true, "in any order");
   member.write({ crl: revocationList(root, sibling) });
-  // OpenSSL passes over the expired decoy and verifies the real chain.
+  // OpenSSL skips the expired decoy and verifies the real chain.
   const decoy = issue("sibling", { expiresMs: Date.now() - 60_000 });
   for (const pair of [chained(leaf, sibling), chained(leaf, decoy, sibling)])
     assert.deepEqual([await member.admits(pair), await member.dials(pair)], [false, false]);
   assert.equal(member.logged(/rejected connection.*revocation cannot be checked/), 1);
 });
 
-test("a session gives no connection to a certificate that has expired or was revoked since", async (context) => {
+test("session resumption does not admit a certificate that has since expired or been revoked", async (context) => {
   const member = await start(context, "client", { crl: revocationList(ca) });
   const unchanged = await start(context, "client");
   for (const version of ["TLSv1.2", "TLSv1.3"] as const) {
@@ -207,7 +214,7 @@ test("a session gives no connection to a certificate that has expired or was rev
     member.write({ crl: revocationList(ca, victim) });
     const second = await resume(member.address, victim, version, first.session);
     assert.deepEqual([first.isServed, second.isServed], [true, false], version);
-    // No waiting for an expiry: a resumed session would ignore the certificate that is offered now.
+    // Offer an expired certificate instead of waiting for an expiry: a resumed session would ignore it.
     const expired = issue("victim", { by: ca, expiresMs: Date.now() - 60_000 });
     const valid = await resume(unchanged.address, victim, version);
     const late = await resume(unchanged.address, expired, version, valid.session);
@@ -238,7 +245,11 @@ test("an allowed common name is also required of a dialled peer, which is sent n
   assert.deepEqual([await member.admits(good), await member.dials(good)], [true, true]);
   assert.deepEqual([await member.admits(own), await member.dials(own)], [false, false]);
   assert.equal(member.logged(/rejected the certificate of a dialled peer.*CN=member/), 1);
-  assert.equal(await member.dials(issue("good", { by: ca, hosts: ["127.0.0.2"] })), false, "its address still counts");
+  assert.equal(
+    await member.dials(issue("good", { by: ca, hosts: ["127.0.0.2"] })),
+    false,
+    "its address is still verified",
+  );
 });
 
 test("a peer whose certificate names another address: a warning by default, rejected on request", async (context) => {
@@ -249,13 +260,16 @@ test("a peer whose certificate names another address: a warning by default, reje
   assert.equal(lenient.logged(warning), 1);
   const strict = await start(context, "peer", {}, "--peer-enforce-client-san-verification");
   assert.deepEqual([await strict.admits(good), await strict.admits(elsewhere)], [true, false]);
-  assert.equal(strict.logged(/rejected connection on peer endpoint.*none of the certificate's IP addresses/), 1);
+  assert.equal(
+    strict.logged(/rejected connection on peer endpoint.*does not match any of the certificate's IP addresses/),
+    1,
+  );
   const skipping = await start(context, "peer", {}, "--experimental-peer-skip-client-san-verification");
   for (const member of [skipping, await start(context, "client")])
     assert.deepEqual([await member.admits(elsewhere), member.logged(warning)], [true, 0]);
 });
 
-test("1,050 silent connections keep no client out, and the log says what happened", async (context) => {
+test("1,050 idle connections do not lock out a client, and their eviction is logged", async (context) => {
   const member = await start(context, "client");
   const silent: net.Socket[] = [];
   context.after(() => {
@@ -284,7 +298,7 @@ test("one host's flood of handshakes evicts only its own", () => {
   assert.deepEqual([add("flood", 5), add("flood", 6)], [null, "flood:4"]);
 });
 
-test("a verified certificate without a common name is told apart from no certificate", async (context) => {
+test("a verified certificate without a common name is distinguished from no certificate", async (context) => {
   const names: (string | undefined)[] = [];
   for (const requireClientCert of [true, false]) {
     const listener = await tlsStreams({ cert: own.cert, key: own.key, ca: ca.cert, requireClientCert }).listen(

@@ -1,4 +1,4 @@
-/** Host matching, the peer address check, and the DER, PEM and CRL parsers on damaged and extreme input. */
+/** Tests host name matching, the peer address check, and the DER, PEM and CRL parsers on corrupt and extreme input. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CodecError } from "../../../src/base/codec.ts";
@@ -76,7 +76,7 @@ test("a peer's address matches by IP entry, forward lookup or PTR record, and re
   assert.equal(await warnOnly(late, "10.0.0.5"), null, "a hanging resolver delays no peer by default");
 });
 
-/** `bytes` with a few of them overwritten, and perhaps truncated. */
+/** Generates copies of `bytes` with a few bytes overwritten, and sometimes truncated. */
 function damaged(bytes: Uint8Array): fc.Arbitrary<Uint8Array> {
   const edits = fc.array(fc.tuple(fc.nat(bytes.length - 1), fc.nat(255)), { maxLength: 4 });
   return fc.tuple(edits, fc.option(fc.nat(bytes.length), { freq: 2 })).map(([changes, length]) => {
@@ -108,7 +108,7 @@ test("damaged certificates and CRLs are parsed or refused, and never crash a par
 
 test("no truncation of a CRL, and no flipped bit, makes it silently shorter", () => {
   assert.deepEqual([...revokedSerials(LIST)], ["5", "80", "10203"]);
-  assert.equal(revokedSerials(Buffer.concat([revocationList(ca), LIST])).size, 3, "a second list counts");
+  assert.equal(revokedSerials(Buffer.concat([revocationList(ca), LIST])).size, 3, "a concatenated list is read too");
   for (let length = 0; length < LIST.length; length++) assert.throws(() => revokedSerials(LIST.subarray(0, length)));
   for (let bit = 0; bit < LIST.length * 8; bit++) {
     const flipped = LIST.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));

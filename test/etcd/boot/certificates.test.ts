@@ -1,4 +1,4 @@
-/** Certificates that are made here, and lists of those that count no more. */
+/** Tests self-signed certificate generation and the parsing of revocation lists. */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
@@ -10,7 +10,7 @@ import { revokedSerials } from "../../../src/etcd/boot/revocations.ts";
 import { makeSelfSigned } from "../../../src/etcd/boot/self-signed.ts";
 import { CA, CLIENT, REVOKED_FILE, SERVER } from "../../support/tls.ts";
 
-test("a list in DER names the serial numbers that were revoked", () => {
+test("a DER revocation list yields the revoked serial numbers", () => {
   const revoked = revokedSerials(readFileSync(REVOKED_FILE));
   const isRevoked = (cert: string): boolean => revoked.has(normalizeSerial(new X509Certificate(cert).serialNumber));
   assert.equal(revoked.size, 1);
@@ -20,7 +20,7 @@ test("a list in DER names the serial numbers that were revoked", () => {
     assert.throws(() => revokedSerials(Buffer.from(nonsense)), Error);
 });
 
-test("a certificate that a member makes for itself names its hosts, and is made once", (context) => {
+test("a self-signed certificate lists its hosts, and is generated only once", (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-self-signed-"));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
   const [cert, key] = [join(folder, "fixtures", "cert.pem"), join(folder, "fixtures", "key.pem")] as const;
@@ -28,10 +28,10 @@ test("a certificate that a member makes for itself names its hosts, and is made 
   const text = readFileSync(cert, "utf8");
   const made = new X509Certificate(text);
   assert.equal(made.subjectAltName, "IP Address:127.0.0.1, IP Address:FD00:0:0:0:0:0:12:FF, DNS:localhost");
-  assert.ok(made.verify(made.publicKey), "signed by itself");
+  assert.ok(made.verify(made.publicKey), "self-signed");
   assert.ok(made.ca && made.checkHost("localhost") === "localhost" && made.checkIP("127.0.0.1") === "127.0.0.1");
   const years = (Date.parse(made.validTo) - Date.parse(made.validFrom)) / (365 * 24 * 3_600_000);
-  assert.equal(years, 30, "also beyond 2049, where years are written otherwise");
+  assert.equal(years, 30, "also beyond 2049, where GeneralizedTime is used");
   assert.equal(statSync(key).mode & 0o777, 0o600);
   makeSelfSigned(cert, key, { hosts: [], years: 1 });
   assert.equal(readFileSync(cert, "utf8"), text);

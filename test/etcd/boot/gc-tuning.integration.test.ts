@@ -1,15 +1,15 @@
-/** V8 takes flags it does not know, or that do nothing any more, without a word: so what they do is looked at, by V8's own account. */
+/** V8 silently accepts unknown and obsolete flags, so these tests check their effect in V8's own GC traces. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
 const COLLECTOR: string = new URL("../../../src/etcd/boot/gc-tuning.js", import.meta.url).href;
 const MEBIBYTE = 1024 * 1024;
-/** Both semi-spaces, and a page for what was allocated while there was a collection. V8 would go to 32. */
+/** Both semi-spaces, plus a page for allocations during a collection. By default V8 would grow to 32 MiB. */
 const YOUNG_MAX_BYTES = 8 * MEBIBYTE;
 const COLLECTIONS_MIN = 20;
 
-/** Much that survives its first collections, as what is written does. */
+/** A script whose objects survive their first collections, as written data does. */
 const ALLOCATE = `
   import { getHeapSpaceStatistics } from "node:v8";
   let largest = 0;
@@ -21,47 +21,47 @@ const ALLOCATE = `
     const { space_size } = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
     largest = Math.max(largest, space_size);
   }
-  // Not where V8 writes: the two would mix.
+  // Use stderr, because V8's trace goes to stdout.
   console.error(largest);
 `;
 
 interface Collected {
-  /** The young generation's largest size. */
+  /** The largest observed size of the young generation. */
   readonly youngBytes: number;
-  /** For each collection of it: whether one thread alone could have done it. */
-  readonly undivided: readonly boolean[];
+  /** For each scavenge, whether its trace is consistent with a single thread. */
+  readonly singleThreaded: readonly boolean[];
 }
 
 function collect(first: string): Collected {
   const args = ["--trace-gc", "--trace-parallel-scavenge", "--input-type=module", "-e", `${first}\n${ALLOCATE}`];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", maxBuffer: 64 * MEBIBYTE });
   assert.equal(status, 0, stderr);
-  return { youngBytes: Number(stderr), undivided: collectionsIn(stdout) };
+  return { youngBytes: Number(stderr), singleThreaded: collectionsIn(stdout) };
 }
 
 /**
- * Before a collection's own line each thread tells what it has moved. In V8 14 the one that does all of it may tell it in the middle,
- * too: then the second account includes the first. Those of several threads go up and down.
+ * Parses a GC trace. Before each scavenge's line, every thread reports the bytes it moved. In V8 14 a single thread may
+ * report twice, cumulatively, so non-decreasing counts mean one thread. Counts from several threads go up and down.
  */
 function collectionsIn(trace: string): readonly boolean[] {
   const collections = trace.split(/: Scavenge /).slice(0, -1);
   return collections.map((lines) => {
-    const accounts = [...lines.matchAll(/ copied=(\d+) promoted=(\d+)/g)].map(([, ...moved]) => moved.map(Number));
+    const reports = [...lines.matchAll(/ copied=(\d+) promoted=(\d+)/g)].map(([, ...moved]) => moved.map(Number));
     const goesUp = (which: number): boolean =>
-      accounts.every((moved, i) => i === 0 || (moved[which] ?? 0) >= (accounts[i - 1]?.[which] ?? 0));
-    return accounts.length > 0 && goesUp(0) && goesUp(1);
+      reports.every((moved, i) => i === 0 || (moved[which] ?? 0) >= (reports[i - 1]?.[which] ?? 0));
+    return reports.length > 0 && goesUp(0) && goesUp(1);
   });
 }
 
-test("the young generation stays small, however much survives, and no collection of it is divided among threads", () => {
-  const { youngBytes, undivided } = collect(`
+test("the young generation stays small, however much survives, and scavenges are single-threaded", () => {
+  const { youngBytes, singleThreaded } = collect(`
     import { keepCollectionsShort } from ${JSON.stringify(COLLECTOR)};
     keepCollectionsShort();`);
   assert.ok(youngBytes > 0 && youngBytes <= YOUNG_MAX_BYTES, `${youngBytes} bytes`);
-  assert.ok(undivided.length >= COLLECTIONS_MIN, `${undivided.length} collections were seen`);
-  assert.deepEqual(new Set(undivided), new Set([true]));
+  assert.ok(singleThreaded.length >= COLLECTIONS_MIN, `${singleThreaded.length} collections were seen`);
+  assert.deepEqual(new Set(singleThreaded), new Set([true]));
 });
 
-test("left to itself V8 lets it grow: the flags do something", () => {
+test("without the flags, V8 grows the young generation", () => {
   assert.ok(collect("").youngBytes > YOUNG_MAX_BYTES);
 });

@@ -1,4 +1,4 @@
-/** The --initial-* flags count at a member's first start only. */
+/** Tests that the --initial-* flags apply only to a member's first start. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { clientOf } from "../../client/member.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 
-test("flags that end a first start do not end a restart, and peers hear the URL of the membership", async (context) => {
+test("flags that fail a first start are ignored on a restart, and peers get the peer URL from the membership", async (context) => {
   const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
   const stale = ["--initial-cluster=first=http://127.0.0.1:1", "--initial-advertise-peer-urls=http://127.0.0.1:2"];
   const server = new ServerProcess(context, { clientPort, peerPort });
@@ -16,11 +16,11 @@ test("flags that end a first start do not end a restart, and peers hear the URL 
   server.start();
   await server.ready();
 
-  let heard = "";
+  let received = "";
   const learner = net.createServer((socket) => {
-    // An empty SETTINGS frame, as an HTTP/2 server begins.
+    // An empty SETTINGS frame, the first thing that an HTTP/2 server sends.
     socket.write(Buffer.of(0, 0, 0, 4, 0, 0, 0, 0, 0));
-    socket.on("error", () => {}).on("data", (bytes) => (heard += bytes.toString("latin1")));
+    socket.on("error", () => {}).on("data", (bytes) => (received += bytes.toString("latin1")));
   });
   context.after(() => learner.close());
   await once(learner.listen(0, "127.0.0.1"), "listening");
@@ -31,11 +31,11 @@ test("flags that end a first start do not end a restart, and peers hear the URL 
   // A clean stop commits the store, so the restart knows its membership before it replays anything.
   await server.kill("SIGTERM");
   server.start(["--initial-cluster=nonsense", ...stale.slice(1)]);
-  heard = "";
+  received = "";
   await server.ready();
   await eventually(
-    () => heard.includes("http://127.0.0.1:"),
+    () => received.includes("http://127.0.0.1:"),
     () => "the member introduces itself",
   );
-  assert.ok(heard.includes(`http://127.0.0.1:${peerPort}`), heard);
+  assert.ok(received.includes(`http://127.0.0.1:${peerPort}`), received);
 });

@@ -1,4 +1,7 @@
-/** A log that lies elsewhere is never taken for one that is yet to begin: a member without its log forgets what it has promised. */
+/**
+ * Tests that a misplaced WAL is never mistaken for a first start, which would lose the member's vote and acknowledged
+ * entries.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -22,7 +25,7 @@ function configOf(folder: string, walDir?: string): Config {
   return parsed.config;
 }
 
-test("data whose log is not where the start looks for it are left alone", async (context) => {
+test("a data directory whose WAL is not at the configured location is refused and not modified", async (context) => {
   const folder = folderOf(context);
   const [usual, moved] = [configOf(folder), configOf(folder, `${folder}/logs`)];
   const reasons = (): readonly (string | null)[] => [usual, moved].map(whyLogIsElsewhere);
@@ -31,26 +34,26 @@ test("data whose log is not where the start looks for it are left alone", async 
   mkdirSync(`${folder}/data/member/snap`, { recursive: true });
   writeFileSync(`${folder}/data/member/snap/db`, "");
   assert.deepEqual([usual, moved].map(hasLog), [false, true]);
-  assert.match(String(reasons()[0]), /is not there: start with the --wal-dir that it had$/);
-  assert.match(String(whyLogIsElsewhere(configOf(folder, `${folder}/other`))), /is not in \S+\/other: start with/);
+  assert.match(String(reasons()[0]), /^no WAL for the data in \S+: start with the previous --wal-dir$/);
+  assert.match(String(whyLogIsElsewhere(configOf(folder, `${folder}/other`))), /found in \S+\/other: start with/);
   assert.equal(reasons()[1], null);
-  await assert.rejects(lockDataDirectory(usual), /start with the --wal-dir that it had$/);
+  await assert.rejects(lockDataDirectory(usual), /start with the previous --wal-dir$/);
   assert.deepEqual(readdirSync(`${folder}/data/member`), ["snap"]);
   mkdirSync(`${folder}/data/member/wal`);
-  assert.match(String(reasons()[1]), /there are two logs, \S+\/data\/member\/wal and \S+\/logs\/wal: move/);
+  assert.match(String(reasons()[1]), /found two WALs, \S+\/data\/member\/wal and \S+\/logs\/wal: move/);
   renameSync(`${folder}/logs/wal`, `${folder}/away`);
-  assert.match(String(reasons()[1]), /the log is in \S+\/data\/member\/wal: leave the flag out, or move it/);
+  assert.match(String(reasons()[1]), /the WAL is in \S+\/data\/member\/wal: remove the flag, or move the WAL/);
   assert.equal(reasons()[0], null);
 });
 
-test("--wal-dir may name the usual place", (context) => {
+test("--wal-dir may name the default location", (context) => {
   const folder = folderOf(context);
   for (const usual of [`${folder}/data/member/wal/`, `${folder}/data/member`])
     assert.equal(otherLogDirectory(configOf(folder, usual)), null);
   assert.equal(otherLogDirectory(configOf(folder, `${folder}/logs`)), `${folder}/logs`);
 });
 
-test("a directory that cannot be had is told by its own flag", async (context) => {
+test("the error for an unusable directory names its flag", async (context) => {
   const folder = folderOf(context);
   writeFileSync(`${folder}/file`, "");
   const reason = /^EnvironmentError: --wal-dir \S+\/file\/logs cannot be used: ENOTDIR/;

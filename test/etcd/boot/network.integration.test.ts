@@ -1,3 +1,4 @@
+/** Tests a member's TLS network: certificate reloading, auto-TLS and cipher suites. */
 import assert from "node:assert/strict";
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,7 +10,7 @@ import { networkOf } from "../../../src/etcd/boot/network.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { pemFile } from "../../support/tls.ts";
 
-test("certificates that are replaced on the disk are taken, and half of a change is none", async (context) => {
+test("replaced certificate files are reloaded, but only once certificate and key match", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-certificates-"));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
   const put = (name: string): void => copyFileSync(pemFile(name), join(folder, name.endsWith("-key") ? "key" : "cert"));
@@ -19,17 +20,17 @@ test("certificates that are replaced on the disk are taken, and half of a change
   const parsed = parseConfig([...flags, ...files], {});
   assert.ok(parsed.kind === "config");
   const { peerTls } = parsed.config;
-  assert.throws(() => networkOf(peerTls, SILENT), EnvironmentError, "there are none");
+  assert.throws(() => networkOf(peerTls, SILENT), EnvironmentError, "the files are missing");
   put("stranger");
   put("server-key");
-  assert.throws(() => networkOf(peerTls, SILENT), EnvironmentError, "they do not belong together");
+  assert.throws(() => networkOf(peerTls, SILENT), EnvironmentError, "the key does not match the certificate");
   put("stranger-key");
   const network = networkOf(peerTls, SILENT);
   const address = { host: "127.0.0.1", port: 0, secure: true };
   const listener = await network.listen(address, (stream) => stream.destroy());
   context.after(() => listener.close());
-  /** Whether this member's own network believes what it shows itself: its authority has not signed the first certificate. */
-  const isBelieved = (): Promise<boolean> =>
+  /** Whether the member trusts its own listener. The first certificate is not signed by its CA. */
+  const isTrusted = (): Promise<boolean> =>
     new Promise((resolve) => {
       const stream = network.connect({ ...address, port: listener.address.port });
       let isConnected = false;
@@ -41,16 +42,16 @@ test("certificates that are replaced on the disk are taken, and half of a change
         closed: () => resolve(isConnected),
       });
     });
-  assert.equal(await isBelieved(), false);
+  assert.equal(await isTrusted(), false);
   put("server");
-  assert.equal(await isBelieved(), false, "the key is still the other's");
+  assert.equal(await isTrusted(), false, "the key has not been replaced yet");
   put("server-key");
-  assert.equal(await isBelieved(), true);
+  assert.equal(await isTrusted(), true);
   writeFileSync(join(folder, "cert"), "nonsense");
-  assert.equal(await isBelieved(), true, "the ones before are still good");
+  assert.equal(await isTrusted(), true, "the previous files stay in use");
 });
 
-test("members that make their own certificates believe each other, and the log says that nobody vouches for them", async (context) => {
+test("members with auto-TLS accept each other, and log a warning", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-auto-tls-"));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
   const warnings: string[] = [];
@@ -68,17 +69,17 @@ test("members that make their own certificates believe each other, and the log s
     stream.handle({ data: (bytes) => stream.write(bytes), closed() {} });
   });
   context.after(() => listener.close());
-  const answer = await new Promise((resolve, reject) => {
+  const response = await new Promise((resolve, reject) => {
     const stream = b.connect({ ...listener.address, secure: true });
     stream.handle({ data: (bytes) => resolve(Buffer.from(bytes).toString()), closed: reject });
     stream.write(Buffer.from("hello"));
     context.after(() => stream.destroy());
   });
-  assert.equal(answer, "hello");
-  assert.match(warnings.join("\n"), /nobody vouches for this member's certificate/);
+  assert.equal(response, "hello");
+  assert.match(warnings.join("\n"), /using a self-signed certificate/);
 });
 
-test("suites are named as in Go; what Node does not have is refused by its name", () => {
+test("cipher suites use Go's names, and an unsupported one is rejected by name", () => {
   const start = (suites: string): unknown => {
     const secure = ["--listen-peer-urls=https://127.0.0.1:1", `--cipher-suites=${suites}`];
     const files = [`--peer-cert-file=${pemFile("server")}`, `--peer-key-file=${pemFile("server-key")}`];
@@ -91,6 +92,6 @@ test("suites are named as in Go; what Node does not have is refused by its name"
   );
   assert.throws(
     () => start("TLS_ECDHE_RSA_WITH_RC4_128_SHA"),
-    /--cipher-suites: Node has no suite ECDHE-RSA-RC4-128-SHA/,
+    /--cipher-suites: unsupported cipher suite ECDHE-RSA-RC4-128-SHA/,
   );
 });

@@ -1,4 +1,4 @@
-/** Who starts a member gives Node its options: here is looked at what is no TypeScript. */
+/** Checks `MEMBER_NODE_OPTIONS` against what the type checker cannot see: the Dockerfile and Node's own option list. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -12,7 +12,7 @@ test("the image runs Node with a member's options", () => {
   assert.ok(found.some((each) => JSON.stringify(each) === JSON.stringify(entrypoint)));
 });
 
-test("this Node knows each of them", () => {
+test("the current Node version recognizes every member option", () => {
   const { status, stdout } = spawnSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
   assert.equal(status, 0);
   const ofNode = process.allowedNodeEnvironmentFlags;

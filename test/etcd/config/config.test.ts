@@ -1,3 +1,4 @@
+/** Tests the parsing of etcd-ts's flags and environment variables. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
@@ -11,7 +12,7 @@ function config(argv: readonly string[], env: Record<string, string> = {}): Conf
   return result.config;
 }
 
-function refusal(argv: readonly string[], env: Record<string, string> = {}): string {
+function errorOf(argv: readonly string[], env: Record<string, string> = {}): string {
   const result = parseConfig(argv, env);
   assert.ok(result.kind === "error", `${argv.join(" ")} was accepted`);
   return result.message;
@@ -48,9 +49,9 @@ test("the progress interval of watches is one of Go's durations, under its old n
   assert.equal(of("--watch-progress-notify-interval=0"), 600_000, "as in etcd");
   assert.equal(of("--watch-progress-notify-interval=5000us"), 100, "as in etcd");
   for (const wrong of ["5", "-1s", "1s!", "s", ""])
-    assert.match(refusal([`--watch-progress-notify-interval=${wrong}`]), /is not a duration/);
+    assert.match(errorOf([`--watch-progress-notify-interval=${wrong}`]), /is not a duration/);
   const both = ["--watch-progress-notify-interval=1s", "--experimental-watch-progress-notify-interval=1s"];
-  assert.match(refusal(both), /leave one out/);
+  assert.match(errorOf(both), /remove one/);
 });
 
 test("flags are read as Go reads them", () => {
@@ -58,10 +59,10 @@ test("flags are read as Go reads them", () => {
     assert.equal(config(argv).name, "a");
 });
 
-test("the environment fills in what flags leave out, and never contradicts them", () => {
+test("environment variables set flags, and setting both is an error", () => {
   assert.equal(config([], { ETCD_NAME: "env", ETCD_ELECTION_TIMEOUT: "900" }).electionMs, 900);
   assert.equal(config(["--name=a"], { ETCD_NAME: "" }).name, "a");
-  assert.match(refusal(["--name=a"], { ETCD_NAME: "b" }), /both ETCD_NAME and --name are set/);
+  assert.match(errorOf(["--name=a"], { ETCD_NAME: "b" }), /both ETCD_NAME and --name are set/);
   const result = parseConfig([], { ETCD_NONSENSE: "1", PATH: "/bin" });
   assert.ok(result.kind === "config");
   assert.deepEqual(result.warnings, ["unrecognized environment variable ETCD_NONSENSE"]);
@@ -70,7 +71,7 @@ test("the environment fills in what flags leave out, and never contradicts them"
 const THREE = "--initial-cluster=a=http://127.0.0.1:1,b=http://127.0.0.1:2,c=http://[::1]:3,c=http://h.example:4";
 const OWN = ["--name=a", "--initial-advertise-peer-urls=http://127.0.0.1:1", THREE];
 
-test("a cluster names every founder, some with several URLs", () => {
+test("--initial-cluster lists the initial members, some with several URLs", () => {
   const { initialCluster } = config(OWN);
   assert.deepEqual([...initialCluster.keys()], ["a", "b", "c"]);
   assert.deepEqual(
@@ -93,7 +94,7 @@ test("dial overrides are repeated or listed", () => {
   assert.equal(overrides.peerDialOverrides.get("c")?.port, 13);
 });
 
-test("a member is dialled where the flags say, by its name, a peer URL or its id; else at its URLs", () => {
+test("a dial override matches by name, peer URL or id, and otherwise the peer URLs are dialled", () => {
   const url = (port: number): string => `http://127.0.0.1:${port}`;
   const [later, known] = [0x8e9e05c52164694dn as MemberId, 0x1n as MemberId];
   const given = config([...OWN, `--peer-dial-override=b=${url(11)},${url(7)}=${url(12)},8e9e05c52164694d=${url(13)}`]);
@@ -104,17 +105,17 @@ test("a member is dialled where the flags say, by its name, a peer URL or its id
   assert.deepEqual(dialled(known, url(7)), [12]);
   assert.deepEqual(dialled(later, url(8)), [13]);
   assert.deepEqual(dialled(known, url(8), url(9)), [8, 9]);
-  assert.deepEqual(dialled(known, "https://127.0.0.1:8", "ftp://x:1"), [8], "what this server can dial");
+  assert.deepEqual(dialled(known, "https://127.0.0.1:8", "ftp://x:1"), [8], "unsupported URLs are skipped");
 });
 
-test("switches need no value, and take Go's", () => {
+test("boolean flags need no value, and accept Go's spellings", () => {
   assert.equal(config([]).strictReconfigCheck, true);
   assert.equal(config(["--strict-reconfig-check=f", "--name=default"]).strictReconfigCheck, false);
   assert.equal(config(["--strict-reconfig-check", "--max-learners=2"]).learnersMax, 2);
-  assert.match(refusal(["--strict-reconfig-check=maybe"]), /neither true nor false/);
+  assert.match(errorOf(["--strict-reconfig-check=maybe"]), /must be true or false/);
 });
 
-test("what is wrong is refused with the flag's name and what to do", () => {
+test("an invalid flag gets a one-line error with its name and the fix", () => {
   const refused: readonly (readonly [readonly string[], RegExp])[] = [
     [["--nmae=a"], /unknown flag --nmae: --help lists the flags/],
     [["serve"], /unexpected argument "serve"/],
@@ -123,20 +124,20 @@ test("what is wrong is refused with the flag's name and what to do", () => {
     [["--listen-peer-urls=http://example.com:1"], /must name an IP address or localhost/],
     [["--listen-peer-urls=127.0.0.1:1"], /not of the form http:\/\/HOST:PORT/],
     [["--listen-peer-urls=http://127.0.0.1:1/x"], /not of the form/],
-    [["--listen-peer-urls=http://127.0.0.1:65536"], /no valid port/],
+    [["--listen-peer-urls=http://127.0.0.1:65536"], /invalid port/],
     [["--listen-peer-urls=ftp://127.0.0.1:1"], /has the scheme ftp: use http, https, unix or unixs/],
     [["--listen-client-urls=http://127.0.0.1:1"], /--advertise-client-urls is required/],
-    [["--initial-cluster-state=old"], /none of new, existing/],
-    [["--heartbeat-interval=1e2"], /not a whole number/],
-    [["--heartbeat-interval=0"], /above 0/],
+    [["--initial-cluster-state=old"], /must be one of new, existing/],
+    [["--heartbeat-interval=1e2"], /must be an integer/],
+    [["--heartbeat-interval=0"], /must be positive/],
     [["--election-timeout=400"], /at least 5 times/],
     [["--election-timeout=50001"], /at most 50000/],
-    [["--log-level=loud"], /none of debug/],
+    [["--log-level=loud"], /must be one of debug/],
     [[...OWN, "--peer-dial-override=d=http://127.0.0.1:1"], /has no member d/],
     [[...OWN, "--peer-dial-override=b=http://127.0.0.1:1,b=http://127.0.0.1:2"], /more than one URL/],
   ];
   for (const [argv, pattern] of refused) {
-    const message = refusal(argv);
+    const message = errorOf(argv);
     assert.match(message, pattern);
     assert.ok(!message.includes("\n"), "one line");
   }
@@ -162,7 +163,7 @@ test("a negative quota means none, 0 etcd's default", () => {
   assert.equal(config(["--quota-backend-bytes", "4096"]).quotaBytes, 4096);
 });
 
-test("batches of the backend: 0 means the default, as in etcd, whose limit is larger", () => {
+test("backend batch flags: 0 selects the default, as in etcd", () => {
   const limits = (argv: readonly string[]): readonly number[] => {
     const { backendCommitMs, backendOperationsMax } = config(argv);
     return [backendCommitMs, backendOperationsMax];
@@ -170,8 +171,8 @@ test("batches of the backend: 0 means the default, as in etcd, whose limit is la
   assert.deepEqual(limits([]), [100, 2500]);
   assert.deepEqual(limits(["--backend-batch-interval=0", "--backend-batch-limit=0"]), [100, 2500]);
   assert.deepEqual(limits(["--backend-batch-interval=1m500ms", "--backend-batch-limit=7"]), [60_500, 7]);
-  assert.match(refusal(["--backend-batch-interval=100"]), /is not a duration/);
-  assert.match(refusal(["--backend-batch-limit=-1"]), /below 0/);
+  assert.match(errorOf(["--backend-batch-interval=100"]), /is not a duration/);
+  assert.match(errorOf(["--backend-batch-limit=-1"]), /must not be negative/);
 });
 
 test("a retention is a duration, or a number of hours or of revisions; without one the cluster compacts nothing", () => {
@@ -187,47 +188,47 @@ test("a retention is a duration, or a number of hours or of revisions; without o
   assert.deepEqual(config([], environment).retention, { kind: "revisions", count: 5 });
   for (const wrong of ["-1h", "1d", "x", "99999999999999999"])
     assert.match(
-      refusal([`--auto-compaction-retention=${wrong}`]),
-      /neither a duration like 30m nor a number of hours/,
+      errorOf([`--auto-compaction-retention=${wrong}`]),
+      /must be a duration such as 30m, or a number of hours/,
     );
-  assert.match(refusal(["--auto-compaction-retention=1h", "--auto-compaction-mode=revision"]), /number of revisions/);
-  assert.match(refusal(["--auto-compaction-mode=both"]), /none of periodic, revision/);
+  assert.match(errorOf(["--auto-compaction-retention=1h", "--auto-compaction-mode=revision"]), /number of revisions/);
+  assert.match(errorOf(["--auto-compaction-mode=both"]), /must be one of periodic, revision/);
 });
 
-/** What is said of flags that are given. */
+/** Returns the warnings for a valid configuration. */
 function warningsOf(argv: readonly string[], env: Readonly<Record<string, string>> = {}): readonly string[] {
   const result = parseConfig(argv, env);
   assert.ok(result.kind === "config", result.kind === "error" ? result.message : result.kind);
   return result.warnings;
 }
 
-test("a flag without effect is taken, and one line says why it has none, unless it asks for nothing", () => {
+test("an ignored flag is accepted with a warning, unless its value is harmless", () => {
   assert.deepEqual(warningsOf(["--max-wals=5", "--pre-vote=0"], { ETCD_ENABLE_PPROF: "true" }), [
-    "--max-wals has no effect: files go when nothing needs them",
-    "--pre-vote has no effect: every election begins with a pre-vote",
-    "--enable-pprof has no effect: Node's --cpu-prof and --inspect show where time goes",
+    "--max-wals has no effect: files are deleted as soon as they are no longer needed",
+    "--pre-vote has no effect: pre-vote is always enabled",
+    "--enable-pprof has no effect: use Node's --cpu-prof or --inspect for profiling",
   ]);
-  const asked = ["--logger=zap", "--pre-vote", "--enable-pprof=f", "--log-format=json", "--feature-gates="];
-  assert.deepEqual(warningsOf(asked), []);
+  const harmless = ["--logger=zap", "--pre-vote", "--enable-pprof=f", "--log-format=json", "--feature-gates="];
+  assert.deepEqual(warningsOf(harmless), []);
 });
 
-test("a flag that would guard the store, or say who belongs to the cluster, ends the start unless it is off", () => {
+test("an unsupported security or membership flag is rejected unless it is off", () => {
   for (const flag of ["--discovery=x", "--proxy=on", "--feature-gates=AllAlpha=true"])
-    assert.match(refusal([flag]), /^--[^\n]*: leave it out$/);
-  assert.match(refusal([], { ETCD_PROXY: "on" }), /^--proxy: /);
+    assert.match(errorOf([flag]), /^--[^\n]*; remove the flag$/);
+  assert.match(errorOf([], { ETCD_PROXY: "on" }), /^--proxy: /);
   for (const program of ["gateway", "grpc-proxy"])
-    assert.match(refusal([program, "start"]), new RegExp(`^etcd-ts is a server, and has no "${program}"[^\\n]*$`));
+    assert.match(errorOf([program, "start"]), new RegExp(`^the "${program}" subcommand is not supported[^\\n]*$`));
   const off = ["--client-cert-auth=false", "--cert-file=", "--wal-dir=", "--discovery-srv=", "--proxy=off"];
   assert.deepEqual(warningsOf([...off, "--force-new-cluster=F", "--feature-gates=AllAlpha=false"]), []);
 });
 
-test("TLS is spoken where a URL says https, and then all that it needs must be there", () => {
+test("an https URL enables TLS and requires its flags", () => {
   const secure = ["--listen-client-urls=https://127.0.0.1:1", "--advertise-client-urls=https://127.0.0.1:1"];
   const files = ["--cert-file=c", "--key-file=k"];
   assert.equal(config([]).clientTls, null);
   const plain = config([...secure, ...files]).clientTls;
   assert.deepEqual([plain?.requireClientCert, plain?.minVersion, plain?.ciphers], [false, "TLSv1.2", []]);
-  // As in etcd, whether --client-cert-auth is given or not.
+  // As in etcd, a CA bundle requires client certificates even without --client-cert-auth.
   assert.equal(config([...secure, ...files, "--trusted-ca-file=a"]).clientTls?.requireClientCert, true);
   const suites =
     "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,TLS_AES_128_GCM_SHA256";
@@ -236,18 +237,22 @@ test("TLS is spoken where a URL says https, and then all that it needs must be t
     "ECDHE-ECDSA-CHACHA20-POLY1305",
     "TLS_AES_128_GCM_SHA256",
   ]);
-  assert.match(refusal(secure), /"https:\/\/127.0.0.1:1" needs --cert-file and --key-file/);
-  assert.match(refusal([...secure, "--cert-file=c"]), /needs --cert-file and --key-file/);
+  assert.match(errorOf(secure), /"https:\/\/127.0.0.1:1" requires --cert-file and --key-file/);
+  assert.match(errorOf([...secure, "--cert-file=c"]), /requires --cert-file and --key-file/);
   assert.match(
-    refusal([...secure, ...files, "--client-cert-auth"]),
-    /only --trusted-ca-file says whose certificates count/,
+    errorOf([...secure, ...files, "--client-cert-auth"]),
+    /--trusted-ca-file is required to verify certificates/,
   );
-  assert.match(refusal([...secure, ...files, "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"]), /above/);
+  assert.match(errorOf([...secure, ...files, "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"]), /above/);
   const made = config([...secure, "--auto-tls", "--data-dir=d", "--self-signed-cert-validity=3"]).clientTls;
   assert.deepEqual(made?.selfSigned, { hosts: ["127.0.0.1"], years: 3 });
   assert.deepEqual([made?.certFile, made?.keyFile], ["d/fixtures/client/cert.pem", "d/fixtures/client/key.pem"]);
-  assert.equal(config([...secure, ...files, "--auto-tls"]).clientTls?.selfSigned, null, "those that are named count");
-  assert.match(refusal([...secure, ...files, "--client-crl-file=x"]), /only --trusted-ca-file says/);
+  assert.equal(
+    config([...secure, ...files, "--auto-tls"]).clientTls?.selfSigned,
+    null,
+    "explicit files override auto-TLS",
+  );
+  assert.match(errorOf([...secure, ...files, "--client-crl-file=x"]), /--trusted-ca-file is required/);
   for (const alone of [
     "--cert-file=c",
     "--trusted-ca-file=a",
@@ -255,12 +260,12 @@ test("TLS is spoken where a URL says https, and then all that it needs must be t
     "--auto-tls",
     "--client-crl-file=c",
   ])
-    assert.match(refusal([alone]), /asks for TLS: no URL of --listen-client-urls begins with https/);
+    assert.match(errorOf([alone]), /requires an https:\/\/ URL in --listen-client-urls/);
   for (const alone of ["--peer-cert-file=c", "--peer-cert-allowed-cn=c"])
-    assert.match(refusal([alone]), /no URL of --listen-peer-urls/);
+    assert.match(errorOf([alone]), /requires an https:\/\/ URL in --listen-peer-urls/);
 });
 
-test("HTTP may have places of its own, and be for some origins and host names only", () => {
+test("HTTP can have separate URLs, and be restricted to some origins and host names", () => {
   const own = config(["--listen-metrics-urls=http://0.0.0.0:2381", "--cors=http://a,http://b", "--host-whitelist=a"]);
   assert.equal(own.listenMetricsUrls[0]?.port, 2381);
   assert.deepEqual([...(own.httpOrigins ?? [])], ["http://a", "http://b"]);
@@ -269,7 +274,7 @@ test("HTTP may have places of its own, and be for some origins and host names on
   assert.deepEqual([listenHttpUrls, listenMetricsUrls, httpOrigins, httpHosts], [[], [], null, null]);
 });
 
-test("what kubeadm starts etcd with, and etcd's guide for containers, is taken whole", () => {
+test("the flags of kubeadm and of etcd's container guide are accepted without warnings", () => {
   const pki = "/etc/kubernetes/pki/etcd";
   const kubeadm = `--advertise-client-urls=https://192.0.2.1:2379 --cert-file=${pki}/server.crt --client-cert-auth=true
     --data-dir=/var/lib/etcd --experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s
@@ -287,39 +292,42 @@ test("what kubeadm starts etcd with, and etcd's guide for containers, is taken w
 
 test("feature gates are etcd's", () => {
   assert.deepEqual(warningsOf(["--feature-gates=LeaseCheckpoint=true, PriorityRequest=true"]), [
-    "--feature-gates PriorityRequest has no effect: no request goes before others",
+    "--feature-gates PriorityRequest has no effect: requests are not prioritized",
   ]);
   const { corruption } = config(["--feature-gates=InitialCorruptCheck=true,CompactHashCheck=true"]);
   assert.deepEqual(corruption, { atStart: true, everyMs: null, afterCompactionsMs: 60_000 });
   const both = ["--feature-gates=InitialCorruptCheck=true", "--experimental-initial-corrupt-check"];
   assert.match(
-    refusal(both),
+    errorOf(both),
     /both --experimental-initial-corrupt-check and --feature-gates InitialCorruptCheck are set/,
   );
-  assert.match(refusal(["--feature-gates=Nonsense=true"]), /"Nonsense" is none of AllAlpha/);
-  assert.match(refusal(["--feature-gates=LeaseCheckpoint"]), /not of the form LeaseCheckpoint=true/);
-  assert.match(refusal(["--feature-gates=LeaseCheckpoint=x"]), /neither true nor false/);
+  assert.match(errorOf(["--feature-gates=Nonsense=true"]), /"Nonsense" must be one of AllAlpha/);
+  assert.match(errorOf(["--feature-gates=LeaseCheckpoint"]), /not of the form LeaseCheckpoint=true/);
+  assert.match(errorOf(["--feature-gates=LeaseCheckpoint=x"]), /must be true or false/);
 });
 
-test("log lines go where they are sent, once each", () => {
+test("log outputs are deduplicated, and default to stderr", () => {
   const of = (text: string): readonly string[] => config([`--log-outputs=${text}`]).logOutputs;
   assert.deepEqual(config([]).logOutputs, ["stderr"]);
   assert.deepEqual(of("default"), ["stderr"]);
   assert.deepEqual(of("stdout,/tmp/log, stdout"), ["stdout", "/tmp/log"]);
 });
 
-test("a start defragments from so many megabytes on, or never", () => {
-  assert.equal(config([]).defragmentFromBytes, Number.POSITIVE_INFINITY);
-  assert.equal(config(["--experimental-bootstrap-defrag-threshold-megabytes=2"]).defragmentFromBytes, 2 * 1024 ** 2);
-  assert.match(refusal(["--bootstrap-defrag-threshold-megabytes=-1"]), /must not be below 0/);
+test("the startup defragmentation threshold is in megabytes, and off by default", () => {
+  assert.equal(config([]).defragmentThresholdBytes, Number.POSITIVE_INFINITY);
+  assert.equal(
+    config(["--experimental-bootstrap-defrag-threshold-megabytes=2"]).defragmentThresholdBytes,
+    2 * 1024 ** 2,
+  );
+  assert.match(errorOf(["--bootstrap-defrag-threshold-megabytes=-1"]), /must not be negative/);
 });
 
-test("help and version win over everything else", () => {
+test("--help and --version override all other flags", () => {
   assert.equal(parseConfig(["--nonsense", "--help"], {}).kind, "help");
   assert.equal(parseConfig(["-version"], {}).kind, "version");
 });
 
-test("log files are kept short by the rules of etcd's logger", () => {
+test("log rotation is configured with etcd's JSON format", () => {
   const rotation = (json: string): unknown =>
     config(["--enable-log-rotation", "--log-outputs=stderr,x.log", `--log-rotation-config-json=${json}`]).logRotation;
   const usual = {
@@ -333,22 +341,26 @@ test("log files are kept short by the rules of etcd's logger", () => {
   assert.deepEqual(rotation("{}"), usual);
   const rules = { maxsize: 1, maxage: 2, maxbackups: 3, localtime: true, compress: true };
   assert.deepEqual(rotation(JSON.stringify(rules)), {
-    ...{ maxBytes: 1024 ** 2, maxAgeMs: 2 * 86_400_000, maxBackups: 3, isLocalTime: true, isCompressed: true },
+    maxBytes: 1024 ** 2,
+    maxAgeMs: 2 * 86_400_000,
+    maxBackups: 3,
+    isLocalTime: true,
+    isCompressed: true,
   });
-  assert.match(refusal(["--enable-log-rotation"]), /needs a file among --log-outputs/);
+  assert.match(errorOf(["--enable-log-rotation"]), /requires a file in --log-outputs/);
   const wrong = {
-    "[": "no JSON",
+    "[": "not valid JSON",
     "1": "an object",
-    '{"size":1}': '"size" is none of',
-    '{"maxsize":-1}': "a whole number",
+    '{"size":1}': '"size" must be one of',
+    '{"maxsize":-1}': "a non-negative integer",
   };
   for (const [json, why] of Object.entries(wrong)) {
     const flags = ["--enable-log-rotation", "--log-outputs=x.log", `--log-rotation-config-json=${json}`];
-    assert.match(refusal(flags), new RegExp(why));
+    assert.match(errorOf(flags), new RegExp(why));
   }
 });
 
-test("members and clients may be at Unix sockets", () => {
+test("listen URLs may be Unix sockets", () => {
   const [url] = config([
     "--listen-client-urls=unixs:///run/etcd.sock",
     "--cert-file=c",
@@ -364,11 +376,13 @@ test("members and clients may be at Unix sockets", () => {
   });
 });
 
-test("founders are named in one way", () => {
+test("the initial members come from exactly one source", () => {
   const found = ["--discovery-token=t", "--discovery-endpoints=http://a:1,http://b:1"];
   assert.equal(config([]).discovery, null);
   assert.deepEqual(config(["--discovery-srv=d", "--discovery-srv-name=n"]).discovery, {
-    ...{ kind: "dns", domain: "d", suffix: "-n" },
+    kind: "dns",
+    domain: "d",
+    suffix: "-n",
   });
   const { discovery } = config(found);
   assert.ok(discovery?.kind === "etcd");
@@ -377,7 +391,7 @@ test("founders are named in one way", () => {
     [...found, "--discovery-srv=d"],
     ["--discovery-srv=d", "--initial-cluster=default=http://localhost:2380"],
   ])
-    assert.match(refusal(two), /exclude each other: choose one/);
-  assert.match(refusal(["--discovery-token=t"]), /go together/);
-  assert.match(refusal(["--discovery-srv-name=n"]), /needs --discovery-srv/);
+    assert.match(errorOf(two), /are mutually exclusive/);
+  assert.match(errorOf(["--discovery-token=t"]), /must be set together/);
+  assert.match(errorOf(["--discovery-srv-name=n"]), /requires --discovery-srv/);
 });

@@ -1,11 +1,11 @@
-/** Whoever moves a start from etcd finds every flag of it known: taken, or refused by name. */
+/** Tests that every etcd flag is recognized: either accepted, or rejected with a specific error. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { isInstalled } from "../../support/etcd-server.ts";
 
-/** Of the releases 3.4.23, 3.5.35, 3.6.16 and 3.7.3: what their --help names, and the few that they take beside it. */
+/** The flags of etcd 3.4.23, 3.5.35, 3.6.16 and 3.7.3: those in --help, plus a few undocumented ones. */
 const ETCD_FLAGS: readonly string[] = `
   advertise-client-urls auth-token auth-token-ttl auto-compaction-mode auto-compaction-retention auto-tls
   backend-batch-interval backend-batch-limit backend-bbolt-freelist-type bcrypt-cost
@@ -45,7 +45,7 @@ const ETCD_FLAGS: readonly string[] = `
   .trim()
   .split(/\s+/);
 
-/** What stands for a word is no more than that: whether it makes sense is each flag's own matter. */
+/** Whether the flag is recognized. An error about the dummy value still counts as recognized. */
 function isKnown(name: string): boolean {
   const result = parseConfig([`--${name}=nonsense`], {});
   return result.kind !== "error" || !/unknown flag/.test(result.message);
@@ -60,12 +60,12 @@ test("every flag of etcd is known here, on the command line and in the environme
   for (const name of ETCD_FLAGS) {
     const variable = `ETCD_${name.toUpperCase().replaceAll("-", "_")}`;
     const result = parseConfig([], { [variable]: "nonsense" });
-    const said = result.kind === "config" ? result.warnings.join() : "";
-    assert.ok(!said.includes("unrecognized"), said);
+    const warnings = result.kind === "config" ? result.warnings.join() : "";
+    assert.ok(!warnings.includes("unrecognized"), warnings);
   }
 });
 
-test("the etcd of this machine has no other flags", { skip: !isInstalled("etcd") && "etcd is not installed" }, () => {
+test("the installed etcd has no other flags", { skip: !isInstalled("etcd") && "etcd is not installed" }, () => {
   const { stdout, stderr } = spawnSync("etcd", ["--help"], { encoding: "utf8" });
   const named = [...(stdout + stderr).matchAll(/^\s+--([a-z0-9-]+)/gm)].map((match) => match[1] as string);
   assert.ok(named.length > 50);

@@ -1,4 +1,4 @@
-/** etcd's configuration file, as its documentation has it and as people write it. */
+/** Tests the configuration file, both as etcd documents it and as users write it in practice. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Config, parseConfig } from "../../../src/etcd/config/config.ts";
@@ -10,7 +10,7 @@ function read(text: string): { readonly config: Config; readonly warnings: reado
   return result;
 }
 
-function refusal(text: string): string {
+function errorOf(text: string): string {
   const result = parseConfigFile(text, "etcd.yaml");
   assert.ok(result.kind === "error");
   assert.ok(!result.message.includes("\n"), "one line");
@@ -48,7 +48,7 @@ log-outputs: [stderr, /tmp/log]
 force-new-cluster: false
 `;
 
-test("every flag has its name there; durations are Go's numbers of nanoseconds, or words", () => {
+test("keys are flag names, and durations are nanoseconds or Go duration strings", () => {
   const { config, warnings } = read(WHOLE);
   assert.deepEqual(warnings, []);
   assert.deepEqual([config.name, config.dataDir, config.snapshotCount], ["n1", "/var/lib/etcd", 5000]);
@@ -63,31 +63,34 @@ test("every flag has its name there; durations are Go's numbers of nanoseconds, 
   assert.deepEqual(config.logOutputs, ["stderr", "/tmp/log"]);
 });
 
-test("JSON will do, and nothing at all is etcd's default member", () => {
+test("JSON is accepted, and an empty file gives etcd's defaults", () => {
   assert.equal(read('{"name": "a", "max-learners": 2}').config.learnersMax, 2);
   assert.equal(read("").config.name, "default");
   assert.equal(read("\ufeffname: a\r\n").config.name, "a");
   assert.equal(read("listen-client-urls: http://127.0.0.1:1").config.listenClientUrls[0]?.port, 1);
 });
 
-test("what has no effect is said, and what would guard the store is refused, under headings too", () => {
+test("ignored keys cause warnings and ineffective security keys cause errors, also in sections", () => {
   assert.deepEqual(read("enable-pprof: true\nnmae: a").warnings, [
-    '"nmae" in the configuration file is no flag of etcd\'s and has no effect',
-    "--enable-pprof has no effect: Node's --cpu-prof and --inspect show where time goes",
+    '"nmae" in the configuration file is not an etcd flag; ignoring it',
+    "--enable-pprof has no effect: use Node's --cpu-prof or --inspect for profiling",
   ]);
-  assert.match(refusal("peer-transport-security:\n  auto-tls: true"), /^etcd.yaml: --peer-auto-tls asks for TLS/);
-  assert.match(refusal("client-transport-security:\n  alowed-cn: [x]"), /"alowed-cn" is none of cert-file,/);
   assert.match(
-    refusal("discovery-config:\n  client: { secure: { server-name: x } }"),
-    /"client.secure.server-name" is none of/,
+    errorOf("peer-transport-security:\n  auto-tls: true"),
+    /^etcd.yaml: --peer-auto-tls requires an https:\/\/ URL/,
+  );
+  assert.match(errorOf("client-transport-security:\n  alowed-cn: [x]"), /"alowed-cn" must be one of cert-file,/);
+  assert.match(
+    errorOf("discovery-config:\n  client: { secure: { server-name: x } }"),
+    /"client.secure.server-name" must be one of/,
   );
 });
 
-test("what is no such file is told in a line", () => {
-  assert.match(refusal("name: [a"), /^etcd.yaml: .* at line 1/);
+test("an invalid file gets a one-line error", () => {
+  assert.match(errorOf("name: [a"), /^etcd.yaml: .* at line 1/);
   assert.equal(read("constructor: a").warnings.length, 1);
-  assert.match(refusal("- name"), /flags and their values are expected/);
-  assert.match(refusal("election-timeout: soon"), /^etcd.yaml: --election-timeout: "soon" is not a whole number/);
+  assert.match(errorOf("- name"), /expected a map of flags and values/);
+  assert.match(errorOf("election-timeout: soon"), /^etcd.yaml: --election-timeout: "soon" must be an integer/);
 });
 
 const PEERS = `listen-peer-urls: https://127.0.0.1:1
@@ -97,7 +100,7 @@ peer-transport-security:
 `;
 const TRUSTING = `${PEERS}  trusted-ca-file: ca\n`;
 
-test("keys that Go etcd overlooks are warnings where the protection is there anyway, and errors where it is not", () => {
+test("security keys that Go etcd ignores are warnings if they are redundant, and errors otherwise", () => {
   for (const line of ["peer-client-cert-auth: true", "ca-file: ca", "peer-cert-file: c", "unknown: false"]) {
     const { config, warnings } = read(`${TRUSTING}  ${line}`);
     assert.deepEqual([config.peerTls?.requireClientCert, warnings.length], [true, 1], line);
@@ -105,14 +108,14 @@ test("keys that Go etcd overlooks are warnings where the protection is there any
   assert.equal(read(`${PEERS}  peer-client-cert-auth: no`).config.peerTls?.requireClientCert, false);
   assert.equal(read("socket-options: { linger: 1 }\nclient-transport-security: { ca-file: }").warnings.length, 1);
   const refused: readonly (readonly [string, RegExp])[] = [
-    [`${PEERS}  peer-client-cert-auth: yes`, /has no effect in etcd: write "client-cert-auth"/],
-    [`${PEERS}  ca-file: ca`, /write "trusted-ca-file"/],
-    [`${TRUSTING}  crl-file: list`, /"crl-file" is none of/],
+    [`${PEERS}  peer-client-cert-auth: yes`, /has no effect in etcd: use "client-cert-auth"/],
+    [`${PEERS}  ca-file: ca`, /use "trusted-ca-file"/],
+    [`${TRUSTING}  crl-file: list`, /"crl-file" must be one of/],
     [`${TRUSTING}  client-cert-auth: true\n  client-cert-auth: false`, /--peer-client-cert-auth is set twice/],
     [`${TRUSTING}peer-trusted-ca-file: other`, /--peer-trusted-ca-file is set twice/],
     [`${PEERS}---\npeer-transport-security: { trusted-ca-file: ca }`, /in a second YAML document/],
   ];
-  for (const [text, pattern] of refused) assert.match(refusal(text), pattern);
+  for (const [text, pattern] of refused) assert.match(errorOf(text), pattern);
   assert.equal(read(`${PEERS}Peer-Transport-Security: { Trusted-CA-File: ca }`).config.peerTls?.caFile, "ca");
 });
 
@@ -142,20 +145,20 @@ max-txn-ops: 7
   assert.deepEqual([config.name, config.electionMs, config.txnOperationsMax], ["no", 2000, 1000]);
   assert.deepEqual([config.forceNewCluster, config.strictReconfigCheck, config.hasGateway], [false, false, true]);
   assert.deepEqual([config.quotaBytes, config.requestMaxBytes], [2 ** 33, Number.MAX_SAFE_INTEGER]);
-  assert.deepEqual([config.snapshotCount, config.streamsMax, config.pingMinMs], [10_000, 2 ** 32 - 1, null]);
+  assert.deepEqual([config.snapshotCount, config.streamsMax, config.minPingIntervalMs], [10_000, 2 ** 32 - 1, null]);
   assert.deepEqual([config.logLevel, config.watchProgressMs, config.corruption.atStart], ["warn", 5000, true]);
   const suites = "cipher-suites: [TLS_RSA_WITH_3DES_EDE_CBC_SHA, TLS_RSA_WITH_AES_128_GCM_SHA256]";
   assert.deepEqual(read(PEERS + suites).config.peerTls?.ciphers, ["AES128-GCM-SHA256"]);
 });
 
-test("a value that means nothing to Go etcd either is a warning, and leaves the default", () => {
+test("an invalid value that Go etcd tolerates causes a warning and keeps the default", () => {
   const lines = ["max-txn-ops: 0", "backend-batch-limit: -1", "metrics: none", "v: 2"];
   for (const line of [...lines, "auto-compaction-mode: revision\nauto-compaction-retention: 1h"]) {
     const { config, warnings } = read(line);
     assert.deepEqual(config, read("").config, line);
-    assert.match(warnings.join("\n"), /^[^\n]* is not a valid value, and the default is used$/);
+    assert.match(warnings.join("\n"), /^[^\n]* is not a valid value; using the default$/);
   }
-  assert.match(refusal("force-new-cluster: maybe"), /neither true nor false/);
+  assert.match(errorOf("force-new-cluster: maybe"), /must be true or false/);
   const rotation = `enable-log-rotation: true\nlog-outputs: [f]\nlog-rotation-config-json: '{"MaxSize":1,"filename":"x"}'`;
   const { logLevel, logRotation } = read(`${rotation}\nlog-level: warning`).config;
   assert.deepEqual([logLevel, logRotation?.maxBytes], ["warn", 1024 ** 2]);
@@ -174,7 +177,7 @@ test("discovery's TLS settings and user are read, and any TLS setting makes a ba
     assert.deepEqual(of(`secure: { ${secure} }`), ["https", undefined], secure);
 });
 
-test("a file stands for all flags and the environment", () => {
+test("a file replaces all flags and the environment", () => {
   const found = parseConfig(["--config-file=f", "--name=a", "--cert-file=x"], { ETCD_NAME: "b", ETCD_NONSENSE: "c" });
   assert.deepEqual(found, { kind: "file", path: "f", others: ["--name", "--cert-file", "ETCD_NAME"] });
   assert.deepEqual(parseConfig([], { ETCD_CONFIG_FILE: "g" }), { kind: "file", path: "g", others: [] });

@@ -1,4 +1,6 @@
-/** Random and extreme flags and configuration files end in a configuration or in one line of error, never in a crash. */
+/**
+ * Tests that random and extreme flags and configuration files yield a configuration or a one-line error, never a crash.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -30,9 +32,9 @@ test("any flags and environment", () => {
     "--log-outputs=f",
   ];
   fc.assert(
-    fc.property(settings, settings, fc.subarray(secure), (onLine, inEnvironment, more) => {
+    fc.property(settings, settings, fc.subarray(secure), (commandLine, inEnvironment, more) => {
       const environment = Object.fromEntries(inEnvironment.map(([name, value]) => [variableOf(name), value]));
-      assertClear(parseConfig([...more, ...onLine.map(([name, value]) => `--${name}=${value}`)], environment));
+      assertClear(parseConfig([...more, ...commandLine.map(([name, value]) => `--${name}=${value}`)], environment));
     }),
     { numRuns: 2_000 },
   );
@@ -90,7 +92,7 @@ test("a file above the size limit is refused before it is read whole", () => {
 });
 
 test("repeated flags and URLs take linear time", () => {
-  // Copying the list at each repetition took minutes here.
+  // Copying the list for each repetition would take minutes on this input.
   const repeated = Array.from({ length: 300_000 }, () => "--name=a");
   const urls = Array.from({ length: 100_000 }, (_, i) => `a=http://h${i}:1`).join();
   const result = parseConfig([...repeated, `--initial-cluster=${urls}`], {});

@@ -150,10 +150,7 @@ test(
       server.start();
       assert.equal(await server.exited(), 69);
       const lines = server.log.slice(length).split("\n");
-      assert.match(
-        lines.at(-2) ?? "",
-        /^etcd-ts: no space is left on the disk of \S*\/data: free some there, then start again/,
-      );
+      assert.match(lines.at(-2) ?? "", /^etcd-ts: no space left on the disk of \S*\/data: free some space and restart/);
       assert.equal(lines.filter((line) => !line.startsWith("{")).length, 2, "one line, and nothing behind it");
     }
     leaveFree(8 * MEBIBYTE);

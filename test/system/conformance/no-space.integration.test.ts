@@ -53,7 +53,7 @@ async function fullDiskStory(
   assert.equal(await server.exited(), 69, server.log);
   assert.match(
     server.log,
-    /\netcd-ts: no space is left on the disk of \S*\/data: free some there, then start again; nothing that .*\n$/,
+    /\netcd-ts: no space left on the disk of \S*\/data: free some space and restart; no acknowledged write .*\n$/,
   );
   disk.resize(16);
   server.start();

@@ -19,7 +19,7 @@ test("without systemd's socket the log says so, and clients are served", async (
   const server = new ServerProcess(context, { clientPort, environment: { NOTIFY_SOCKET: "/nowhere/notify" } });
   server.start();
   await eventually(
-    () => /ENOENT.*systemd does not learn that this member serves/.test(server.log),
+    () => /ENOENT.*failed to notify systemd for readiness/.test(server.log),
     () => server.log,
   );
   assert.equal(await server.health("/health"), 200);
