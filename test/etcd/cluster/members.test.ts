@@ -116,7 +116,7 @@ test("a config entry adds, promotes and removes one member, and what came of it 
     );
     assert.deepEqual([...view.removed], [B]);
     assert.equal(view.applyConfigEntry(configuration([A, C]), encodeMember(b)), null, "news of one who is gone");
-    assert.throws(() => view.applyConfigEntry(configuration([A, B, C]), encodeMember(b)), /never comes back/);
+    assert.throws(() => view.applyConfigEntry(configuration([A, B, C]), encodeMember(b)), /never reused/);
   }
 });
 
@@ -134,6 +134,6 @@ test("who joins knows whom it was told of until the leader's snapshot is there",
 test("an entry that adds a member must say which, and no entry changes two", () => {
   const { members } = founded();
   const b = encodeMember(initialMember(B, ["http://b:1"]));
-  assert.throws(() => members.applyConfigEntry(configuration([A, C]), b), /says which/);
+  assert.throws(() => members.applyConfigEntry(configuration([A, C]), b), /carries that member/);
   assert.throws(() => founded().members.applyConfigEntry(configuration([B]), b), /changes one member/);
 });

@@ -20,7 +20,7 @@ class Follower {
   readonly decided: (readonly Question[])[] = [];
   readonly asks: LeaseForwarder = new LeaseForwarder(
     {
-      decide: async (questions: readonly Question[]) => {
+      handle: async (questions: readonly Question[]) => {
         this.decided.push(questions);
         return questions.map(() => alive(9));
       },
