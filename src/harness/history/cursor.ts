@@ -1,3 +1,4 @@
+/** Merges the recorder's tables into the single ordered stream of records that the history file holds. */
 import type {
   CompactionRecord,
   CustomRecord,
@@ -10,14 +11,14 @@ import type {
   WatcherRecord,
 } from "../model/history.ts";
 
-/** Records that are kept in columns. */
+/** Records stored in columns. */
 interface Table<Row> {
   readonly length: number;
   record(row: number): Row;
 }
 
-/** What a run has taken down so far. */
-export interface TakenDown {
+/** The records of a run so far. */
+export interface RecordedTables {
   readonly operations: Table<OperationRecord> & {
     readonly startNs: { get(row: number): number };
     isOpen(row: number): boolean;
@@ -29,29 +30,29 @@ export interface TakenDown {
 }
 
 /**
- * Gives a run's records in the order of its history, each once, while the run goes on: operations in the order of their starts, and
- * between them what was sent to watchers, and what was answered to others, by then.
+ * Yields each record of a run once, in history order, while the run is in progress: operations by start time,
+ * interleaved with the watch events and other records that had arrived by then.
  */
 export class HistoryCursor {
-  readonly #taken: TakenDown;
+  readonly #tables: RecordedTables;
   #operation = 0;
   #event = 0;
   #watcher = 0;
   #lease = 0;
-  #list = 0;
+  #other = 0;
 
-  constructor(taken: TakenDown) {
-    this.#taken = taken;
+  constructor(tables: RecordedTables) {
+    this.#tables = tables;
   }
 
-  /** Nothing is left, and nothing is under way. */
+  /** Whether every operation has been yielded. */
   get isAtEnd(): boolean {
-    return this.#operation === this.#taken.operations.length;
+    return this.#operation === this.#tables.operations.length;
   }
 
-  /** What is certain by now: everything before the first operation that has not ended. */
+  /** Yields the records whose position is final: everything before the first operation still in flight. */
   *take(): Generator<HistoryRecord> {
-    const { operations } = this.#taken;
+    const { operations } = this.#tables;
     while (this.#operation < operations.length) {
       yield* this.#arrivals(operations.startNs.get(this.#operation));
       if (operations.isOpen(this.#operation)) return;
@@ -61,25 +62,25 @@ export class HistoryCursor {
   }
 
   /**
-   * What arrived before `limitNs`. What opens a watcher sorts before events of the same instant, what closes it after them: the clock
-   * need not have moved between the two.
+   * Yields the records that arrived before `limitNs`. Timestamps can be equal, so on a tie a watcher's `opened` record
+   * sorts before its events and its `closed` record after them.
    */
   *#arrivals(limitNs: number): Generator<HistoryRecord> {
-    const { watchEvents, watchers, leases, lists } = this.#taken;
+    const { watchEvents, watchers, leases, lists } = this.#tables;
     for (;;) {
-      const [life, lease, list] = [watchers[this.#watcher], leases[this.#lease], lists[this.#list]];
-      const lifeNs = life?.atNs ?? Number.POSITIVE_INFINITY;
+      const [lifecycle, lease, other] = [watchers[this.#watcher], leases[this.#lease], lists[this.#other]];
+      const lifecycleNs = lifecycle?.atNs ?? Number.POSITIVE_INFINITY;
       const eventNs = this.#event < watchEvents.length ? watchEvents.atNs.get(this.#event) : Number.POSITIVE_INFINITY;
-      const answerNs = Math.min(lease?.endNs ?? Number.POSITIVE_INFINITY, list?.endNs ?? Number.POSITIVE_INFINITY);
-      if (Math.min(lifeNs, eventNs, answerNs) >= limitNs) return;
-      if (answerNs <= Math.min(lifeNs, eventNs)) {
-        const isLease = lease?.endNs === answerNs;
+      const responseNs = Math.min(lease?.endNs ?? Number.POSITIVE_INFINITY, other?.endNs ?? Number.POSITIVE_INFINITY);
+      if (Math.min(lifecycleNs, eventNs, responseNs) >= limitNs) return;
+      if (responseNs <= Math.min(lifecycleNs, eventNs)) {
+        const isLease = lease?.endNs === responseNs;
         if (isLease) this.#lease++;
-        else this.#list++;
-        yield (isLease ? lease : list) as HistoryRecord;
-      } else if (life !== undefined && (lifeNs < eventNs || (lifeNs === eventNs && life.what === "opened"))) {
+        else this.#other++;
+        yield (isLease ? lease : other) as HistoryRecord;
+      } else if (lifecycle !== undefined && (lifecycleNs < eventNs || (lifecycleNs === eventNs && lifecycle.what === "opened"))) {
         this.#watcher++;
-        yield life;
+        yield lifecycle;
       } else yield watchEvents.record(this.#event++);
     }
   }

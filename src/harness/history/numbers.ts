@@ -1,10 +1,12 @@
+/** A compact, growable column of integers, for histories with millions of rows. */
+
 const CHUNK_BITS = 12;
 const CHUNK_ROWS: number = 1 << CHUNK_BITS;
 const CHUNK_MASK: number = CHUNK_ROWS - 1;
 
 type Chunk = Int16Array | Int32Array | Float64Array;
 
-/** The largest distance that fits a chunk's elements. */
+/** The chunk types, each with the largest offset from the base that it can hold. */
 const LIMITS = [
   [0x7fff, Int16Array],
   [0x7fffffff, Int32Array],
@@ -12,8 +14,9 @@ const LIMITS = [
 ] as const;
 
 /**
- * A column of safe integers that grows while rows are set in about their order. Numbers that stand together are mostly alike: each stretch
- * of rows keeps how far they are from its first one, in as few bytes as that needs. Only a row that was set may be read.
+ * A column of safe integers whose rows are set roughly in order. Neighbouring values tend to be close, so each chunk
+ * stores offsets from its first value in the narrowest type that fits (frame-of-reference encoding). Only rows that
+ * were set may be read.
  */
 export class Numbers {
   readonly #chunks: (Chunk | undefined)[] = [];
@@ -44,12 +47,12 @@ export class Numbers {
 
   #widen(at: number, value: number): void {
     const base = this.#bases[at] as number;
-    const [limit, Wider] = LIMITS.find(([most]) => Math.abs(value - base) <= most) as (typeof LIMITS)[number];
+    const [limit, Wider] = LIMITS.find(([max]) => Math.abs(value - base) <= max) as (typeof LIMITS)[number];
     const wider = Wider.from(this.#chunks[at] as Chunk);
     this.#limits[at] = limit;
     this.#chunks[at] = wider;
     if (limit !== Number.POSITIVE_INFINITY) return;
-    // A distance between two safe integers need not be one: here they stand as they are.
+    // The difference of two safe integers may be unsafe, so the widest chunks store absolute values.
     for (let row = 0; row < CHUNK_ROWS; row++) wider[row] = (wider[row] as number) + base;
     this.#bases[at] = 0;
   }

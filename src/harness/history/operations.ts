@@ -1,3 +1,4 @@
+/** Columnar in-memory storage for the key-value operations of a history. */
 import { assert } from "../../base/assert.ts";
 import type {
   Condition,
@@ -16,19 +17,19 @@ const GET = 0;
 const DELETE = 2;
 const SERIALIZABLE = 4;
 const CONDITIONAL = 8;
-const OF_VERSION = 16;
+const COMPARES_VERSION = 16;
 const WANTS_DELETE = 32;
-/** From here on the place of the form, and one more: 0 for none. */
+/** The bits from here up hold the form's index in FORMS plus one, or 0 for no form. */
 const FORM_SHIFT = 6;
 
 const OPEN = 0;
 const FAILED = 1;
 const UNKNOWN = 2;
 const OK = 3;
-/** A get that was shown a value. */
-const SHOWN = 4;
+/** Outcome of a successful get that returned a value. */
+const OK_WITH_VALUE = 4;
 
-/** What the numbers in the columns stand for. */
+/** The string tables that decode the columns. */
 export interface OperationTexts {
   readonly keys: Texts;
   readonly values: Texts;
@@ -43,8 +44,8 @@ export function newTexts(): OperationTexts {
 }
 
 /**
- * Operations in columns, a row each: about 45 bytes, where a record takes a thousand. Keys, values, members and phases are numbers, of which
- * one stands for one text.
+ * Operations stored in columns, one row each: about 45 bytes, against 1,000 for a record object. Keys, values, members
+ * and phases are interned as numbers.
  */
 export class Operations {
   readonly texts: OperationTexts;
@@ -53,20 +54,20 @@ export class Operations {
   readonly member: Numbers = new Numbers();
   readonly phase: Numbers = new Numbers();
   readonly key: Numbers = new Numbers();
-  /** Of a put what it writes, of a get that was shown something what that was. */
+  /** The value that a put writes or that a get returned. */
   readonly value: Numbers = new Numbers();
   readonly intendedNs: Numbers = new Numbers();
   readonly startNs: Numbers = new Numbers();
   readonly endNs: Numbers = new Numbers();
-  /** The header's; only of what was answered. */
+  /** The header revision; set only for successful operations. */
   readonly revision: Numbers = new Numbers();
-  /** These three only where `isShown`. */
+  /** `createRevision`, `modRevision` and `version` are set only if `hasValue`. */
   readonly createRevision: Numbers = new Numbers();
   readonly modRevision: Numbers = new Numbers();
   readonly version: Numbers = new Numbers();
-  /** Of an answered delete. */
+  /** Number of keys that a successful delete removed. */
   readonly deleted: Numbers = new Numbers();
-  readonly #asked = new Numbers();
+  readonly #requestFlags = new Numbers();
   readonly #outcome = new Numbers();
   readonly #reason = new Numbers();
   readonly #compared = new Numbers();
@@ -87,41 +88,41 @@ export class Operations {
     return this.#length;
   }
 
-  /** What was asked but for its key and value, as a small number: the same for all that asked alike. */
+  /** The request's kind and options as a small integer, equal for requests that differ only in key and value. */
   asked(row: number): number {
-    return this.#asked.get(row);
+    return this.#requestFlags.get(row);
   }
 
   isGet(row: number): boolean {
-    return (this.#asked.get(row) & KIND_MASK) === GET;
+    return (this.#requestFlags.get(row) & KIND_MASK) === GET;
   }
 
   isDelete(row: number): boolean {
-    return (this.#asked.get(row) & KIND_MASK) === DELETE;
+    return (this.#requestFlags.get(row) & KIND_MASK) === DELETE;
   }
 
   isSerializable(row: number): boolean {
-    return (this.#asked.get(row) & SERIALIZABLE) !== 0;
+    return (this.#requestFlags.get(row) & SERIALIZABLE) !== 0;
   }
 
-  /** Somebody asked for a serializable read. */
+  /** Whether any operation is a serializable read. */
   hasSerializable(): boolean {
     for (let row = 0; row < this.#length; row++) if (this.isSerializable(row)) return true;
     return false;
   }
 
-  /** Null: its key alone was read, put or deleted. */
+  /** Returns null for a plain single-key get, put or delete. */
   form(row: number): Form | null {
-    return FORMS[(this.#asked.get(row) >> FORM_SHIFT) - 1] ?? null;
+    return FORMS[(this.#requestFlags.get(row) >> FORM_SHIFT) - 1] ?? null;
   }
 
-  /** A put that first deletes its key. */
+  /** Whether the operation is a put that first deletes its key in the same transaction. */
   beginsAnew(row: number): boolean {
     return this.form(row) === "rewrite";
   }
 
   isConditional(row: number): boolean {
-    return (this.#asked.get(row) & CONDITIONAL) !== 0;
+    return (this.#requestFlags.get(row) & CONDITIONAL) !== 0;
   }
 
   isOk(row: number): boolean {
@@ -132,12 +133,12 @@ export class Operations {
     return this.#outcome.get(row) === UNKNOWN;
   }
 
-  /** A get that was shown a value. */
+  /** Whether the operation is a get that returned a value. */
   isShown(row: number): boolean {
-    return this.#outcome.get(row) === SHOWN;
+    return this.#outcome.get(row) === OK_WITH_VALUE;
   }
 
-  /** An answered put, or a delete that found something: the revisions of all others are those of reads. */
+  /** Whether the operation created a revision: a successful put, or a delete that removed a key. */
   changesStore(row: number): boolean {
     if (!this.isOk(row) || this.isGet(row)) return false;
     return !this.isDelete(row) || this.deleted.get(row) > 0;
@@ -155,16 +156,16 @@ export class Operations {
   }
 
   condition(row: number): Condition | undefined {
-    const asked = this.#asked.get(row);
-    if ((asked & CONDITIONAL) === 0) return undefined;
+    const flags = this.#requestFlags.get(row);
+    if ((flags & CONDITIONAL) === 0) return undefined;
     return {
-      target: (asked & OF_VERSION) === 0 ? "mod-revision" : "version",
+      target: (flags & COMPARES_VERSION) === 0 ? "mod-revision" : "version",
       equals: this.#compared.get(row),
-      wanted: (asked & WANTS_DELETE) === 0 ? "put" : "delete",
+      wanted: (flags & WANTS_DELETE) === 0 ? "put" : "delete",
     };
   }
 
-  /** Of a look back: the revision that it read at. */
+  /** The past revision at which a `look-back` read its key. */
   lookedAt(row: number): number {
     return this.#compared.get(row);
   }
@@ -173,7 +174,7 @@ export class Operations {
     this.#compared.set(row, revision);
   }
 
-  /** Takes a record's place behind all others; what was asked and answered is still to come. */
+  /** Appends an operation that is still in flight, and returns its row. */
   begin(
     client: number,
     member: number,
@@ -181,7 +182,7 @@ export class Operations {
     key: number,
     intendedNs: number,
     startNs: number,
-    asked: Pick<Operation, "request" | "serializable" | "form">,
+    traits: Pick<Operation, "request" | "serializable" | "form">,
   ): number {
     const row = this.#length++;
     this.id.set(row, row);
@@ -191,23 +192,23 @@ export class Operations {
     this.key.set(row, key);
     this.intendedNs.set(row, intendedNs);
     this.startNs.set(row, startNs);
-    const form = asked.form === null ? 0 : FORMS.indexOf(asked.form) + 1;
-    const flags = (asked.serializable ? SERIALIZABLE : 0) | (form << FORM_SHIFT);
-    this.#asked.set(row, KINDS.indexOf(asked.request) | flags);
+    const form = traits.form === null ? 0 : FORMS.indexOf(traits.form) + 1;
+    const flags = (traits.serializable ? SERIALIZABLE : 0) | (form << FORM_SHIFT);
+    this.#requestFlags.set(row, KINDS.indexOf(traits.request) | flags);
     this.#outcome.set(row, OPEN);
     return row;
   }
 
   compare(row: number, { target, equals, wanted }: Condition): void {
-    const flags = CONDITIONAL | (target === "version" ? OF_VERSION : 0) | (wanted === "delete" ? WANTS_DELETE : 0);
-    this.#asked.set(row, this.#asked.get(row) | flags);
+    const flags = CONDITIONAL | (target === "version" ? COMPARES_VERSION : 0) | (wanted === "delete" ? WANTS_DELETE : 0);
+    this.#requestFlags.set(row, this.#requestFlags.get(row) | flags);
     this.#compared.set(row, equals);
   }
 
-  /** The comparison failed: it was a get. */
+  /** Turns a transaction whose comparison failed into the get of its else branch. */
   refuse(row: number): void {
-    assert(this.isConditional(row), "only what compares is refused");
-    this.#asked.set(row, this.#asked.get(row) & ~KIND_MASK);
+    assert(this.isConditional(row), "only a conditional transaction can fail its comparison");
+    this.#requestFlags.set(row, this.#requestFlags.get(row) & ~KIND_MASK);
   }
 
   answer(row: number, endNs: number, revision: number): void {
@@ -215,9 +216,9 @@ export class Operations {
     this.revision.set(row, revision);
   }
 
-  /** Of an answered get: what it was shown. */
+  /** Sets the key-value pair that a successful get returned. */
   show(row: number, value: number, createRevision: number, modRevision: number, version: number): void {
-    this.#outcome.set(row, SHOWN);
+    this.#outcome.set(row, OK_WITH_VALUE);
     this.value.set(row, value);
     this.createRevision.set(row, createRevision);
     this.modRevision.set(row, modRevision);
@@ -237,9 +238,9 @@ export class Operations {
     this.endNs.set(row, endNs);
   }
 
-  /** For a history that ends at this moment: of what was answered later the outcome is not known. */
+  /** Truncates the history at `ns`: operations that succeeded later get an unknown outcome. */
   endAt(ns: number): void {
-    const reason = this.texts.reasons.code("the history ends before its answer");
+    const reason = this.texts.reasons.code("the history ends before the response");
     for (let row = 0; row < this.#length; row++) {
       if (!this.isOk(row) || this.endNs.get(row) <= ns) continue;
       this.#outcome.set(row, UNKNOWN);
@@ -253,11 +254,11 @@ export class Operations {
 
   add({ id, client, member, phase, request, intendedNs, startNs, endNs, outcome }: OperationRecord): void {
     const { keys, values, members, phases } = this.texts;
-    const isAlone = request.kind === "get" && request.serializable;
+    const serializable = request.kind === "get" && request.serializable;
     const form = (request.kind !== "delete" && request.form) || null;
-    const asked = { request: request.kind, serializable: isAlone, form };
-    const [who, when, key] = [members.code(member), phases.code(phase), keys.code(request.key)];
-    const row = this.begin(client, who, when, key, intendedNs, startNs, asked);
+    const traits = { request: request.kind, serializable, form };
+    const [memberCode, phaseCode, key] = [members.code(member), phases.code(phase), keys.code(request.key)];
+    const row = this.begin(client, memberCode, phaseCode, key, intendedNs, startNs, traits);
     this.id.set(row, id);
     if (request.condition !== undefined) this.compare(row, request.condition);
     if (request.kind === "put") this.value.set(row, values.code(request.value));
@@ -274,7 +275,7 @@ export class Operations {
     this.show(row, values.code(value), createRevision, modRevision, version);
   }
 
-  /** As the history's file has it. */
+  /** The row as a history record. */
   record(row: number): OperationRecord {
     const { members, phases } = this.texts;
     return {
@@ -291,7 +292,7 @@ export class Operations {
     };
   }
 
-  /** What an answered get was shown. */
+  /** The key-value pair that a get returned, or null if it returned none. */
   observed(row: number): ObservedKeyValue | null {
     if (!this.isShown(row)) return null;
     return {
@@ -304,15 +305,15 @@ export class Operations {
 
   #request(row: number): OperationRequest {
     const { keys, values } = this.texts;
-    const asked = this.#asked.get(row);
-    const kind = KINDS[asked & KIND_MASK] as (typeof KINDS)[number];
+    const flags = this.#requestFlags.get(row);
+    const kind = KINDS[flags & KIND_MASK] as (typeof KINDS)[number];
     const key = keys.text(this.key.get(row));
     const condition = this.condition(row);
     const compared = condition === undefined ? {} : { condition };
     const form = this.form(row);
     if (kind === "get") {
       const formed = form === null ? {} : { form: form as GetForm };
-      return { kind, key, serializable: (asked & SERIALIZABLE) !== 0, ...compared, ...formed };
+      return { kind, key, serializable: (flags & SERIALIZABLE) !== 0, ...compared, ...formed };
     }
     if (kind === "put") {
       const looked = form === "look-back" ? { at: this.lookedAt(row) } : {};

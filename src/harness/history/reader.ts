@@ -1,15 +1,16 @@
+/** Streams the records of a history file, and reports malformed input with its file and line. */
 import { TextError, TextReader } from "../../base/text.ts";
 import { displayName, readBytes } from "../../env/node/text-files.ts";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
 import { RecordError, readHeader, readRecord } from "./records.ts";
 
-/** A longer line is not one of ours. */
+/** Maximum line length, which bounds memory on a file that is not a history. */
 const LINE_MAX_CHARACTERS = 16 * 1024 * 1024;
 
-/** The file is not a history, or not a whole one: "file:line: what". */
+/** The file is malformed or truncated. The message has the form "file:line: reason". */
 export class HistoryError extends Error {
   override readonly name = "HistoryError";
-  /** The file ends in the middle, as it does when its writer was killed: every record before that was good. */
+  /** Whether the file is truncated, as when its writer was killed. All earlier records were valid. */
   readonly truncated: boolean;
   constructor(message: string, truncated = false) {
     super(message);
@@ -20,15 +21,16 @@ export class HistoryError extends Error {
 export interface HistoryFile {
   readonly header: HistoryHeader;
   /**
-   * In the file's order; can be taken once. Throws `HistoryError` where the file goes wrong, after everything before it. Ending
-   * the loop early closes the file.
+   * The records in file order; can be iterated once. Throws `HistoryError` at the first invalid line, after yielding
+   * everything before it. Leaving the loop early closes the file.
    */
   readonly records: AsyncIterable<HistoryRecord>;
 }
 
 /**
- * Opens a history as people and programs save it: compressed or plain, in any encoding that `TextReader` knows, with blank lines, with or
- * without a last newline; "-" is standard input. Throws `HistoryError`, or the system's error when the file cannot be read.
+ * Opens a history file, or standard input for "-". Accepts gzip or plain text in any encoding that `TextReader`
+ * supports, blank lines, and a missing final newline. Throws `HistoryError`, or a system error if the file cannot be
+ * read.
  */
 export async function openHistory(file: string): Promise<HistoryFile> {
   const name = displayName(file);
@@ -44,7 +46,7 @@ export async function openHistory(file: string): Promise<HistoryFile> {
         return { header, records: recordsOf(name, number + at + 1, lines.slice(at + 1), pieces) };
       }
     }
-    throw new HistoryError(`${name}: empty, not a history`);
+    throw new HistoryError(`${name}: empty file, expected a history`);
   } catch (error) {
     await pieces.return(undefined);
     throw error;
@@ -57,7 +59,7 @@ async function* recordsOf(
   first: readonly string[],
   pieces: AsyncGenerator<readonly string[]>,
 ): AsyncGenerator<HistoryRecord> {
-  // Also when the loop ends early: the file is closed.
+  // The `finally` also closes the file when the consumer stops early.
   try {
     for (let lines = first; ; ) {
       for (const line of lines) {
@@ -73,7 +75,7 @@ async function* recordsOf(
   }
 }
 
-/** Whole lines as they come, never an empty list. The last may lack its end, but not a part of its record. */
+/** Yields non-empty batches of complete lines. The last line may lack its newline, but must be a complete record. */
 async function* linesOf(file: string, name: string): AsyncGenerator<readonly string[]> {
   const reader = new TextReader();
   let rest: string[] = [];
@@ -92,30 +94,30 @@ async function* linesOf(file: string, name: string): AsyncGenerator<readonly str
       }
       rest.push(text.slice(end + 1));
       restLength += text.length - end - 1;
-      if (restLength > LINE_MAX_CHARACTERS) throw new HistoryError(`${name}:${line + 1}: a line longer than 16 MiB`);
+      if (restLength > LINE_MAX_CHARACTERS) throw new HistoryError(`${name}:${line + 1}: line is longer than 16 MiB`);
     }
     rest.push(reader.end());
   } catch (error) {
-    throw explained(error, name, line);
+    throw toHistoryError(error, name, line);
   }
   const last = rest.join("");
-  if (last.startsWith("{") && !isJson(last)) throw cut(name, line);
+  if (last.startsWith("{") && !isJson(last)) throw truncatedError(name, line);
   if (last !== "") yield last.split("\n");
 }
 
-function explained(error: unknown, name: string, line: number): unknown {
+function toHistoryError(error: unknown, name: string, line: number): unknown {
   if (error instanceof TextError) {
-    if (error.isTruncated) return cut(name, line);
+    if (error.isTruncated) return truncatedError(name, line);
     const place = error.linesBefore === null ? "" : `:${line + error.linesBefore + 1}`;
     return new HistoryError(`${name}${place}: ${error.message}`);
   }
   const { code, message } = error as NodeJS.ErrnoException;
-  if (code === "Z_BUF_ERROR") return cut(name, line);
-  return code?.startsWith("Z_") ? new HistoryError(`${name}: damaged after line ${line}: ${message}`) : error;
+  if (code === "Z_BUF_ERROR") return truncatedError(name, line);
+  return code?.startsWith("Z_") ? new HistoryError(`${name}: corrupt after line ${line}: ${message}`) : error;
 }
 
-function cut(name: string, line: number): HistoryError {
-  return new HistoryError(`${name}: ends in the middle, after line ${line}: whoever wrote it was stopped`, true);
+function truncatedError(name: string, line: number): HistoryError {
+  return new HistoryError(`${name}: truncated after line ${line}; its writer was probably killed`, true);
 }
 
 function isBlank(line: string): boolean {
@@ -141,7 +143,7 @@ function parse<Result>(
     return read(JSON.parse(text), line);
   } catch (error) {
     if (error instanceof SyntaxError) {
-      const advice = /^\s*[[{]\s*$/.test(text) ? "one object a line is wanted, as `jq -c` writes them" : error.message;
+      const advice = /^\s*[[{]\s*$/.test(text) ? "expected one object per line, as `jq -c` writes" : error.message;
       throw new HistoryError(`${name}:${line}: not JSON: ${advice}`);
     }
     if (error instanceof RecordError) throw new HistoryError(`${name}:${line}: ${error.message}`);

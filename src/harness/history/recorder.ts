@@ -1,3 +1,4 @@
+/** Records the history of a run in memory while the load runs, with a limit on every kind of record. */
 import { assert } from "../../base/assert.ts";
 import type {
   CompactionRecord,
@@ -16,15 +17,15 @@ import { newTexts, Operations } from "./operations.ts";
 import { TextTable, ValueTexts } from "./texts.ts";
 import { type DeliveredEvent, WatchEvents } from "./watch-events.ts";
 
-/** About 45 bytes each, and half as much again while they are judged: three hours at 2,400 a second. */
+/** Three hours at 2,400 operations per second. Each takes about 45 bytes, and 50% more during checking. */
 const OPERATIONS_MAX = 25_000_000;
 const EVENTS_MAX = 25_000_000;
-/** Objects: idle watchers ask a few times a second how far they are. About 150 bytes each. */
+/** Watcher records are objects of about 150 bytes. An idle watcher requests progress a few times per second. */
 const WATCHER_RECORDS_MAX = 1_000_000;
-/** Objects, unlike operations: leases are asked for some thousand times a second at most. About 150 bytes each. */
+/** Lease records are objects of about 150 bytes. A run sends at most a few thousand lease requests per second. */
 const LEASE_RECORDS_MAX = 1_000_000;
-/** Objects, with all that was listed. */
-const LIST_RECORDS_MAX = 100_000;
+/** Limit on list, compaction and lock records together. A list record holds all the keys that it returned. */
+const OTHER_RECORDS_MAX = 100_000;
 /** Limits on plugins' entries, which stay in memory. Sizes are characters of JSON. */
 const CUSTOM_RECORDS_MAX = 1_000_000;
 const CUSTOM_ENTRY_MAX_BYTES = 64 * 1024;
@@ -32,17 +33,17 @@ const CUSTOM_TOTAL_MAX_BYTES = 128 * 1024 * 1024;
 export const CUSTOM_LIMIT_TEXT =
   "plugins recorded more than 1,000,000 history entries or 128 MiB; the rest were dropped";
 
-/** Different texts that servers may put into values, keys and errors. */
+/** Maximum number of distinct server-supplied strings in values, keys and errors. */
 const TEXTS_MAX = 100_000;
 
 const CLASSES = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 
 export type WatcherDetail = Pick<WatcherRecord, "response" | "selects">;
 
-/** Who takes part, so that a row needs only numbers. */
+/** The names of a run's members, phases and keys, so that rows need to store only numbers. */
 export interface RecorderNames {
   readonly members: readonly string[];
-  /** For each client, and for each watcher, the index of its member. */
+  /** The member index of each client and, in `watchers`, of each watcher. */
   readonly clients: readonly number[];
   readonly watchers: readonly number[];
   readonly phases: readonly string[];
@@ -50,23 +51,24 @@ export interface RecorderNames {
 }
 
 /**
- * Takes down what happened while load runs, in columns, so that no object is kept for an operation or an event (D12). Times must not go
- * back between two calls of `begin`, or of `event`. Keys and values are codes: a key's index or a value's number where they are the
- * driver's own, otherwise (negative) what `foreign` returned for their text.
+ * Records operations and watch events in columns, without allocating an object for each (decision D12). Times must not
+ * decrease between calls of `begin`, or between calls of `event`. Keys and values are passed as codes: the index of a
+ * generated key, the number of a generated value, or the negative code that `foreign` returned for any other text.
  *
- * The number that makes a put's value unique is the id of that put.
+ * The number that makes a put's value unique is the put's id.
  */
 export class Recorder {
   readonly operations: Operations;
   readonly watchEvents: WatchEvents;
   readonly watchers: WatcherRecord[] = [];
   readonly leases: LeaseRecord[] = [];
+  /** Lists, compactions, lock requests and plugins' entries, in the order in which they ended. */
   readonly lists: (ListRecord | CompactionRecord | LockRecord | CustomRecord)[] = [];
   #customRecords = 0;
   #customBytes = 0;
   readonly #names: RecorderNames;
   readonly #foreign = new TextTable(TEXTS_MAX);
-  /** What stands in the columns for the driver's keys, members and phases. */
+  /** The column codes of the generator's keys, and below of its members and phases, by index. */
   readonly #keys: number[] = [];
   readonly #members: readonly number[];
   readonly #phases: readonly number[];
@@ -83,48 +85,51 @@ export class Recorder {
     this.#operationsMax = operationsMax;
   }
 
-  /** No room for another operation: the caller counts it as unsent. */
+  /** Whether the operation limit is reached. The caller then counts further operations as dropped. */
   get full(): boolean {
     return this.operations.length >= this.#operationsMax;
   }
 
-  /** Events that came after the limit; above 0 no check of watches can pass. */
+  /** Number of watch records dropped at their limit. The watch check cannot pass if there are any. */
   get eventsLost(): number {
     return this.#eventsLost;
   }
 
-  /** The code of a key or value that is not the driver's own. */
+  /** The code of a key or value that the load generator did not produce. */
   foreign(text: string): number {
     return -1 - this.#foreign.code(text);
   }
 
-  /** What the history says where the recorder has this code of a value. */
+  /** The text that the history stores for a value code. */
   valueText(code: number): string {
     return this.operations.texts.values.text(code);
   }
 
-  /** An operation starts; returns its id. Must not be full. */
+  /** Records the start of an operation and returns its id. The recorder must not be full. */
   begin(phase: number, client: number, kind: number, key: number, intendedNs: number, startNs: number): number {
     assert(!this.full, "the recorder is full");
-    const asked = CLASSES[kind] as (typeof CLASSES)[number];
-    const [member, when] = [this.#memberOf(this.#names.clients, client), this.#phases[phase] as number];
-    const id = this.operations.begin(client, member, when, this.#key(key), intendedNs, startNs, asked);
-    if (asked.request === "put") this.operations.value.set(id, id);
+    const traits = CLASSES[kind] as (typeof CLASSES)[number];
+    const [member, phaseCode] = [this.#memberOf(this.#names.clients, client), this.#phases[phase] as number];
+    const id = this.operations.begin(client, member, phaseCode, this.#key(key), intendedNs, startNs, traits);
+    if (traits.request === "put") this.operations.value.set(id, id);
     return id;
   }
 
-  /** Operation `id` is a transaction that compares its key's MOD_REVISION, or version, with `equals`. */
+  /** Marks operation `id` as a transaction that compares its key's mod revision or version with `equals`. */
   condition(id: number, target: Condition["target"], equals: number): void {
     this.operations.compare(id, { target, equals, wanted: this.operations.isDelete(id) ? "delete" : "put" });
   }
 
-  /** Operation `id` reads its key as it was at this revision, too. */
+  /** Marks operation `id` as also reading its key at the past `revision`. */
   lookBack(id: number, revision: number): void {
     this.operations.lookBack(id, revision);
   }
 
-  /** What operation `id` was shown of its key as it had been; null: it was not there. Its own answer is still to be taken down. */
-  lookedBack(id: number, endNs: number, revision: number, shown: ObservedKeyValue | null): void {
+  /**
+   * Records the result of the historical read in operation `id`; `kv` is null if the key did not exist. The caller must
+   * still complete the operation itself.
+   */
+  lookedBack(id: number, endNs: number, revision: number, kv: ObservedKeyValue | null): void {
     const { operations } = this;
     const key = operations.texts.keys.text(operations.key.get(id));
     const at = operations.lookedAt(id);
@@ -135,23 +140,23 @@ export class Recorder {
       startNs: operations.startNs.get(id),
       endNs,
       outcome: {
-        ...{ kind: "ok", revision, count: shown === null ? 0 : 1, more: false },
-        kvs: shown === null ? [] : [{ key, ...shown }],
+        kind: "ok", revision, count: kv === null ? 0 : 1, more: false,
+        kvs: kv === null ? [] : [{ key, ...kv }],
       },
     });
   }
 
-  /** The comparison of transaction `id` failed: what follows is `answeredGet`. */
+  /** Records that the comparison of transaction `id` failed. The caller then calls `completeGet`. */
   refused(id: number): void {
     this.operations.refuse(id);
   }
 
-  /** Of the keys that operation `id` read this one stands for all. */
+  /** Sets the one key that represents the range read `id` in the history. */
   chose(id: number, key: number): void {
     this.operations.key.set(id, this.#key(key));
   }
 
-  /** Without `present` the key was absent; what stands before it then does not count. */
+  /** Completes a get. If `present` is false the key did not exist, and the four parameters before it are ignored. */
   answeredGet(
     id: number,
     endNs: number,
@@ -205,16 +210,16 @@ export class Recorder {
     this.watchers.push({ type: "watcher", watcher, member, atNs, what, revision, reason, ...detail });
   }
 
-  /** A request about a lease is over. False: there was no room for it. */
+  /** Records a finished lease request. Returns false if the limit is reached. */
   lease(record: LeaseRecord): boolean {
     if (this.leases.length >= LEASE_RECORDS_MAX) return false;
     this.leases.push(record);
     return true;
   }
 
-  /** A list, a compaction or a request about a lock is over. False: there was no room for it. */
+  /** Records a finished list, compaction or lock request. Returns false if the limit is reached. */
   list(record: ListRecord | CompactionRecord | LockRecord): boolean {
-    if (this.lists.length - this.#customRecords >= LIST_RECORDS_MAX) return false;
+    if (this.lists.length - this.#customRecords >= OTHER_RECORDS_MAX) return false;
     this.lists.push(record);
     return true;
   }
@@ -235,14 +240,14 @@ export class Recorder {
     return true;
   }
 
-  /** Everything, as the history has it. Every operation must have ended. */
+  /** Yields all records in history order. Every operation must have ended. */
   *records(): Generator<HistoryRecord> {
     const cursor = new HistoryCursor(this);
     yield* cursor.take();
     assert(cursor.isAtEnd, "every operation has ended when the history is read");
   }
 
-  /** Texts are asked for once for each key. */
+  /** The column code of a key. Cached, so that each key's text is built only once. */
   #key(code: number): number {
     const { keys } = this.operations.texts;
     if (code < 0) return keys.code(this.#foreign.text(-1 - code));
@@ -250,9 +255,9 @@ export class Recorder {
     return this.#keys[code] as number;
   }
 
-  #memberOf(places: readonly number[], who: number): number {
-    const member = this.#members[places[who] ?? -1];
-    assert(member !== undefined, "everybody belongs to a member", { who });
+  #memberOf(memberIndexes: readonly number[], index: number): number {
+    const member = this.#members[memberIndexes[index] ?? -1];
+    assert(member !== undefined, "every client and watcher belongs to a member", { index });
     return member;
   }
 }

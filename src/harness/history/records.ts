@@ -1,3 +1,7 @@
+/**
+ * Validates the parsed JSON lines of a history. Hand-written rather than schema-driven, because it runs on millions of
+ * records.
+ */
 import type {
   CompactionRecord,
   Condition,
@@ -17,7 +21,7 @@ import type {
 } from "../model/history.ts";
 import { GET_FORMS, PUT_FORMS } from "../model/operations.ts";
 
-/** A line is JSON but not a record: which field, and what it should be. Written by hand: these run once a record, in millions. */
+/** A line is valid JSON but not a valid record. The message names the field and what was expected. */
 export class RecordError extends Error {
   override readonly name = "RecordError";
 }
@@ -26,29 +30,32 @@ const SHORTEST_HEADER = '{"type":"history","initialRevision":1}';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Of a history that somebody wrote by hand only `type` and `initialRevision` are wanted: the rest says what a run of ours adds. */
+/**
+ * Validates the header line. Only `type` and `initialRevision` are required, so that histories are easy to write by
+ * hand.
+ */
 export function readHeader(input: unknown): HistoryHeader {
   const fields = object(input, "the first line");
   if (fields["type"] !== "history")
-    throw new RecordError(`the first line is not a history's header, such as ${SHORTEST_HEADER}`);
+    throw new RecordError(`the first line must be a history header, such as ${SHORTEST_HEADER}`);
   const { version = 1, members = [], exclusive = true } = fields;
-  if (version !== 1) throw new RecordError(`version ${show(version)} of the format is not known`);
+  if (version !== 1) throw new RecordError(`unsupported history format version ${show(version)}`);
   if (!Array.isArray(members) || !members.every((member) => typeof member === "string"))
-    throw new RecordError("members: a list of names is wanted");
+    throw new RecordError("members: expected a list of names");
   if (fields["initialRevision"] === undefined)
     throw new RecordError(
-      "initialRevision is missing: the store's revision before the first operation, 1 when it was empty",
+      "initialRevision: required (the store's revision before the first operation; 1 for an empty store)",
     );
-  const initialRevision = ordinal(fields, "initialRevision");
-  const watchEventsLost = ordinal(fields, "watchEventsLost", 0);
-  const watchers = ordinal(fields, "watchers", 0);
+  const initialRevision = nonNegative(fields, "initialRevision");
+  const watchEventsLost = nonNegative(fields, "watchEventsLost", 0);
+  const watchers = nonNegative(fields, "watchers", 0);
   const run = text(fields, "run", "");
-  if (typeof exclusive !== "boolean") throw wrong(fields, "exclusive", "true or false");
+  if (typeof exclusive !== "boolean") throw invalidField(fields, "exclusive", "true or false");
   const header = { type: "history", version: 1, run, members, initialRevision, watchers, watchEventsLost } as const;
   return exclusive ? header : { ...header, exclusive };
 }
 
-/** `line` is where it stands: the id of an operation that has none. */
+/** Validates one record. The line number `line` is the default id of an operation. */
 export function readRecord(input: unknown, line = 0): HistoryRecord {
   const fields = object(input, "a record");
   switch (fields["type"]) {
@@ -69,26 +76,26 @@ export function readRecord(input: unknown, line = 0): HistoryRecord {
     case "custom":
       return { type: "custom", name: text(fields, "name"), ...readTimes(fields), data: fields["data"] ?? null };
     default:
-      throw wrong(fields, "type", '"operation", "event", "watcher", "lease", "list", "compaction", "lock" or "custom"');
+      throw invalidField(fields, "type", '"operation", "event", "watcher", "lease", "list", "compaction", "lock" or "custom"');
   }
 }
 
 function readOperation(fields: Fields, line: number): OperationRecord {
   const request = readRequest(object(fields["request"], "request"));
-  const startNs = ordinal(fields, "startNs");
-  const endNs = ordinal(fields, "endNs");
-  if (endNs < startNs) throw new RecordError("endNs: before startNs");
+  const startNs = nonNegative(fields, "startNs");
+  const endNs = nonNegative(fields, "endNs");
+  if (endNs < startNs) throw new RecordError("endNs: must not be before startNs");
   const outcome = readOutcome(object(fields["outcome"], "outcome"));
   if (outcome.kind === "ok" && outcome.response.kind !== request.kind)
-    throw new RecordError("outcome: the response answers another kind of request");
+    throw new RecordError("outcome: the response kind does not match the request kind");
   return {
     type: "operation",
-    id: ordinal(fields, "id", line),
-    client: ordinal(fields, "client"),
+    id: nonNegative(fields, "id", line),
+    client: nonNegative(fields, "client"),
     member: text(fields, "member"),
     phase: text(fields, "phase", ""),
     request,
-    intendedNs: ordinal(fields, "intendedNs", startNs),
+    intendedNs: nonNegative(fields, "intendedNs", startNs),
     startNs,
     endNs,
     outcome,
@@ -109,13 +116,13 @@ function readRequest(fields: Fields): OperationRequest {
         ...readForm(fields, GET_FORMS),
       };
     case "put": {
-      const at = fields["at"] === undefined ? {} : { at: ordinal(fields, "at") };
+      const at = fields["at"] === undefined ? {} : { at: nonNegative(fields, "at") };
       return { kind: "put", key, value: text(fields, "value"), ...compared, ...readForm(fields, PUT_FORMS), ...at };
     }
     case "delete":
       return { kind: "delete", key, ...compared };
     default:
-      throw wrong(fields, "kind", '"get", "put" or "delete"');
+      throw invalidField(fields, "kind", '"get", "put" or "delete"');
   }
 }
 
@@ -123,15 +130,15 @@ function readForm<Form extends string>(fields: Fields, forms: readonly Form[]): 
   const { form } = fields as { readonly form?: unknown };
   if (form === undefined) return {};
   const known = forms.find((one) => one === form);
-  if (known === undefined) throw wrong(fields, "form", forms.map((one) => `"${one}"`).join(" or "));
+  if (known === undefined) throw invalidField(fields, "form", forms.map((one) => `"${one}"`).join(" or "));
   return { form: known };
 }
 
 function readCondition(fields: Fields): Condition {
   const { target, wanted } = fields as { readonly target?: unknown; readonly wanted?: unknown };
-  if (target !== "mod-revision" && target !== "version") throw wrong(fields, "target", '"mod-revision" or "version"');
-  if (wanted !== "put" && wanted !== "delete") throw wrong(fields, "wanted", '"put" or "delete"');
-  return { target, equals: ordinal(fields, "equals"), wanted };
+  if (target !== "mod-revision" && target !== "version") throw invalidField(fields, "target", '"mod-revision" or "version"');
+  if (wanted !== "put" && wanted !== "delete") throw invalidField(fields, "wanted", '"put" or "delete"');
+  return { target, equals: nonNegative(fields, "equals"), wanted };
 }
 
 function readOutcome(fields: Fields): OperationOutcome {
@@ -142,7 +149,7 @@ function readOutcome(fields: Fields): OperationOutcome {
     case "unknown":
       return { kind: fields["kind"], reason: text(fields, "reason", "") };
     default:
-      throw wrong(fields, "kind", '"ok", "failed" or "unknown"');
+      throw invalidField(fields, "kind", '"ok", "failed" or "unknown"');
   }
 }
 
@@ -154,9 +161,9 @@ function readResponse(fields: Fields): OperationResponse {
     case "put":
       return { kind: "put", revision };
     case "delete":
-      return { kind: "delete", revision, deleted: ordinal(fields, "deleted") };
+      return { kind: "delete", revision, deleted: nonNegative(fields, "deleted") };
     default:
-      throw wrong(fields, "kind", '"get", "put" or "delete"');
+      throw invalidField(fields, "kind", '"get", "put" or "delete"');
   }
 }
 
@@ -171,12 +178,12 @@ function readKeyValue(fields: Fields): ObservedKeyValue {
 
 function readEvent(fields: Fields): WatchEventRecord {
   const kind = fields["kind"];
-  if (kind !== "put" && kind !== "delete") throw wrong(fields, "kind", '"put" or "delete"');
+  if (kind !== "put" && kind !== "delete") throw invalidField(fields, "kind", '"put" or "delete"');
   return {
     type: "event",
-    watcher: ordinal(fields, "watcher"),
+    watcher: nonNegative(fields, "watcher"),
     member: text(fields, "member"),
-    atNs: ordinal(fields, "atNs"),
+    atNs: nonNegative(fields, "atNs"),
     kind,
     key: text(fields, "key"),
     value: text(fields, "value"),
@@ -185,7 +192,7 @@ function readEvent(fields: Fields): WatchEventRecord {
     ...(fields["createRevision"] === undefined ? {} : { createRevision: integer(fields, "createRevision") }),
     ...(fields["previous"] === undefined ? {} : { previous: readPrevious(fields["previous"]) }),
     ...(boolean(fields, "anew", false) ? { anew: true } : {}),
-    ...(fields["response"] === undefined ? {} : { response: ordinal(fields, "response") }),
+    ...(fields["response"] === undefined ? {} : { response: nonNegative(fields, "response") }),
   };
 }
 
@@ -196,16 +203,16 @@ function readPrevious(input: unknown): ObservedKeyValue | null {
 function readWatcher(fields: Fields): WatcherRecord {
   const what = fields["what"];
   if (what !== "opened" && what !== "progress" && what !== "closed")
-    throw wrong(fields, "what", '"opened", "progress" or "closed"');
+    throw invalidField(fields, "what", '"opened", "progress" or "closed"');
   return {
     type: "watcher",
-    watcher: ordinal(fields, "watcher"),
+    watcher: nonNegative(fields, "watcher"),
     member: text(fields, "member"),
-    atNs: ordinal(fields, "atNs"),
+    atNs: nonNegative(fields, "atNs"),
     what,
     revision: integer(fields, "revision"),
     reason: text(fields, "reason", ""),
-    ...(fields["response"] === undefined ? {} : { response: ordinal(fields, "response") }),
+    ...(fields["response"] === undefined ? {} : { response: nonNegative(fields, "response") }),
     ...(fields["selects"] === undefined ? {} : { selects: readSelection(object(fields["selects"], "selects")) }),
   };
 }
@@ -213,14 +220,14 @@ function readWatcher(fields: Fields): WatcherRecord {
 function readSelection(fields: Fields): WatchSelection {
   const kinds = fields["kinds"];
   if (kinds !== "all" && kinds !== "puts" && kinds !== "deletes")
-    throw wrong(fields, "kinds", '"all", "puts" or "deletes"');
+    throw invalidField(fields, "kinds", '"all", "puts" or "deletes"');
   return { from: text(fields, "from"), to: fields["to"] === null ? null : text(fields, "to"), kinds };
 }
 
 function readLease(fields: Fields): LeaseRecord {
   const action = fields["action"];
   if (action !== "grant" && action !== "keepalive" && action !== "time-to-live")
-    throw wrong(fields, "action", '"grant", "keepalive" or "time-to-live"');
+    throw invalidField(fields, "action", '"grant", "keepalive" or "time-to-live"');
   return {
     type: "lease",
     lease: text(fields, "lease"),
@@ -239,7 +246,7 @@ function readLeaseOutcome(fields: Fields): LeaseRecord["outcome"] {
     case "unknown":
       return { kind: fields["kind"], reason: text(fields, "reason", "") };
     default:
-      throw wrong(fields, "kind", '"ok", "failed" or "unknown"');
+      throw invalidField(fields, "kind", '"ok", "failed" or "unknown"');
   }
 }
 
@@ -251,8 +258,8 @@ function readList(fields: Fields): ListRecord {
     request: {
       from: text(request, "from"),
       to: text(request, "to"),
-      limit: ordinal(request, "limit"),
-      revision: ordinal(request, "revision"),
+      limit: nonNegative(request, "limit"),
+      revision: nonNegative(request, "revision"),
       countOnly: boolean(request, "countOnly"),
       stream: boolean(request, "stream"),
     },
@@ -265,7 +272,7 @@ function readListOutcome(fields: Fields): ListRecord["outcome"] {
   switch (fields["kind"]) {
     case "ok": {
       const kvs = fields["kvs"];
-      if (!Array.isArray(kvs)) throw wrong(fields, "kvs", "a list");
+      if (!Array.isArray(kvs)) throw invalidField(fields, "kvs", "a list");
       return {
         kind: "ok",
         revision: integer(fields, "revision"),
@@ -281,7 +288,7 @@ function readListOutcome(fields: Fields): ListRecord["outcome"] {
     case "unknown":
       return { kind: fields["kind"], reason: text(fields, "reason", "") };
     default:
-      throw wrong(fields, "kind", '"ok", "failed" or "unknown"');
+      throw invalidField(fields, "kind", '"ok", "failed" or "unknown"');
   }
 }
 
@@ -289,11 +296,11 @@ function readCompaction(fields: Fields): CompactionRecord {
   const outcome = object(fields["outcome"], "outcome");
   const kind = outcome["kind"];
   if (kind !== "ok" && kind !== "failed" && kind !== "unknown")
-    throw wrong(outcome, "kind", '"ok", "failed" or "unknown"');
+    throw invalidField(outcome, "kind", '"ok", "failed" or "unknown"');
   return {
     type: "compaction",
     member: text(fields, "member"),
-    revision: ordinal(fields, "revision"),
+    revision: nonNegative(fields, "revision"),
     ...readTimes(fields),
     outcome: kind === "ok" ? { kind } : { kind, reason: text(outcome, "reason", "") },
   };
@@ -302,7 +309,7 @@ function readCompaction(fields: Fields): CompactionRecord {
 function readLock(fields: Fields): LockRecord {
   const action = fields["action"];
   if (action !== "lock" && action !== "line" && action !== "unlock")
-    throw wrong(fields, "action", '"lock", "line" or "unlock"');
+    throw invalidField(fields, "action", '"lock", "line" or "unlock"');
   return {
     type: "lock",
     name: text(fields, "name"),
@@ -321,62 +328,62 @@ function readLockOutcome(fields: Fields, action: LockRecord["action"]): LockReco
       if (action !== "line") return { kind: "ok", revision };
       const line = fields["line"];
       if (!Array.isArray(line) || !line.every((lease) => typeof lease === "string"))
-        throw wrong(fields, "line", "a list of leases");
+        throw invalidField(fields, "line", "a list of leases");
       return { kind: "ok", revision, line };
     }
     case "failed":
     case "unknown":
       return { kind: fields["kind"], reason: text(fields, "reason", "") };
     default:
-      throw wrong(fields, "kind", '"ok", "failed" or "unknown"');
+      throw invalidField(fields, "kind", '"ok", "failed" or "unknown"');
   }
 }
 
 function readTimes(fields: Fields): { readonly startNs: number; readonly endNs: number } {
-  const startNs = ordinal(fields, "startNs");
-  const endNs = ordinal(fields, "endNs");
-  if (endNs < startNs) throw new RecordError("endNs: before startNs");
+  const startNs = nonNegative(fields, "startNs");
+  const endNs = nonNegative(fields, "endNs");
+  if (endNs < startNs) throw new RecordError("endNs: must not be before startNs");
   return { startNs, endNs };
 }
 
-// A field that may be left out has a value that stands for it.
+// In these readers, `fallback` is the default of an optional field.
 
-function boolean(fields: Fields, name: string, absent?: boolean): boolean {
-  const value = fields[name] ?? absent;
-  if (typeof value !== "boolean") throw wrong(fields, name, "true or false");
+function boolean(fields: Fields, name: string, fallback?: boolean): boolean {
+  const value = fields[name] ?? fallback;
+  if (typeof value !== "boolean") throw invalidField(fields, name, "true or false");
   return value;
 }
 
 function object(input: unknown, what: string): Fields {
   if (typeof input !== "object" || input === null || Array.isArray(input))
-    throw new RecordError(`${what}: an object is wanted, not ${show(input)}`);
+    throw new RecordError(`${what}: expected an object, got ${show(input)}`);
   return input as Fields;
 }
 
-function text(fields: Fields, name: string, absent?: string): string {
-  const value = fields[name] ?? absent;
-  if (typeof value !== "string") throw wrong(fields, name, "a text");
+function text(fields: Fields, name: string, fallback?: string): string {
+  const value = fields[name] ?? fallback;
+  if (typeof value !== "string") throw invalidField(fields, name, "a string");
   return value;
 }
 
-/** What a store answered may be nonsense, below zero included: the checks want to see it. */
-function integer(fields: Fields, name: string, absent?: number): number {
-  const value = fields[name] ?? absent;
+/** Accepts negative numbers: a store may return nonsense, and the checks need to see it. */
+function integer(fields: Fields, name: string, fallback?: number): number {
+  const value = fields[name] ?? fallback;
   if (!Number.isSafeInteger(value))
     throw Number.isInteger(value)
-      ? new RecordError(`${name}: ${value} cannot be kept exactly; times count from the beginning of the run`)
-      : wrong(fields, name, "a whole number");
+      ? new RecordError(`${name}: ${value} is too large to represent exactly; times must be relative to the start of the run`)
+      : invalidField(fields, name, "an integer");
   return value as number;
 }
 
-function ordinal(fields: Fields, name: string, absent?: number): number {
-  const value = integer(fields, name, absent);
-  if (value < 0) throw wrong(fields, name, "a whole number from 0");
+function nonNegative(fields: Fields, name: string, fallback?: number): number {
+  const value = integer(fields, name, fallback);
+  if (value < 0) throw invalidField(fields, name, "a non-negative integer");
   return value;
 }
 
-function wrong(fields: Fields, name: string, wanted: string): RecordError {
-  return new RecordError(`${name}: ${wanted} is wanted, not ${show(fields[name])}`);
+function invalidField(fields: Fields, name: string, expected: string): RecordError {
+  return new RecordError(`${name}: expected ${expected}, got ${show(fields[name])}`);
 }
 
 function show(value: unknown): string {

@@ -1,3 +1,4 @@
+/** Reads and writes the files of a run folder. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readText } from "../../base/text.ts";
@@ -8,10 +9,10 @@ import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import { RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
 
-/** What a run leaves in its folder (D12). */
+/** The names of the files in a run folder (decision D12). */
 export const RUN_FILES = {
   plan: "plan.json",
-  /** The same plan as people write it. */
+  /** The same plan in the YAML form that users write. */
   planText: "plan.yaml",
   events: "events.jsonl",
   history: "history.jsonl.gz",
@@ -22,7 +23,7 @@ export const RUN_FILES = {
   data: "data",
 } as const;
 
-/** Where a run's history lies: also where somebody has unpacked it. */
+/** The path of a run's history: the gzip file, or the plain file if the user has decompressed it. */
 export function historyOf(folder: string): string {
   const packed = join(folder, RUN_FILES.history);
   const unpacked = packed.replace(/\.gz$/, "");
@@ -49,12 +50,12 @@ export function writeVerdict(folder: string, verdict: Verdict): void {
   writeJson(folder, RUN_FILES.verdict, verdict);
 }
 
-// A run's own files are read back without a schema: this program wrote them. Each reader throws the system's error when the
-// file is missing and a SyntaxError that names it when it is not JSON.
+// faultline wrote these files, so they are read without validation. Each reader throws a system error if the file is
+// missing, and a SyntaxError naming the file if it is not JSON.
 
 export function readPlan(folder: string): Plan {
   const plan = readJson<Plan>(folder, RUN_FILES.plan);
-  // Runs of the release f09421d kept no names of faults.
+  // Release f09421d did not store fault names.
   return { ...plan, faults: withNames(plan.faults, plan.phases) };
 }
 

@@ -1,9 +1,10 @@
+/** Reads and appends to the suite history, from which baselines and the trend dashboard are computed. */
 import { closeSync, fstatSync, openSync, readFileSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
 import type { SuiteRun } from "../model/suite-run.ts";
 
-/** One line a night, oldest first, beside the folders of the runs. */
+/** The suite history: one line per suite run, oldest first, next to the folders of the runs. */
 export const NIGHTS_FILE = "history.jsonl";
 
 const NEWLINE = 0x0a;
@@ -11,11 +12,11 @@ const NEWLINE = 0x0a;
 export interface Nights {
   /** Oldest first. */
   readonly nights: readonly SuiteRun[];
-  /** Numbers of the lines that are no night: torn when a machine went down, or of a later format. They stay in the file. */
+  /** Line numbers of unreadable lines: torn by a crash, or in a newer format. They stay in the file. */
   readonly unread: readonly number[];
 }
 
-/** Every night that `reportsDir` remembers; none where there is no history yet. Throws the system's errors. */
+/** Reads all suite runs in `reportsDir`; none if it has no history yet. Throws system errors. */
 export function readNights(reportsDir: string): Nights {
   let text: string;
   try {
@@ -35,7 +36,10 @@ export function readNights(reportsDir: string): Nights {
   return { nights, unread };
 }
 
-/** Adds a night behind the others. A last line that was torn is ended first, so that only itself is lost. Throws the system's errors. */
+/**
+ * Appends a suite run. A torn last line is terminated first, so that it does not corrupt the new one. Throws system
+ * errors.
+ */
 export function appendNight(reportsDir: string, night: SuiteRun): void {
   makeDirectories(reportsDir);
   const file = openSync(join(reportsDir, NIGHTS_FILE), "a+");

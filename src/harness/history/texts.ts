@@ -1,13 +1,15 @@
-/** Texts and the numbers that stand for them in columns: one number for one text. */
+/** String interning for the columnar history. */
+
+/** A two-way mapping between strings and the numeric codes that columns store. */
 export interface Texts {
   code(text: string): number;
   text(code: number): string;
 }
 
-/** Numbers texts in order of first appearance. Past `limit` different ones all share one text that says so. */
+/** Assigns codes in order of first appearance. Beyond `limit` distinct strings, all new ones share one placeholder. */
 export class TextTable implements Texts {
   readonly #codes = new Map<string, number>();
-  readonly #texts: string[] = ["(too many different texts)"];
+  readonly #texts: string[] = ["(too many distinct strings)"];
   readonly #limit: number;
 
   constructor(limit: number = Number.POSITIVE_INFINITY) {
@@ -30,7 +32,10 @@ export class TextTable implements Texts {
 const NUMBER_MAX = 0x7fffffff;
 const NUMBER = /^(?:0|[1-9]\d{0,9})$/;
 
-/** For values, which are mostly the number that makes them unique: these stand for themselves, and no text is kept. All others are below 0. */
+/**
+ * Codes for values. Most values are decimal numbers, which are their own code and need no storage; other strings get
+ * negative codes.
+ */
 export class ValueTexts implements Texts {
   readonly #others: TextTable;
 

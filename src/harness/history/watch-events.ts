@@ -1,32 +1,33 @@
+/** Columnar in-memory storage for the watch events of a history. */
 import type { ObservedKeyValue, WatchEventRecord } from "../model/history.ts";
 import { Numbers } from "./numbers.ts";
 import { newTexts, type OperationTexts } from "./operations.ts";
 
-/** One change as a watcher was sent it; keys and values are numbers that stand for their texts. */
+/** An event that a watcher received, with its key and values as numeric codes. */
 export interface DeliveredEvent
   extends Pick<WatchEventRecord, "kind" | "revision" | "version" | "createRevision" | "response" | "anew"> {
   readonly key: number;
-  /** Of a put. */
+  /** Ignored for a delete. */
   readonly value: number;
-  /** As in `WatchEventRecord`: absent where it was not asked for. */
+  /** The event's prev_kv: null if it had none, absent if the watch did not request it. */
   readonly previous?: (Omit<ObservedKeyValue, "value"> & { readonly value: number }) | null;
 }
 
 const DELETION = 1;
 const HAS_CREATE_REVISION = 2;
 const HAS_RESPONSE = 4;
-const ASKED_PREVIOUS = 8;
+const REQUESTED_PREVIOUS = 8;
 const HAS_PREVIOUS = 16;
-const ANEW = 32;
+const RECREATED = 32;
 
-/** Watch events in columns, a row each, as `Operations` are. */
+/** Watch events stored in columns, one row each, like `Operations`. */
 export class WatchEvents {
   readonly texts: OperationTexts;
   readonly atNs: Numbers = new Numbers();
   readonly watcher: Numbers = new Numbers();
   readonly member: Numbers = new Numbers();
   readonly key: Numbers = new Numbers();
-  /** Of a put. */
+  /** Set only for puts. */
   readonly value: Numbers = new Numbers();
   readonly revision: Numbers = new Numbers();
   readonly version: Numbers = new Numbers();
@@ -43,7 +44,7 @@ export class WatchEvents {
     this.texts = texts;
   }
 
-  /** `texts`: of the operations beside which they are looked at. */
+  /** `texts` must be the string tables of the operations that the events are checked against. */
   static of(records: WatchEvents | readonly WatchEventRecord[], texts: OperationTexts): WatchEvents {
     if (records instanceof WatchEvents) return records;
     const events = new WatchEvents(texts);
@@ -59,9 +60,9 @@ export class WatchEvents {
     return (this.#flags.get(row) & DELETION) !== 0;
   }
 
-  /** Its revision had deleted the key before. */
+  /** Whether the event is a put whose revision deleted the key first. */
   isAnew(row: number): boolean {
-    return (this.#flags.get(row) & ANEW) !== 0;
+    return (this.#flags.get(row) & RECREATED) !== 0;
   }
 
   createRevision(row: number): number | undefined {
@@ -72,14 +73,14 @@ export class WatchEvents {
     return (this.#flags.get(row) & HAS_RESPONSE) === 0 ? undefined : this.#response.get(row);
   }
 
-  /** The event says what its key held before. */
+  /** Whether the event has a prev_kv. */
   hasPrevious(row: number): boolean {
     return (this.#flags.get(row) & HAS_PREVIOUS) !== 0;
   }
 
-  /** Undefined: that was not asked for. */
+  /** The event's prev_kv: null if it had none, undefined if the watch did not request it. */
   previous(row: number): DeliveredEvent["previous"] {
-    if ((this.#flags.get(row) & ASKED_PREVIOUS) === 0) return undefined;
+    if ((this.#flags.get(row) & REQUESTED_PREVIOUS) === 0) return undefined;
     if (!this.hasPrevious(row)) return null;
     return {
       value: this.#previousValue.get(row),
@@ -89,7 +90,7 @@ export class WatchEvents {
     };
   }
 
-  /** `key`: what stands for it in these columns, if that is not the event's own number. */
+  /** Appends an event. `key` is its key's column code, if that differs from `event.key`. */
   write(watcher: number, member: number, atNs: number, event: DeliveredEvent, key: number = event.key): void {
     const row = this.#length++;
     const { kind, createRevision, response, previous } = event;
@@ -100,7 +101,7 @@ export class WatchEvents {
     if (kind === "put") this.value.set(row, event.value);
     this.revision.set(row, event.revision);
     this.version.set(row, event.version);
-    let flags = (kind === "delete" ? DELETION : 0) | (event.anew === true ? ANEW : 0);
+    let flags = (kind === "delete" ? DELETION : 0) | (event.anew === true ? RECREATED : 0);
     if (createRevision !== undefined) {
       this.#createRevision.set(row, createRevision);
       flags |= HAS_CREATE_REVISION;
@@ -109,7 +110,7 @@ export class WatchEvents {
       this.#response.set(row, response);
       flags |= HAS_RESPONSE;
     }
-    if (previous !== undefined) flags |= ASKED_PREVIOUS;
+    if (previous !== undefined) flags |= REQUESTED_PREVIOUS;
     if (previous != null) {
       this.#previousValue.set(row, previous.value);
       this.#previousCreateRevision.set(row, previous.createRevision);
@@ -128,12 +129,12 @@ export class WatchEvents {
     this.write(watcher, members.code(member), atNs, delivered);
   }
 
-  /** As the history's file has it. */
+  /** The row as a history record. */
   record(row: number): WatchEventRecord {
     const { keys, values, members } = this.texts;
     const isDelete = this.isDelete(row);
     const [createRevision, response, previous] = [this.createRevision(row), this.response(row), this.previous(row)];
-    const then = previous == null ? previous : { ...previous, value: values.text(previous.value) };
+    const decoded = previous == null ? previous : { ...previous, value: values.text(previous.value) };
     return {
       type: "event",
       watcher: this.watcher.get(row),
@@ -146,7 +147,7 @@ export class WatchEvents {
       version: this.version.get(row),
       ...(createRevision === undefined ? {} : { createRevision }),
       ...(response === undefined ? {} : { response }),
-      ...(then === undefined ? {} : { previous: then }),
+      ...(decoded === undefined ? {} : { previous: decoded }),
       ...(this.isAnew(row) ? { anew: true } : {}),
     };
   }

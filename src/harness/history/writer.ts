@@ -1,66 +1,69 @@
+/** Writes a history to a gzip file while the run is in progress. */
 import { createReadStream, createWriteStream, renameSync, type WriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, type Gzip, gzipSync } from "node:zlib";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
 
-/** Text handed to the compressor at a time: about 200 records, which take half a millisecond to write down. */
-const PIECE_CHARACTERS = 64 * 1024;
-/** Compressing takes longer than making the text; level 6 would take half as long again for a fifth less. */
+/** Batch size for the compressor: about 200 records, which take half a millisecond to serialize. */
+const BATCH_CHARACTERS = 64 * 1024;
+/** Compression dominates the cost of writing. Level 6 would take 50% longer for a file that is 20% smaller. */
 const COMPRESSION_LEVEL = 1;
 
 /**
- * Writes `history.jsonl.gz`, the header's line and then one line a record, while records come. What the system refuses (a full disk, say)
- * is told by `written` and by `end`; from then on records go nowhere.
+ * Streams `history.jsonl.gz`: the header line, then one line per record. A write error such as a full disk is reported
+ * by `written` and `end`, and later records are discarded.
  */
 export class HistoryWriter {
   readonly #file: string;
   readonly #headerBytes: number;
-  readonly #packed: Gzip = createGzip({ level: COMPRESSION_LEVEL });
-  /** Resolves when the file is whole, or with the system's error as soon as there is one; never rejects. */
+  readonly #gzip: Gzip = createGzip({ level: COMPRESSION_LEVEL });
+  /** Resolves with null when the file is complete, or with the first write error. Never rejects. */
   readonly written: Promise<Error | null>;
 
   constructor(file: string, header: HistoryHeader) {
     this.#file = file;
     const output = createWriteStream(file);
     this.#headerBytes = writeHeader(output, header);
-    this.written = pipeline(this.#packed, output).then(
+    this.written = pipeline(this.#gzip, output).then(
       () => null,
       (error: Error) => error,
     );
   }
 
-  /** Resolves when the compressor has taken them. Other work goes on between pieces. */
+  /** Resolves when the compressor has accepted the records. Yields to the event loop between batches. */
   async write(records: Iterable<HistoryRecord>): Promise<void> {
     let text = "";
     for (const record of records) {
       text += `${JSON.stringify(record)}\n`;
-      if (text.length < PIECE_CHARACTERS) continue;
-      await this.#take(text);
+      if (text.length < BATCH_CHARACTERS) continue;
+      await this.#compress(text);
       text = "";
     }
-    if (text !== "") await this.#take(text);
+    if (text !== "") await this.#compress(text);
   }
 
-  /** From here on a reader finds all that was written, whatever happens to this process. */
+  /** Flushes the compressor, so that the records written so far are readable even if this process is killed. */
   flush(): void {
-    if (this.#packed.writable) this.#packed.flush(constants.Z_SYNC_FLUSH);
+    if (this.#gzip.writable) this.#gzip.flush(constants.Z_SYNC_FLUSH);
   }
 
-  /** `header`: where it is no longer the one that was written first. Rejects with the system's error. */
+  /**
+   * Finishes the file. Pass `header` to replace the one that was written first. Rejects with the write error, if any.
+   */
   async end(header?: HistoryHeader): Promise<void> {
-    if (this.#packed.writable) this.#packed.end();
+    if (this.#gzip.writable) this.#gzip.end();
     const error = await this.written;
     if (error !== null) throw error;
     if (header !== undefined) await this.#replaceHeader(header);
   }
 
-  async #take(text: string): Promise<void> {
-    if (!this.#packed.writable) return;
-    const taken = new Promise<void>((resolve) => this.#packed.write(text, () => resolve()));
+  async #compress(text: string): Promise<void> {
+    if (!this.#gzip.writable) return;
+    const taken = new Promise<void>((resolve) => this.#gzip.write(text, () => resolve()));
     await Promise.race([taken, this.written]);
   }
 
-  /** The header is a member of its own (RFC 1952, section 2.2): all behind it stays as it is. */
+  /** The header is a separate gzip member (RFC 1952, section 2.2), so the rest is copied without recompression. */
   async #replaceHeader(header: HistoryHeader): Promise<void> {
     const whole = `${this.#file}.new`;
     const output = createWriteStream(whole);
@@ -70,14 +73,14 @@ export class HistoryWriter {
   }
 }
 
-/** Returns how many bytes it takes. */
+/** Writes the header as a separate gzip member, and returns its size in bytes. */
 function writeHeader(output: WriteStream, header: HistoryHeader): number {
   const bytes = gzipSync(`${JSON.stringify(header)}\n`);
   output.write(bytes);
   return bytes.length;
 }
 
-/** The whole of it at once. Rejects with the system's error. */
+/** Writes a complete history. Rejects with the write error, if any. */
 export async function writeHistory(
   file: string,
   header: HistoryHeader,

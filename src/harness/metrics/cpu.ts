@@ -2,27 +2,29 @@
 import type { IntervalSummary } from "../model/samples.ts";
 import type { Span } from "./intervals.ts";
 
-/** CPU used so far, user and system, and memory in use: read at each stretch boundary and periodically in between. */
+/**
+ * Cumulative CPU time (user and system) and current memory, read at each interval boundary and periodically in between.
+ */
 export interface CpuReading {
-  /** At a boundary, exactly the time of its event. */
+  /** At an interval boundary, exactly the time of the boundary's event. */
   readonly atNs: number;
-  /** Seconds of each member's process; null where it did not say. */
+  /** CPU seconds of each member's process; null if the member did not report them. */
   readonly members: Readonly<Record<string, number | null>>;
   /** The resident set of each member that reported one. */
   readonly residentBytes?: readonly number[];
-  /** How often a member had been started since the launch. */
+  /** Number of member starts so far. A restart resets the member's CPU counter. */
   readonly starts?: number;
-  /** Of the load generator's process. */
+  /** CPU time of the load generator's process. */
   readonly clientMicros: number;
 }
 
 export interface CpuUsed {
-  /** Null where a member did not say, or one was started or left in between. */
+  /** Null if a member reported no CPU time, or if one was started or removed during the span. */
   readonly serverMicros: number | null;
   readonly clientMicros: number;
 }
 
-/** What was used in the spans together; null where one of their ends was not read. */
+/** The CPU time used in all the spans together; null if there is no reading at one of their boundaries. */
 export function cpuIn(spans: readonly Span[], readings: readonly CpuReading[]): CpuUsed | null {
   let serverMicros: number | null = 0;
   let clientMicros = 0;

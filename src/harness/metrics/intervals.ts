@@ -1,7 +1,8 @@
+/** Splits a run's phases into named intervals at every fault injection and heal. */
 import type { RunEvent } from "../model/events.ts";
 import type { Phase } from "../model/plan.ts";
 
-/** [startNs, endNs) of the run. */
+/** The half-open time range [startNs, endNs). */
 export interface Span {
   readonly startNs: number;
   readonly endNs: number;
@@ -11,19 +12,19 @@ export interface TimedPhase extends Span {
   readonly phase: Phase;
 }
 
-/** A time of a phase in which nothing began and nothing was healed: the load and the faults were the same all along. */
+/** A part of a phase with constant load and a constant set of active faults. */
 export interface Stretch extends Span {
   readonly phase: Phase;
   /**
-   * What figures of this time are named by: the phase until its first fault; then the faults that last, joined by "+"; "after-" and the
-   * fault healed last while none lasts. A time that comes back, with the same faults, has the same name.
+   * The interval's name in metrics: the phase until its first fault; then the active faults, joined by "+"; or, while
+   * none is active, "after-" and the fault that healed last. Intervals with the same faults share a name.
    */
   readonly name: string;
-  /** Those that last, in the order of their injections. */
+  /** The active faults, in order of injection. */
   readonly faults: readonly string[];
 }
 
-/** When each phase ran, by the run's events. A phase that was interrupted ends where the run does. */
+/** When each phase ran, according to the run's events. An interrupted phase ends with the run. */
 export function timedPhases(phases: readonly Phase[], events: readonly RunEvent[], runNs: number): TimedPhase[] {
   return phases.flatMap((phase) => {
     const started = events.find((event) => event.kind === "phase-started" && event.phase === phase.name);
@@ -33,7 +34,7 @@ export function timedPhases(phases: readonly Phase[], events: readonly RunEvent[
   });
 }
 
-/** The stretches that a run has figures of. */
+/** The intervals of the measured phases. */
 export function measuredStretches(
   phases: readonly Phase[],
   events: readonly RunEvent[],
@@ -43,7 +44,7 @@ export function measuredStretches(
   return cutIntoStretches(measured, events);
 }
 
-/** How much of the span lies between phases, when nobody asks for anything. `phases` are in the order of their times. */
+/** How much of the span lies between phases, when there is no load. `phases` must be sorted by time. */
 export function idleNs(phases: readonly Span[], { startNs, endNs }: Span): number {
   return phases.slice(1).reduce((sum, next, i) => {
     const previous = phases[i] as Span;
@@ -51,19 +52,19 @@ export function idleNs(phases: readonly Span[], { startNs, endNs }: Span): numbe
   }, 0);
 }
 
-/** Cuts phases at every injection and every heal. `phases` and `events` are in the order of their times. */
+/** Splits phases at every injection and heal. `phases` and `events` must be sorted by time. */
 export function cutIntoStretches(phases: readonly TimedPhase[], events: readonly RunEvent[]): readonly Stretch[] {
   const names = namesOf(phases, events);
   const faults = new Set<string>();
-  const stretches: Stretch[] = [];
+  const intervals: Stretch[] = [];
   let next = 0;
   for (const { phase, startNs, endNs } of phases) {
     let name = names.get(phase.name) as string;
     let fromNs = startNs;
     const close = (untilNs: number): void => {
       if (untilNs > fromNs) {
-        const lasting = [...faults];
-        stretches.push({ phase, name: lasting.join("+") || name, faults: lasting, startNs: fromNs, endNs: untilNs });
+        const active = [...faults];
+        intervals.push({ phase, name: active.join("+") || name, faults: active, startNs: fromNs, endNs: untilNs });
       }
       fromNs = Math.max(fromNs, untilNs);
     };
@@ -76,10 +77,10 @@ export function cutIntoStretches(phases: readonly TimedPhase[], events: readonly
     }
     close(endNs);
   }
-  return stretches;
+  return intervals;
 }
 
-/** What a phase's figures are named by: its name in lower case with dashes, with a number where something else has that name. */
+/** Each phase's name in metrics: its slug, with a numeric suffix if a fault, another phase or "run" has that name. */
 function namesOf(phases: readonly TimedPhase[], events: readonly RunEvent[]): ReadonlyMap<string, string> {
   const taken = new Set(["run", ...events.flatMap((event) => (event.kind === "fault-injected" ? [event.fault] : []))]);
   return new Map(
@@ -93,7 +94,7 @@ function namesOf(phases: readonly TimedPhase[], events: readonly RunEvent[]): Re
   );
 }
 
-/** Letters of every script stay: names are people's. */
+/** The name in lower case with dashes. Keeps letters of any script, since users choose the names. */
 export function slugOf(name: string): string {
   const words = name.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
   return words.join("-") || "phase";

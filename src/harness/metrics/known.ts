@@ -1,4 +1,4 @@
-/** The metrics that a plan's run can have, known before anything starts. */
+/** Lists the metrics that a plan's run can produce, so that thresholds are validated before it starts. */
 import type { RunEvent } from "../model/events.ts";
 import {
   aliasName,
@@ -20,21 +20,21 @@ const LATENCIES: Measures = {
   mean: "ns",
   max: "ns",
 };
-const OF_REQUESTS: Measures = { throughput: "per-second", errors: "share", ...LATENCIES };
+const REQUEST_MEASURES: Measures = { throughput: "per-second", errors: "share", ...LATENCIES };
 
 /** The standard names of the plan's metrics, with their units: the list to show to users. */
 export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, MetricUnit> {
   const known = new Map<string, MetricUnit>();
-  const stretches = plannedStretches(plan);
-  for (const { name: where, phase } of [...stretches, ...stretches.map((one) => ({ ...one, name: WHOLE_RUN }))]) {
+  const intervals = plannedStretches(plan);
+  for (const { name: where, phase } of [...intervals, ...intervals.map((one) => ({ ...one, name: WHOLE_RUN }))]) {
     const add = (what: string, measures: Measures): void => {
       for (const [measure, unit] of Object.entries(measures)) known.set(`${what}.${where}.${measure}`, unit);
     };
     const isOpen = phase.loop.kind === "open";
-    const ofRequests: Measures = isOpen ? { ...OF_REQUESTS, outage: "ns" } : OF_REQUESTS;
-    add("request", { ...ofRequests, cpu: "ns" });
+    const requestMeasures: Measures = isOpen ? { ...REQUEST_MEASURES, outage: "ns" } : REQUEST_MEASURES;
+    add("request", { ...requestMeasures, cpu: "ns" });
     for (const one of OPERATION_CLASSES.filter((each) => (phase.mix[each] ?? 0) > 0)) {
-      add(one, ofRequests);
+      add(one, requestMeasures);
       if (OPERATIONS[one].serializable) add(one, { staleness: "ns" });
       if (isOpen && OPERATIONS[one].request === "put") for (const what of ["watch", "watch-lag"]) add(what, LATENCIES);
     }
@@ -43,7 +43,7 @@ export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<
   return known;
 }
 
-/** `planMetrics` and their older spellings: every name that `figuresOf` can return for any run of this plan. */
+/** `planMetrics` and their older spellings: every name that `metricsOf` can return for any run of this plan. */
 export function knownFigures(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, MetricUnit> {
   const known = new Map(planMetrics(plan));
   for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);
@@ -58,7 +58,7 @@ export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): Me
   return known.get(isPercentile ? `${parts.what}.${parts.where}.p50` : standard);
 }
 
-/** The stretches of a run in which everything happens when it is planned. */
+/** The intervals of a run in which everything happens exactly on schedule. */
 function plannedStretches({ phases, faults }: Pick<Plan, "phases" | "faults">): readonly Stretch[] {
   const events: RunEvent[] = [];
   let startNs = 0;

@@ -1,4 +1,4 @@
-/** Names every number of a run: WHAT.WHERE.MEASURE. */
+/** Turns a run's samples into a flat list of metrics named WHAT.WHERE.MEASURE. */
 import { aliasName, type Metric, WHOLE_RUN } from "../model/metric.ts";
 import type {
   IntervalSummary,
@@ -10,50 +10,50 @@ import type {
 import type { Verdict } from "../model/verdict.ts";
 import { latenciesOf } from "./percentiles.ts";
 
-/** All that metrics take from a verdict. */
+/** The part of a verdict that metrics are computed from. */
 export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness">;
 
 /**
  * Every metric of a run under its standard name, each followed by a copy under its older spelling if it has one
- * (`aliasOf`). What was not measured, or has too few samples, is absent. Latencies are of successful requests.
+ * (`aliasOf`). Metrics that were not measured or have too few samples are omitted. Latencies cover successful requests.
  */
 export function figuresOf(samples: Samples, verdict: Staleness): readonly Metric[] {
-  const { stretches = [], total } = samples;
+  const { stretches: intervals = [], total } = samples;
   return [
-    ...stretches.flatMap((stretch) => ofInterval(stretch, stretch.name)),
-    ...(total === undefined ? outagesOfRun(stretches) : ofInterval(total, WHOLE_RUN)),
+    ...intervals.flatMap((interval) => intervalMetrics(interval, interval.name)),
+    ...(total === undefined ? outagesOfRun(intervals) : intervalMetrics(total, WHOLE_RUN)),
     ...stalenessOf(verdict),
-  ].flatMap((figure) => {
-    const alias = aliasName(figure.name);
-    return alias === null ? [figure] : [figure, { ...figure, name: alias, aliasOf: figure.name }];
+  ].flatMap((metric) => {
+    const alias = aliasName(metric.name);
+    return alias === null ? [metric] : [metric, { ...metric, name: alias, aliasOf: metric.name }];
   });
 }
 
-function ofInterval(interval: IntervalSummary, where: string): Metric[] {
+function intervalMetrics(interval: IntervalSummary, where: string): Metric[] {
   const { classes, requests, watchDelivery, watchLag, serverCpuMicrosPerOperation: cpuMicros, memory } = interval;
   const ok = classes.reduce((sum, one) => sum + one.ok, 0);
-  const figures = [
-    ...classes.flatMap((one) => ofRequests(one, `${one.class}.${where}`)),
+  const metrics = [
+    ...classes.flatMap((one) => requestMetrics(one, `${one.class}.${where}`)),
     ...Object.entries(interval.outagesNs).map(([one, ns]) =>
       time(`${one}.${where}.outage`, ns, countOf(interval, one)),
     ),
     ...latencies(watchDelivery, `watch.${where}`),
   ];
-  if (watchLag !== undefined) figures.push(...latencies(watchLag, `watch-lag.${where}`));
+  if (watchLag !== undefined) metrics.push(...latencies(watchLag, `watch-lag.${where}`));
   if (requests !== undefined && sentOf(requests) > 0) {
-    figures.push(...ofRequests(requests, `request.${where}`));
+    metrics.push(...requestMetrics(requests, `request.${where}`));
     if (interval.outageNs !== undefined)
-      figures.push(time(`request.${where}.outage`, interval.outageNs, sentOf(requests)));
+      metrics.push(time(`request.${where}.outage`, interval.outageNs, sentOf(requests)));
   }
-  if (cpuMicros !== null) figures.push(time(`request.${where}.cpu`, cpuMicros * 1e3, ok));
+  if (cpuMicros !== null) metrics.push(time(`request.${where}.cpu`, cpuMicros * 1e3, ok));
   if (memory !== undefined) {
     const { peakBytes: value, readings: samples } = memory;
-    figures.push({ name: `member.${where}.memory`, value, unit: "bytes", samples, better: "lower" });
+    metrics.push({ name: `member.${where}.memory`, value, unit: "bytes", samples, better: "lower" });
   }
-  return figures;
+  return metrics;
 }
 
-function ofRequests(summary: RequestSummary, name: string): Metric[] {
+function requestMetrics(summary: RequestSummary, name: string): Metric[] {
   const { ok, perSecond, latency } = summary;
   const sent = sentOf(summary);
   return [
@@ -67,18 +67,18 @@ function latencies(summary: LatencySummary, name: string): Metric[] {
   return [...latenciesOf(summary)].map(([measure, value]) => time(`${name}.${measure}`, value, summary.count));
 }
 
-/** For runs of earlier versions, which have no total: the longest outage of any stretch. */
-function outagesOfRun(stretches: readonly NamedIntervalSummary[]): Metric[] {
+/** For runs of earlier versions, which have no total: the longest outage of any interval. */
+function outagesOfRun(intervals: readonly NamedIntervalSummary[]): Metric[] {
   const longest = new Map<string, number>();
-  for (const { outagesNs } of stretches)
+  for (const { outagesNs } of intervals)
     for (const [name, value] of Object.entries(outagesNs)) longest.set(name, Math.max(value, longest.get(name) ?? 0));
   return [...longest].map(([name, value]) => {
-    const count = stretches.reduce((sum, stretch) => sum + countOf(stretch, name), 0);
+    const count = intervals.reduce((sum, interval) => sum + countOf(interval, name), 0);
     return time(`${name}.${WHOLE_RUN}.outage`, value, count);
   });
 }
 
-/** The worst of each time, over all members. */
+/** The worst staleness of any member, for each interval and for the whole run. */
 function stalenessOf({ staleness, stretchStaleness = [] }: Staleness): Metric[] {
   const rows = [...stretchStaleness, ...staleness.map((row) => ({ ...row, window: WHOLE_RUN }))];
   return [...new Set(rows.map(({ window }) => window))].map((window) => {

@@ -1,13 +1,14 @@
+/** Finds outages: the longest gaps between successful operations. */
 import { partitionPoint } from "../../base/partition-point.ts";
 import { Numbers } from "../history/numbers.ts";
 import type { OperationClass } from "../model/operations.ts";
 import type { Outage } from "../model/samples.ts";
 import { idleNs, type Span } from "./intervals.ts";
 
-/** When operations of the open loops were acknowledged, for the times in which none was. */
+/** The completion times of successful open-loop operations, by class. */
 export class Acknowledgements {
   readonly #atNs = new Map<OperationClass, { readonly instants: Numbers; count: number }>();
-  /** By the names that were asked about. */
+  /** Cache of sorted completion times, keyed by the list of classes. */
   readonly #sorted = new Map<string, Float64Array>();
 
   add(name: OperationClass, isOk: boolean, endNs: number): void {
@@ -19,7 +20,7 @@ export class Acknowledgements {
     if (isOk) own.instants.set(own.count++, endNs);
   }
 
-  /** The longest for each class that was asked for. */
+  /** The length of the longest outage of each class that was sent. */
   outagesIn(spans: readonly Span[], phases: readonly Span[]): Partial<Record<OperationClass, number>> {
     const entries = [...this.#atNs.keys()].flatMap((name) => {
       const longest = this.outage([name], spans, phases);
@@ -29,8 +30,9 @@ export class Acknowledgements {
   }
 
   /**
-   * The longest time without an acknowledged operation of these classes, between the start of the first phase and the end of the last,
-   * that reaches into one of the spans; the time between phases is left out. Null when none was asked for.
+   * The longest gap between successful operations of the given classes that overlaps one of the spans. Covers the start
+   * of the first phase to the end of the last, and excludes the time between phases. Returns null if none of the
+   * classes was sent.
    */
   outage(names: readonly OperationClass[], spans: readonly Span[], phases: readonly Span[]): Outage | null {
     const [first, last] = [phases[0], phases.at(-1)];
@@ -38,7 +40,7 @@ export class Acknowledgements {
     const instants = this.#instants(names);
     let longest: Outage = { startNs: 0, endNs: 0 };
     for (const span of spans) {
-      // Only what reaches into the span is looked at: there are many spans, and millions of instants.
+      // Binary search for the span's start: there are many spans, and millions of timestamps.
       let next = partitionPoint(instants, (instant) => instant <= span.startNs);
       let previousNs = Math.max(first.startNs, instants[next - 1] ?? 0);
       while (previousNs < span.endNs && next <= instants.length) {

@@ -3,9 +3,12 @@ import type { Histogram } from "../../base/histogram.ts";
 import { percentileOf, STANDARD_PERCENTILES } from "../model/metric.ts";
 import type { LatencySummary } from "../model/samples.ts";
 
-/** Samples beyond a tail percentile, so that one outlier does not set it. Also the minimum for a median or a mean. */
+/**
+ * Minimum number of samples beyond a tail percentile, so that one outlier does not set it. Also the minimum for a
+ * median or a mean.
+ */
 const SAMPLES_MIN = 10;
-/** Keeps 99.9 % of 10,000 at 9,990 in spite of binary fractions. */
+/** Tolerance for floating-point error, so that 99.9% of 10,000 is rank 9,990. */
 const ROUNDING = 1e-6;
 
 /** How many samples a latency measure needs: 1 for `max`, 10 for `mean` and `p50`, 200 for `p95`, 1,000 for `p99`. */
@@ -22,8 +25,8 @@ export function rankOf(percentile: number, count: number): number {
 }
 
 /**
- * Nanoseconds by measure ("p95"). `timeouts` further samples rank above all in the histogram; a percentile that falls
- * on one of them, or has too few samples, is left out.
+ * Percentiles in nanoseconds, keyed by measure ("p95"). `timeouts` extra samples rank above everything in the
+ * histogram; a percentile that falls on one of them, or has too few samples, is omitted.
  */
 export function percentilesOf(
   histogram: Histogram,

@@ -1,3 +1,4 @@
+/** Computes a run's `Samples` (throughput, latency, outages and time series) from its history. */
 import { assert } from "../../base/assert.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
@@ -24,30 +25,30 @@ import { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
 import { classesOf, quantile, TimeTally } from "./tally.ts";
 
-/** A chart's column may be rougher: a line of hints, not a figure. */
+/** Minimum samples for the p99 of a chart bucket. Lower than for a metric, because a chart only shows the trend. */
 const SERIES_P99_SAMPLES_MIN = 100;
 
 const SERIES_BUCKETS_NS = [250e6, 500e6, 1e9, 2e9, 5e9, 10e9, 30e9, 60e9, 600e9];
 const SERIES_COLUMNS_MAX = 240;
-/** Of a column. */
+/** A chart bucket is omitted if more than this fraction of it lies between phases. */
 const IDLE_SHARE_MAX = 0.1;
 const DISTRIBUTION_PER_OCTAVE = 8;
 const WRITES: readonly OperationClass[] = OPERATION_CLASSES.filter((name) => OPERATIONS[name].request !== "get");
 
-/** What the history does not say, handed in by whoever ran the load. */
+/** The facts about a run that its history does not contain. */
 export interface SamplesInput
   extends Pick<Samples, "run" | "command" | "startedAt" | "durationNs" | "environment" | "unsent"> {
   readonly phases: readonly Phase[];
   readonly events: readonly RunEvent[];
   readonly cpu: readonly CpuReading[];
-  /** To record in addition to the standard ones: see `percentilesIn`. */
+  /** Percentiles to record in addition to the standard ones: see `percentilesIn`. */
   readonly percentiles?: readonly number[];
 }
 
 /**
- * Turns a run's records into its metrics, for measured phases only. An operation, or the delivery of a put's event,
- * belongs to the stretch in which the operation was meant to start, unless a fault started while it was in flight.
- * `before`, `during` and `after` lie around the first injection and the last heal within the open-loop phases.
+ * Summarizes the measured phases of a run. An operation, or the delivery of a put's event, belongs to the interval of
+ * the operation's scheduled start, unless a fault started while it was in flight. The windows `before`, `during` and
+ * `after` are split at the first injection and the last heal within the open-loop phases.
  */
 export function samplesOf(input: SamplesInput, operations: Operations, watchEvents: WatchEvents): Samples {
   const builder = new SamplesBuilder(input, operations);
@@ -56,7 +57,7 @@ export function samplesOf(input: SamplesInput, operations: Operations, watchEven
   return builder.finish();
 }
 
-/** Takes in the operations, then the events, then `finish`. */
+/** Accumulates the samples. Add all operations, then all watch events, then call `finish`. */
 class SamplesBuilder {
   readonly #input: SamplesInput;
   readonly #operations: Operations;
@@ -64,21 +65,21 @@ class SamplesBuilder {
   readonly #open: readonly TimedPhase[];
   readonly #closed: readonly TimedPhase[];
   readonly #fault: Span | null;
-  /** In the order of time. Every other time that is summed up consists of whole stretches. */
-  readonly #stretches: readonly Stretch[];
+  /** Sorted by time. Every other period that is summarized consists of whole intervals. */
+  readonly #intervals: readonly Stretch[];
   readonly #tallies: readonly TimeTally[];
-  /** For each stretch: whether it ends because a further fault starts. */
+  /** For each interval, whether it ends because another fault starts. */
   readonly #endsInFault: readonly boolean[];
   readonly #percentiles: readonly number[];
   #hint = 0;
-  /** Columns of the charts: the open-loop phases, or every phase when there is none. */
+  /** The phases that the charts cover: the open-loop ones, or the closed-loop ones if there are none. */
   readonly #charted: readonly TimedPhase[];
   readonly #bucketNs: number;
   readonly #columns = new Map<number, TimeTally>();
   readonly #startLag: Histogram = new Histogram();
-  /** Puts whose value is not their row, as the driver's own are, by value. */
+  /** Rows of puts by value, for puts whose value is not their row number (it is for the load generator's). */
   readonly #otherPuts = new Map<number, number>();
-  /** Of the open loops. */
+  /** Covers open-loop operations only. */
   readonly #acknowledged = new Acknowledgements();
 
   constructor(input: SamplesInput, operations: Operations) {
@@ -90,9 +91,9 @@ class SamplesBuilder {
     this.#open = measured.filter(({ phase }) => phase.loop.kind === "open");
     this.#closed = measured.filter(({ phase }) => phase.loop.kind === "closed");
     this.#fault = faultSpan(events, Math.max(0, ...this.#open.map(({ endNs }) => endNs)));
-    this.#stretches = cutIntoStretches(measured, events);
-    this.#tallies = this.#stretches.map(() => new TimeTally());
-    this.#endsInFault = this.#stretches.map((stretch, i) => addsFault(stretch, this.#stretches[i + 1]));
+    this.#intervals = cutIntoStretches(measured, events);
+    this.#tallies = this.#intervals.map(() => new TimeTally());
+    this.#endsInFault = this.#intervals.map((interval, i) => addsFault(interval, this.#intervals[i + 1]));
     this.#percentiles = [...new Set([...STANDARD_PERCENTILES, ...(input.percentiles ?? [])])].sort((a, b) => a - b);
     this.#charted = this.#open.length > 0 ? this.#open : this.#closed;
     this.#bucketNs = bucketFor(this.#charted);
@@ -112,7 +113,7 @@ class SamplesBuilder {
     const tally = this.#tallyOf(intendedNs, endNs, phaseName);
     if (tally === null) return;
     tally.of(name).add(outcome, timedOut, endNs - intendedNs);
-    if (!this.#isOpen(row)) return;
+    if (!this.#isOpenLoop(row)) return;
     this.#startLag.record(Math.max(0, operations.startNs.get(row) - intendedNs));
     if (this.#isPut(row) && operations.value.get(row) !== row) this.#otherPuts.set(operations.value.get(row), row);
     this.#acknowledged.add(name, outcome === "ok", endNs);
@@ -121,16 +122,16 @@ class SamplesBuilder {
   delivery(events: WatchEvents, row: number): void {
     if (events.isDelete(row)) return;
     const put = this.#putOf(events.value.get(row));
-    if (put < 0 || !this.#isOpen(put)) return;
+    if (put < 0 || !this.#isOpenLoop(put)) return;
     const { intendedNs, endNs } = this.#operations;
     const atNs = events.atNs.get(row);
     const tally = this.#tallyOf(intendedNs.get(put), atNs, null);
-    // Clamped for a server that makes events up: the checks say so, this only counts.
+    // Clamped because a faulty server may deliver an event before its put. Reporting that is the watch check's job.
     tally?.deliveries.record(Math.max(0, atNs - intendedNs.get(put)));
     if (this.#operations.isOk(put)) tally?.lags.record(Math.max(0, atNs - endNs.get(put)));
   }
 
-  /** The row of the put of this value; -1: there is none. */
+  /** The row of the put that wrote this value, or -1 if there is none. */
   #putOf(value: number): number {
     const other = this.#otherPuts.get(value);
     if (other !== undefined) return other;
@@ -142,8 +143,8 @@ class SamplesBuilder {
     return !this.#operations.isGet(row) && !this.#operations.isDelete(row);
   }
 
-  /** Asked by a measured open loop. */
-  #isOpen(row: number): boolean {
+  /** Whether the operation belongs to a measured open-loop phase. */
+  #isOpenLoop(row: number): boolean {
     const name = this.#operations.texts.phases.text(this.#operations.phase.get(row));
     return this.#open.some(({ phase }) => phase.name === name);
   }
@@ -162,7 +163,7 @@ class SamplesBuilder {
       durationNs,
       environment,
       stretches: this.#summaries(),
-      total: this.#interval(this.#stretches),
+      total: this.#summarize(this.#intervals),
       capacity: this.#closed.map((timed) => this.#capacity(timed)),
       windows: windows.map(({ name, startNs, endNs, tally }) => ({
         name,
@@ -183,41 +184,44 @@ class SamplesBuilder {
 
   /** The tally for a request in flight from `startNs` to `endNs`. Null when `phase`, if given, is not measured. */
   #tallyOf(startNs: number, endNs: number, phase: string | null): TimeTally | null {
-    let index = this.#stretchAt(startNs, phase);
-    while (this.#endsInFault[index] === true && endNs > (this.#stretches[index] as Stretch).endNs) index++;
+    let index = this.#intervalAt(startNs, phase);
+    while (this.#endsInFault[index] === true && endNs > (this.#intervals[index] as Stretch).endNs) index++;
     return this.#tallies[index] ?? null;
   }
 
-  /** The index of the stretch at an instant; the phase's last one just after its end; -1 for an unmeasured phase. */
-  #stretchAt(atNs: number, phase: string | null): number {
-    const fits = (stretch: Stretch | undefined): boolean =>
-      stretch !== undefined && isWithin(atNs, stretch) && (phase === null || stretch.phase.name === phase);
-    // Records come in the order of their starts, so the previous stretch usually fits.
-    if (!fits(this.#stretches[this.#hint])) {
-      const found = this.#stretches.findIndex(fits);
-      if (found < 0) return this.#stretches.findLastIndex((stretch) => phase === null || stretch.phase.name === phase);
+  /**
+   * The index of the interval at `atNs`. Falls back to the phase's last interval just after its end; -1 for an
+   * unmeasured phase.
+   */
+  #intervalAt(atNs: number, phase: string | null): number {
+    const fits = (interval: Stretch | undefined): boolean =>
+      interval !== undefined && isWithin(atNs, interval) && (phase === null || interval.phase.name === phase);
+    // Records are ordered by start time, so the previous interval usually fits.
+    if (!fits(this.#intervals[this.#hint])) {
+      const found = this.#intervals.findIndex(fits);
+      if (found < 0) return this.#intervals.findLastIndex((interval) => phase === null || interval.phase.name === phase);
       this.#hint = found;
     }
     return this.#hint;
   }
 
-  #sum(chosen: (stretch: Stretch) => boolean): TimeTally {
-    return TimeTally.sum(this.#tallies.filter((_, i) => chosen(this.#stretches[i] as Stretch)));
+  #sum(chosen: (interval: Stretch) => boolean): TimeTally {
+    return TimeTally.sum(this.#tallies.filter((_, i) => chosen(this.#intervals[i] as Stretch)));
   }
 
-  /** A row for each name, in the order of their first times. */
+  /** One summary per interval name, in order of first occurrence. */
   #summaries(): readonly NamedIntervalSummary[] {
-    return [...new Set(this.#stretches.map(({ name }) => name))].map((name) => {
-      const spans = this.#stretches.filter((stretch) => stretch.name === name);
+    return [...new Set(this.#intervals.map(({ name }) => name))].map((name) => {
+      const spans = this.#intervals.filter((interval) => interval.name === name);
       const [{ phase, faults, startNs }] = spans as [Stretch];
-      return { name, phase: phase.name, loop: phase.loop.kind, faults, startNs, ...this.#interval(spans) };
+      return { name, phase: phase.name, loop: phase.loop.kind, faults, startNs, ...this.#summarize(spans) };
     });
   }
 
-  #interval(spans: readonly Stretch[]): IntervalSummary {
+  #summarize(spans: readonly Stretch[]): IntervalSummary {
     const percentiles = this.#percentiles;
     const durationNs = lengthOf(spans);
-    const tally = this.#sum((stretch) => spans.includes(stretch));
+    const tally = this.#sum((interval) => spans.includes(interval));
     // The throughput of a class is not diluted by phases that do not send it.
     const sentNs = (name: OperationClass): number =>
       lengthOf(spans.filter(({ phase }) => (phase.mix[name] ?? 0) > 0)) || durationNs;
@@ -252,7 +256,7 @@ class SamplesBuilder {
   #capacity(timed: TimedPhase): CapacitySummary {
     const { phase, startNs, endNs } = timed;
     assert(phase.loop.kind === "closed", "capacity is measured in a closed loop");
-    const tally = this.#sum((stretch) => stretch.phase === phase);
+    const tally = this.#sum((interval) => interval.phase === phase);
     const cpu = cpuIn([timed], this.#input.cpu);
     return {
       phase: phase.name,
@@ -264,8 +268,8 @@ class SamplesBuilder {
   }
 
   /**
-   * A point for every class of the mix in every column, also where nothing happened: a silence must show as zero. Not in a column that
-   * reaches over a time between phases, which would look like one.
+   * A point for every class of the mix in every bucket, even an empty one, so that an outage shows as zero. Buckets
+   * that span a gap between phases are skipped, because they would look like an outage.
    */
   #series(): readonly SeriesPoint[] {
     const points = new Map<string, SeriesPoint>();
@@ -290,7 +294,7 @@ class SamplesBuilder {
     return { atNs, class: name, ok, failed, unknown, p50Ns, p99Ns: quantile(latency, 0.99, SERIES_P99_SAMPLES_MIN) };
   }
 
-  /** The longest time without an acknowledged write that touches the fault or lies behind it. */
+  /** The longest gap between acknowledged writes that overlaps or follows the faults. */
   #outage(): Outage | null {
     const endNs = this.#open.at(-1)?.endNs;
     if (this.#fault === null || endNs === undefined) return null;
@@ -298,17 +302,17 @@ class SamplesBuilder {
   }
 }
 
-/** Whether `next` continues the phase with all faults of `stretch` and at least one more. */
-function addsFault(stretch: Stretch, next: Stretch | undefined): boolean {
-  if (next?.phase !== stretch.phase || next.faults.length <= stretch.faults.length) return false;
-  return stretch.faults.every((fault) => next.faults.includes(fault));
+/** Whether `next` continues the phase with all faults of `interval` and at least one more. */
+function addsFault(interval: Stretch, next: Stretch | undefined): boolean {
+  if (next?.phase !== interval.phase || next.faults.length <= interval.faults.length) return false;
+  return interval.faults.every((fault) => next.faults.includes(fault));
 }
 
 function lengthOf(spans: readonly Span[]): number {
   return spans.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
 }
 
-/** Null where it is not known, or nothing was done. */
+/** Returns null if the CPU time is unknown or no operation succeeded. */
 function perOperation(micros: number | null | undefined, { ok }: TimeTally): number | null {
   return micros === null || micros === undefined || ok === 0 ? null : micros / ok;
 }
@@ -322,7 +326,7 @@ function distributions(window: WindowSummary["name"], { classes }: TimeTally): r
     for (const { lower, upper, count } of buckets) {
       const last = edgesNs.at(-1);
       if (last === undefined) edgesNs.push(lower);
-      // An empty stretch between two buckets is one bucket that counts nothing.
+      // A gap between two buckets becomes one empty bucket.
       else if (last !== lower) {
         edgesNs.push(lower);
         counts.push(0);
@@ -334,7 +338,7 @@ function distributions(window: WindowSummary["name"], { classes }: TimeTally): r
   });
 }
 
-/** From the first injection to the last heal; to `endNs` when one is not healed. */
+/** The span from the first injection to the last heal, or to `endNs` if a fault was not healed. */
 function faultSpan(events: readonly RunEvent[], endNs: number): Span | null {
   const injected = events.filter((event) => event.kind === "fault-injected");
   const healed = events.filter((event) => event.kind === "fault-healed");
@@ -375,7 +379,7 @@ function overlapNs(phases: readonly Span[], span: Span): number {
   );
 }
 
-/** The narrowest column that keeps a chart readable. */
+/** The narrowest bucket width that keeps a chart within SERIES_COLUMNS_MAX buckets. */
 function bucketFor(phases: readonly Span[]): number {
   const totalNs = lengthOf(phases);
   const fits = SERIES_BUCKETS_NS.find((bucketNs) => totalNs / bucketNs <= SERIES_COLUMNS_MAX);

@@ -13,10 +13,10 @@ export class Tally {
   failed = 0;
   unknown = 0;
   timeouts = 0;
-  /** Successful requests only: a quick error is not a fast response, and a timeout has no latency. */
+  /** Latencies of successful requests only: a quick error is not a fast response, and a timeout has no latency. */
   readonly latency: Histogram = new Histogram();
 
-  /** `latencyNs` counts from the intended start. */
+  /** `latencyNs` counts from the scheduled start. */
   add(outcome: OperationOutcome["kind"], timedOut: boolean, latencyNs: number): void {
     this[outcome] += 1;
     if (outcome === "ok") this.latency.record(latencyNs);
@@ -31,7 +31,7 @@ export class Tally {
     this.latency.merge(other.latency);
   }
 
-  /** `spanNs`: the length of the interval, for the throughput. */
+  /** `spanNs` is the length of the interval, from which the throughput is computed. */
   summary(spanNs: number, percentiles: readonly number[]): RequestSummary {
     const { ok, failed, unknown, timeouts, latency } = this;
     return {
@@ -46,11 +46,11 @@ export class Tally {
   }
 }
 
-/** What happened in one time: its operations by class, and how long events of its puts took to their watchers. */
+/** The tallies of one period: its operations by class, and the watch delivery latencies of its puts. */
 export class TimeTally {
   readonly classes: Map<OperationClass, Tally> = new Map();
   readonly deliveries: Histogram = new Histogram();
-  /** The same from when the put was acknowledged. */
+  /** Watch delivery latencies measured from the put's acknowledgement instead of its start. */
   readonly lags: Histogram = new Histogram();
 
   of(name: OperationClass): Tally {
@@ -62,7 +62,7 @@ export class TimeTally {
     return tally;
   }
 
-  /** The times together. */
+  /** Merges the tallies of several periods. */
   static sum(times: readonly TimeTally[]): TimeTally {
     const all = new TimeTally();
     for (const { classes, deliveries, lags } of times) {
@@ -73,7 +73,7 @@ export class TimeTally {
     return all;
   }
 
-  /** `spanNs`: for how long the class was sent, for its throughput. */
+  /** `spanNs` returns how long a class was being sent, from which its throughput is computed. */
   summaries(spanNs: (name: OperationClass) => number, percentiles: readonly number[]): readonly ClassSummary[] {
     return OPERATION_CLASSES.flatMap((name) => {
       const tally = this.classes.get(name);
@@ -95,13 +95,13 @@ export class TimeTally {
   }
 }
 
-/** Of each row its class: what was asked alike is looked up once. */
+/** Returns a function from a row to its operation class, memoized by request flags. */
 export function classesOf(operations: Operations): (row: number) => OperationClass {
   const known: OperationClass[] = [];
   return (row) => {
-    const asked = operations.asked(row);
-    known[asked] ??= classOf(operations, row);
-    return known[asked] as OperationClass;
+    const flags = operations.asked(row);
+    known[flags] ??= classOf(operations, row);
+    return known[flags] as OperationClass;
   };
 }
 
@@ -115,11 +115,11 @@ function classOf(operations: Operations, row: number): OperationClass {
     if (known.request !== wanted || known.conditional !== (condition !== undefined)) return false;
     return known.serializable === serializable && known.form === operations.form(row);
   });
-  assert(name !== undefined, "every request is of a class", { kind });
+  assert(name !== undefined, "every request belongs to an operation class", { kind });
   return name;
 }
 
-/** Null below `samplesMin` values. */
+/** Returns null if the histogram has fewer than `samplesMin` values. */
 export function quantile(histogram: Histogram, q: number, samplesMin: number): number | null {
   return histogram.count < samplesMin ? null : Math.round(histogram.quantile(q));
 }

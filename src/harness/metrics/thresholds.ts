@@ -21,10 +21,10 @@ const SHARE = /^(\d+(?:\.\d+)?)\s*%$/;
 const RATE = /^(\d+(?:[_,]\d{3})*(?:\.\d+)?)\s*(?:\/\s*s)?$/;
 const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
 
-/** What a plan's run can measure: the names of its figures, and their units. */
+/** The unit of each metric that a plan's run can produce, by name. */
 export type KnownFigures = ReadonlyMap<string, MetricUnit>;
 
-/** Reads a plan's thresholds. A mistake has the threshold's place in the plan's list. */
+/** Parses a plan's thresholds. Each error carries the threshold's index in the plan's list. */
 export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "thresholds">): {
   readonly thresholds: readonly Threshold[];
   readonly mistakes: readonly { readonly place: number; readonly message: string }[];
@@ -37,13 +37,13 @@ export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "threshold
   };
 }
 
-/** A threshold as people write it, `put.steady.p99 < 50ms`; or, as a text, what is wrong with it. */
+/** Parses a threshold such as `put.steady.p99 < 50ms`. Returns an error message if it is invalid. */
 export function parseThreshold(text: string, known: KnownFigures): Threshold | string {
   const match = FORM.exec(text.trim());
   if (match === null) return `"${text}" is not a threshold; write, for example, put.steady.p99 < 50ms`;
   const [, figure, comparison, limitText] = match as unknown as readonly [string, string, string, string];
   const unit = unitOf(figure, known);
-  if (unit === undefined) return `no figure of this plan is named "${figure}"${hintFor(figure, known)}`;
+  if (unit === undefined) return `unknown metric "${figure}"${hintFor(figure, known)}`;
   if (refersToBaseline(text))
     return `${figure}: a single run has no history and so no baseline; put this threshold in a suite file`;
   const limit = limitOf(limitText, unit);
@@ -56,7 +56,7 @@ export function refersToBaseline(text: string): boolean {
   return /[<>]=?\s*baseline/i.test(text);
 }
 
-/** What the user may have meant. Never another percentile, which would be a different threshold. */
+/** A hint for an unknown metric name. Never suggests another percentile, which would be a different threshold. */
 function hintFor(name: string, known: KnownFigures): string {
   const parts = splitMetricName(standardName(name));
   if (parts === null) return "; a name is WHAT.WHERE.MEASURE, such as put.steady.p99";
@@ -87,17 +87,17 @@ function limitOf(text: string, unit: MetricUnit): number | string {
     }
     case "share": {
       const percent = SHARE.exec(text);
-      return percent === null ? `"${text}" is not a share: write 30%` : Number(percent[1]) / 100;
+      return percent === null ? `"${text}" is not a percentage; write, for example, 30%` : Number(percent[1]) / 100;
     }
     case "per-second": {
       const rate = RATE.exec(text);
       return rate === null
-        ? `"${text}" is not a rate: write 1000/s`
+        ? `"${text}" is not a rate; write, for example, 1000/s`
         : Number((rate[1] as string).replaceAll(/[_,]/g, ""));
     }
     case "bytes": {
       const [, amount, prefix = "", binary] = SIZE.exec(text) ?? [];
-      if (amount === undefined) return `"${text}" is not a size: write 512MiB or 2GB`;
+      if (amount === undefined) return `"${text}" is not a size; write, for example, 512MiB or 2GB`;
       return Number(amount) * (binary === "i" ? 1024 : 1000) ** ["", "K", "M", "G"].indexOf(prefix.toUpperCase());
     }
   }
@@ -108,16 +108,16 @@ export function percentilesIn(thresholds: readonly Pick<Threshold, "figure">[]):
   return thresholds.flatMap(({ figure }) => percentileOf(splitMetricName(figure)?.measure ?? "") ?? []);
 }
 
-/** Evaluates thresholds on plain values. A metric that is absent is inconclusive, never met. */
+/** Evaluates thresholds on plain values. A threshold on an absent metric is inconclusive, never a pass. */
 export function judgeThresholds(
   thresholds: readonly Threshold[],
-  figures: readonly Metric[],
+  metrics: readonly Metric[],
 ): readonly ThresholdResult[] {
-  const byName = new Map(figures.map((figure) => [standardName(figure.name), figure]));
+  const byName = new Map(metrics.map((metric) => [standardName(metric.name), metric]));
   return thresholds.map((threshold) => {
-    const figure = byName.get(standardName(threshold.figure));
-    if (figure === undefined) return { ...threshold, verdict: "inconclusive", value: null, unit: null, samples: 0 };
-    const { value, unit, samples } = figure;
+    const metric = byName.get(standardName(threshold.figure));
+    if (metric === undefined) return { ...threshold, verdict: "inconclusive", value: null, unit: null, samples: 0 };
+    const { value, unit, samples } = metric;
     return { ...threshold, verdict: holds(threshold, value) ? "met" : "missed", value, unit, samples };
   });
 }
@@ -131,7 +131,7 @@ export function judgeRunThresholds(
   if (thresholds.length === 0) return [];
   return judgeThresholds(thresholds, figuresOf(samples, staleness)).map((plain, i) => {
     const latency = latencyNamed(plain.figure, samples);
-    return latency === null ? plain : judgeLatency(thresholds[i] as Threshold, latency.measure, latency.population);
+    return latency === null ? plain : evaluateLatency(thresholds[i] as Threshold, latency.measure, latency.population);
   });
 }
 
@@ -154,7 +154,7 @@ export function valueWithTimeouts(
   return rankOf(percentileOf(measure) ?? 100, ok + timeouts) > ok ? timeoutNs : (withTimeoutsNs?.[measure] ?? value);
 }
 
-/** Null where the metric is no latency, or the run has nothing to measure it on. */
+/** Returns null if the metric is not a latency, or if the run has no such requests. */
 function latencyNamed(
   name: string,
   samples: Samples,
@@ -179,10 +179,10 @@ function populationOf({ total, stretches }: Samples, what?: string, where?: stri
 }
 
 /**
- * A timeout ranks above every success and is slower than any limit. Other errors have no latency and are left out; if
- * most requests failed, the few that succeeded cannot meet the threshold for them.
+ * A timeout ranks above every success and is slower than any limit. Other errors have no latency and are left out, but
+ * if most requests failed, the few successes cannot make the threshold pass.
  */
-function judgeLatency(threshold: Threshold, measure: string, population: Population): ThresholdResult {
+function evaluateLatency(threshold: Threshold, measure: string, population: Population): ThresholdResult {
   const { ok, failed, unknown, timeouts = 0, latency, withTimeoutsNs } = population;
   const [samples, sent, needed] = [ok + timeouts, ok + failed + unknown, samplesNeeded(measure)];
   const result = { ...threshold, verdict: "inconclusive", value: null, unit: "ns", samples } as const;

@@ -1,49 +1,58 @@
 /**
- * Follows one metric from suite run to suite run: keeps its baseline and confirms regressions against it. The test is
- * sequential, so what was reported for one suite run never changes with later ones.
+ * Tracks one metric across suite runs: maintains its baseline and confirms regressions against it. The test is
+ * sequential, so the result for one suite run never changes with later ones.
  */
 import { median } from "../../stats/median.ts";
 
-/** The baseline is the first values of a level, not a sliding window, which would absorb a regression or a slow drift. */
+/**
+ * Maximum baseline size. The baseline is the first values at a level, not a sliding window, which would absorb a
+ * regression or a slow drift.
+ */
 const BASELINE_MAX = 30;
-/** Values that a baseline needs before a regression can be confirmed against it. */
+/** Number of values that a baseline needs before a regression can be confirmed against it. */
 export const BASELINE_MIN = 3;
-/** Consecutive worse values that confirm a regression, and consecutive good ones that close it. */
+/** Number of consecutive worse values that confirm a regression, and of good ones that close it. */
 export const CONFIRMING_RUNS = 3;
 
-/** Every one of `runs` consecutive values must be beyond a limit. The simulation in the tests calibrates the numbers. */
+/**
+ * A test for a shift: each of `runs` consecutive values must exceed a limit. A simulation in the tests calibrates the
+ * numbers.
+ */
 interface Test {
   readonly runs: number;
-  /** The limit, in deviations of the baseline's values. */
+  /** The limit, in standard deviations of the baseline. */
   readonly deviations: number;
-  /** A short baseline may have missed the metric's tail: the limit is at least this divided by its length ^ 1.5. */
+  /** A short baseline may have missed the metric's tail, so the limit is at least `caution / length ** 1.5`. */
   readonly caution: number;
 }
 
 const FAST: Test = { runs: CONFIRMING_RUNS, deviations: 3.3, caution: 6.5 };
 const SLOW: Test = { runs: 5, deviations: 2.4, caution: 4 };
-/** An improvement takes longer: if a few lucky values became the baseline, the usual level would be a regression. */
+/**
+ * Confirming an improvement takes more runs: if a few lucky values became the baseline, the usual level would be a
+ * regression.
+ */
 const IMPROVEMENT: Test = { ...FAST, runs: 8 };
-/** Smaller changes are never reported: 5 %, on the logarithmic scale. */
+/** Smallest change that is reported: 5%, on the logarithmic scale. */
 const SIZE_MIN = Math.log(1.05);
-/** A baseline of fewer values may not have met a second mode, such as an outage that takes two elections. */
+/** A baseline with fewer values may have missed a second mode, such as an outage that takes two elections. */
 const MODES_KNOWN_AFTER = 15;
 const MODE_SIZE_MAX = Math.log(2.5);
-/** A regression may have begun so many values before the ones that confirm it. */
+/** Maximum number of values by which a regression's start may precede the values that confirm it. */
 const LOOK_BACK = 10;
 
-/** A confirmed regression that is neither fixed nor accepted. Places count the values that were added, from 0. */
+/** A confirmed regression that is neither fixed nor accepted. */
 export interface OpenRegression {
-  /** The place of its first value. */
+  /** Index of its first value, counting all added values from 0. */
   readonly since: number;
-  /** The baseline and the present level, in the metric's unit. */
+  /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
 }
 
-/** `cost`: the logarithm of a value, negated where higher is better, so that more is always worse. */
+/** `cost` is the logarithm of a value, negated if higher is better, so that a higher cost is always worse. */
 interface Point {
-  readonly place: number;
+  readonly index: number;
   readonly cost: number;
 }
 
@@ -61,11 +70,11 @@ interface Shift {
 interface Episode {
   readonly since: number;
   readonly baseline: number;
-  /** A value up to this cost looks fixed. */
+  /** The highest cost at which the regression counts as fixed. */
   readonly fixedAt: number;
-  /** The latest costs that did not. */
+  /** The latest costs above `fixedAt`. */
   worse: readonly number[];
-  /** The values since then. */
+  /** The consecutive values at or below `fixedAt` since the last worse one. */
   fixed: Point[];
 }
 
@@ -73,9 +82,9 @@ interface Episode {
 export class BaselineTracker {
   readonly #sign: number;
   #added = 0;
-  /** The first values of the present level, outside regressions. */
+  /** The first values at the current level, excluding regressions. */
   #first: Point[] = [];
-  /** The latest values outside regressions; these may be among the first ones, too. */
+  /** The latest values, excluding regressions. May overlap `#first`. */
   #latest: Point[] = [];
   #episode: Episode | null = null;
   #fullLevel: Level | null = null;
@@ -89,7 +98,7 @@ export class BaselineTracker {
     return this.#first.map(({ cost }) => this.#valueOf(cost));
   }
 
-  /** Null where none is confirmed, or the latest value is back at the baseline. */
+  /** The open regression; null if none is confirmed or the latest value is back at the baseline. */
   get regression(): OpenRegression | null {
     const episode = this.#episode;
     if (episode === null || episode.fixed.length > 0) return null;
@@ -103,7 +112,7 @@ export class BaselineTracker {
   }
 
   add(value: number): void {
-    const point = { place: this.#added++, cost: this.#sign * Math.log(value) };
+    const point = { index: this.#added++, cost: this.#sign * Math.log(value) };
     if (this.#episode !== null) this.#follow(this.#episode, point);
     else {
       this.#keep(point);
@@ -125,20 +134,22 @@ export class BaselineTracker {
     else if (better !== null) this.#beginLevel(better.points);
   }
 
-  /** Null unless each of the latest values lies beyond the limit, in `direction`, of the baseline before them. */
+  /**
+   * Returns null unless each of the latest values is beyond the limit, in `direction`, from the baseline before them.
+   */
   #shift(test: Test, direction: 1 | -1): Shift | null {
     const { runs } = test;
     const points = this.#latest.slice(-runs);
-    const level = points.length < runs ? null : this.#levelBefore((points[0] as Point).place);
+    const level = points.length < runs ? null : this.#levelBefore((points[0] as Point).index);
     if (level === null) return null;
     const limit = limitOf(level, test);
     return points.every(({ cost }) => direction * (cost - level.median) > limit) ? { level, points } : null;
   }
 
-  #levelBefore(place: number): Level | null {
-    const isFull = (this.#first[BASELINE_MAX - 1]?.place ?? place) < place;
+  #levelBefore(index: number): Level | null {
+    const isFull = (this.#first[BASELINE_MAX - 1]?.index ?? index) < index;
     if (isFull && this.#fullLevel !== null) return this.#fullLevel;
-    const costs = this.#first.filter((one) => one.place < place).map(({ cost }) => cost);
+    const costs = this.#first.filter((one) => one.index < index).map(({ cost }) => cost);
     const level = costs.length < BASELINE_MIN ? null : levelOf(costs);
     if (isFull) this.#fullLevel = level;
     return level;
@@ -148,7 +159,7 @@ export class BaselineTracker {
     const worse = points.slice(-CONFIRMING_RUNS).map(({ cost }) => cost);
     const size = median(worse) - level.median;
     const since = onsetOf(this.#latest, level.median + size / 2);
-    this.#first = this.#first.filter(({ place }) => place < since);
+    this.#first = this.#first.filter(({ index }) => index < since);
     this.#latest = [];
     this.#fullLevel = null;
     const fixedAt = level.median + Math.min(size / 2, limitOf(level, SLOW));
@@ -190,14 +201,17 @@ function levelOf(costs: readonly number[]): Level {
   return { median: middle, deviation, costs };
 }
 
-/** How far from the baseline a value must be. Few values may agree by luck, so their deviation counts for more. */
+/**
+ * How far from the baseline a value must be to count as shifted. A few values may agree by luck, so a short baseline's
+ * deviation is inflated.
+ */
 function limitOf({ deviation, costs: { length } }: Level, { deviations, caution }: Test): number {
   return Math.max(SIZE_MIN, deviations * deviation * (1 + 12 / length), caution / length ** 1.5);
 }
 
 /**
- * A metric's second mode can come three times in a row, so the slow test has to decide where the baseline has a value
- * like the shifted ones, or is too short to show a mode of that size.
+ * Whether a shift could be the second mode of a bimodal metric, which can occur three times in a row. If the baseline
+ * has a similar value, or is too short to show such a mode, only the slow test may confirm the shift.
  */
 function mayBeSecondMode({ level, points }: Shift): boolean {
   const shifted = median(points.map(({ cost }) => cost));
@@ -206,14 +220,16 @@ function mayBeSecondMode({ level, points }: Shift): boolean {
   return level.costs.some((cost) => Math.abs(cost - shifted) < size / 4);
 }
 
-/** The place from which on the values lie furthest above `midpoint` in sum: the most likely start of a step (CUSUM). */
+/**
+ * The most likely start of a step (CUSUM): the index from which the values above `midpoint` most outnumber those below.
+ */
 function onsetOf(points: readonly Point[], midpoint: number): number {
   let [sum, best, onset] = [0, Number.NEGATIVE_INFINITY, 0];
-  // The oldest point stays before the step: a regression always has a build before it.
-  for (const { place, cost } of points.slice(1).reverse()) {
-    // Clipped, so that an old outlier does not outweigh the good values after it.
+  // Skip the oldest point, so that a regression always has a build before it.
+  for (const { index, cost } of points.slice(1).reverse()) {
+    // Only the sign counts, so that an old outlier does not outweigh the good values after it.
     sum += Math.sign(cost - midpoint);
-    if (sum > best) [best, onset] = [sum, place];
+    if (sum > best) [best, onset] = [sum, index];
   }
   return onset;
 }

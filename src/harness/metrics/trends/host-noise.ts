@@ -1,46 +1,49 @@
+/** Decides whether a change in a metric is explained by a change in the host's probes. */
 import type { SuiteHost } from "../../model/suite-run.ts";
 import { differenceOf } from "../../stats/change-points.ts";
 
-/** What a probe of the machine did where a figure changed. */
+/** The change in a host probe at a metric's change point. */
 export interface MachineShare {
   readonly probe: string;
-  /** After by before: 1.12 for 12 % slower. */
+  /** Probe time after the change divided by before: 1.12 is 12% slower. */
   readonly ratio: number;
-  /** It explains the figure's change: at least half as large. */
+  /** Whether the probe's change explains the metric's, by being at least half as large. */
   readonly isCause: boolean;
 }
 
-/** A probe is asked about one place only, so less certainty is enough than where a place is looked for. */
-const CHANCE_MAX = 0.01;
+/**
+ * Significance level. A probe is tested at one given point, so this can be looser than in a search for change points.
+ */
+const P_VALUE_MAX = 0.01;
 const SIZE_MIN = Math.log(1.03);
 
 /**
- * The probe that changed most in the same direction as a figure, between the nights before and after its change; null where none did.
- * `slower`: by which factor the figure got worse, below 1 for better.
+ * The probe that changed most in the same direction as a metric, between the suite runs before and after the metric's
+ * change; null if none did. `slower` is the factor by which the metric got worse, below 1 if it improved.
  */
 export function machineShare(
   before: readonly SuiteHost[],
   after: readonly SuiteHost[],
   slower: number,
 ): MachineShare | null {
-  const wanted = Math.log(slower);
+  const metricChange = Math.log(slower);
   const names = new Set(before.flatMap(({ probes }) => probes.map(({ name }) => name)));
   const changes = [...names].flatMap((probe) => {
     const [a, b] = [timesOf(before, probe), timesOf(after, probe)];
     if (a.length === 0 || b.length === 0 || a.length + b.length < 3) return [];
     const difference = differenceOf(a, b);
     const change = difference.after - difference.before;
-    const isClear = difference.chance <= CHANCE_MAX && Math.abs(change) >= SIZE_MIN;
-    return isClear && Math.sign(change) === Math.sign(wanted) ? [{ probe, change }] : [];
+    const isClear = difference.chance <= P_VALUE_MAX && Math.abs(change) >= SIZE_MIN;
+    return isClear && Math.sign(change) === Math.sign(metricChange) ? [{ probe, change }] : [];
   });
   if (changes.length === 0) return null;
   const { probe, change } = changes.reduce((a, b) => (Math.abs(b.change) > Math.abs(a.change) ? b : a));
-  return { probe, ratio: Math.exp(change), isCause: Math.abs(change) >= Math.abs(wanted) / 2 };
+  return { probe, ratio: Math.exp(change), isCause: Math.abs(change) >= Math.abs(metricChange) / 2 };
 }
 
-/** Logarithms, of the mean before and after each night in which it was measured. */
-function timesOf(machines: readonly SuiteHost[], name: string): Float64Array {
-  const times = machines.flatMap(({ probes }) =>
+/** For each suite run that has the probe, the logarithm of the mean of its two measurements. */
+function timesOf(hosts: readonly SuiteHost[], name: string): Float64Array {
+  const times = hosts.flatMap(({ probes }) =>
     probes.filter((probe) => probe.name === name).map(({ beforeNs, afterNs }) => (beforeNs + afterNs) / 2),
   );
   return Float64Array.from(

@@ -1,4 +1,4 @@
-/** Where one metric of a suite run stands against its history: its baseline, and any open regression. */
+/** Compares one metric of a suite run with its history: finds its baseline and any open regression. */
 
 import { standardName } from "../../model/metric.ts";
 import type { Acceptance, BaselineThreshold, SuiteEntry, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
@@ -8,7 +8,7 @@ import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS } from "./baseline.ts";
 import { type MachineShare, machineShare } from "./host-noise.ts";
 import { FLOORS, machineName } from "./trends.ts";
 
-/** What of a suite run places its values in a series. */
+/** The fields of a suite run that assign its values to a series. */
 export type SeriesNight = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard">;
 
 /** One metric of one plan on one target. */
@@ -25,35 +25,35 @@ export interface SeriesPoint {
 }
 
 export interface Regression {
-  /** The last value before it, and its first. */
+  /** `last` is the last value before the regression, `first` the first regressed one. */
   readonly last: SeriesPoint;
   readonly first: SeriesPoint;
-  /** The baseline and the present level, in the metric's unit. */
+  /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
-  /** How the host's probes changed at the same time; null where they did not. */
+  /** How the host's probes changed at the same time; null if they did not. */
   readonly host: MachineShare | null;
 }
 
 export interface Standing {
-  /** Of earlier suite runs, oldest first. */
+  /** The baseline's values from earlier suite runs, oldest first. */
   readonly baseline: readonly number[];
-  /** Including the suite run's own value, if it has one. */
+  /** The open regression, taking into account this suite run's value if it has one. */
   readonly regression: Regression | null;
 }
 
-/** The host's probes are compared over so many suite runs on each side of a regression's start. */
+/** Number of suite runs on each side of a regression's start over which the host's probes are compared. */
 const PROBED_RUNS = 10 * CONFIRMING_RUNS;
 
 /**
- * The suite runs that `night` can be compared with, oldest first: earlier ones of the same suite on the same kind of
+ * The suite runs that `suiteRun` can be compared with, oldest first: earlier ones of the same suite on the same kind of
  * host. A shard counts only once it is merged.
  */
 export function comparableNights(night: SeriesNight, history: readonly SuiteRun[]): readonly SeriesNight[] {
   return nightsByHost(night, history).get(machineName(night.machine)) ?? [];
 }
 
-/** For each kind of host, by its `machineName`, the suite runs before `night`, oldest first. */
+/** The suite runs before `suiteRun`, oldest first, grouped by `hostKind`. */
 export function nightsByHost(
   night: SeriesNight,
   history: readonly SuiteRun[],
@@ -72,8 +72,8 @@ export function nightsByHost(
 }
 
 /**
- * A regression that is still open on another kind of host, and that the host of `night` cannot see because it has no
- * baseline from before it. Null where there is none. `hosts` is from `nightsByHost`.
+ * A regression that is still open on another kind of host, and that this host cannot detect because it has no baseline
+ * from before it. Returns null if there is none. `hosts` comes from `suiteRunsByHost`.
  */
 export function inheritedRegression(
   series: Series,
@@ -93,7 +93,7 @@ export function inheritedRegression(
   return null;
 }
 
-/** Replays the series over `earlier` (from `comparableNights`) and then `night`. */
+/** Replays the series over `earlier` (from `comparableSuiteRuns`) and then `suiteRun`. */
 export function standingOf(
   series: Series,
   night: SeriesNight,
@@ -132,7 +132,7 @@ export function standingOf(
   return { baseline, regression: { last, first, before, after, host } };
 }
 
-/** What a threshold that refers to the baseline came to, in the metric's unit. */
+/** The result of a threshold that refers to the baseline, in the metric's unit. */
 export interface BaselineResult {
   readonly baseline: number;
   readonly limit: number;
@@ -140,8 +140,8 @@ export interface BaselineResult {
 }
 
 /**
- * Null where there is no baseline. Earlier values that missed the threshold are left out of its baseline, so that it
- * keeps failing however long they last.
+ * Returns null if there is no baseline. Earlier values that failed the threshold are left out of its baseline, so that
+ * it keeps failing however long a regression lasts.
  */
 export function judgeAgainstBaseline(
   { comparison, factor }: BaselineThreshold,
@@ -157,7 +157,7 @@ export function judgeAgainstBaseline(
   return { baseline, limit, isMet: holds({ comparison, limit }, flooredValue(figure)) };
 }
 
-/** The metric in any of its spellings. */
+/** Finds a metric by name, in its standard or older spelling. */
 export function figureNamed(figures: readonly SuiteMetric[], metric: string): SuiteMetric | undefined {
   return (
     figures.find(({ name }) => name === metric) ??

@@ -1,3 +1,4 @@
+/** Builds the time series of the trend dashboard from the suite history, and finds their change points. */
 import type { MetricUnit } from "../../model/metric.ts";
 import {
   type SuiteEntry,
@@ -9,7 +10,7 @@ import {
 import { type ChangePoint, changePoints } from "../../stats/change-points.ts";
 import { type MachineShare, machineShare } from "./host-noise.ts";
 
-/** One figure of one plan, with a line for each target, over the nights of a suite. */
+/** One metric of one plan across the runs of a suite, with a line for each target. */
 export interface Trend {
   readonly suite: string;
   readonly plan: string;
@@ -30,12 +31,12 @@ export interface TrendPoint {
   readonly value: number;
 }
 
-/** Where a figure changed its level, somewhere near these two nights. */
+/** A change point of a metric, at or near the two suite runs `last` and `first`. */
 export interface Step extends Omit<ChangePoint, "index"> {
   readonly last: TrendPoint;
   readonly first: TrendPoint;
   readonly versions: VersionChange | null;
-  /** What the machine's own probes did meanwhile; null: nothing that they show. */
+  /** How the host's probes changed at the same time; null if they did not. */
   readonly machine: MachineShare | null;
 }
 
@@ -44,13 +45,16 @@ export interface VersionChange {
   readonly after: string;
 }
 
-/** Figures at or below these count as this much: nothing has no logarithm, and the double of next to nothing is no news. */
+/**
+ * Smaller values are raised to these floors: zero has no logarithm, and doubling a negligible value is not a
+ * regression.
+ */
 export const FLOORS: Readonly<Record<MetricUnit, number>> = { ns: 1_000, share: 0.001, "per-second": 0.1, bytes: 1024 };
 
-/** A change is placed this many nights too early or too late at times. */
-const NEAR_NIGHTS = 3;
+/** Number of suite runs by which a detected change point may be off. */
+const NEARBY_RUNS = 3;
 
-/** Every figure of every plan, in the order in which the nights name them. `nights` are oldest first. */
+/** The trend of every metric of every plan, in order of first appearance. `suiteRuns` must be oldest first. */
 export function trendsOf(nights: readonly SuiteRun[]): readonly Trend[] {
   const trends = new Map<string, Omit<Trend, "lines"> & { readonly lines: Map<string, TrendPoint[]> }>();
   for (const night of nights)
@@ -74,32 +78,35 @@ export function trendsOf(nights: readonly SuiteRun[]): readonly Trend[] {
   }));
 }
 
-/** Values of different machines are never compared; one that comes back goes on where it was. */
+/**
+ * Finds change points per kind of host. Values from different hosts are never compared; a host that returns continues
+ * its own series.
+ */
 function stepsOf(points: readonly TrendPoint[], figure: Trend["figure"]): readonly Step[] {
-  const machines = new Map<string, TrendPoint[]>();
+  const hosts = new Map<string, TrendPoint[]>();
   for (const point of points) {
     const name = machineName(point.night.machine);
-    const same = machines.get(name) ?? [];
-    machines.set(name, same);
+    const same = hosts.get(name) ?? [];
+    hosts.set(name, same);
     same.push(point);
   }
-  return [...machines.values()].flatMap((same) => stepsOnMachine(same, figure));
+  return [...hosts.values()].flatMap((same) => stepsOnHost(same, figure));
 }
 
 /**
- * The kind of host; where it changes, a series breaks. Only Node's major version counts: CI runners pick up its other
- * updates every few weeks, and each would discard the baseline.
+ * Describes the kind of host; each kind has its own series. Only Node's major version counts: CI runners pick up its
+ * other updates every few weeks, and each would discard the baseline.
  */
 export function machineName({ cpu, cores, node, filesystem }: SuiteHost): string {
   return `${cpu}, ${cores} cores, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 
-function stepsOnMachine(points: readonly TrendPoint[], { unit, better }: Trend["figure"]): readonly Step[] {
+function stepsOnHost(points: readonly TrendPoint[], { unit, better }: Trend["figure"]): readonly Step[] {
   const found = changePoints(points.map(({ value }) => Math.max(value, FLOORS[unit])));
   return found.map(({ index, before, after, chance }, i) => {
     const from = found[i - 1]?.index ?? 0;
     const to = found[i + 1]?.index ?? points.length;
-    const machinesOf = (some: readonly TrendPoint[]): SuiteHost[] => some.map(({ night }) => night.machine);
+    const hostsOf = (some: readonly TrendPoint[]): SuiteHost[] => some.map(({ night }) => night.machine);
     const slower = better === "lower" ? after / before : before / after;
     return {
       last: points[index - 1] as TrendPoint,
@@ -108,21 +115,22 @@ function stepsOnMachine(points: readonly TrendPoint[], { unit, better }: Trend["
       after,
       chance,
       versions: versionChange(points, index),
-      machine: machineShare(machinesOf(points.slice(from, index)), machinesOf(points.slice(index, to)), slower),
+      machine: machineShare(hostsOf(points.slice(from, index)), hostsOf(points.slice(index, to)), slower),
     };
   });
 }
 
-/** The change of version that is nearest to a step, of the target or else of faultline itself; null where none is near. */
+/** The version change of the target, or else of faultline, that is nearest to a change point; null if none is near. */
 function versionChange(points: readonly TrendPoint[], index: number): VersionChange | null {
   const namings: readonly ((point: TrendPoint | undefined) => string | null)[] = [
-    // A build is written differently since it is recorded with its commit, which is no change of build.
+    // Compare builds only with builds: older entries record just a version, and the new format is not a change of
+    // build.
     (point) => (point?.run.build === undefined ? null : testedBuild(point.run, point.night)),
     (point) => point?.run.version ?? null,
     (point) => (point === undefined ? null : `faultline ${point.night.faultlineVersion}`),
   ];
   for (const nameOf of namings)
-    for (let distance = 0; distance <= NEAR_NIGHTS; distance++)
+    for (let distance = 0; distance <= NEARBY_RUNS; distance++)
       for (const at of [index - distance, index + distance]) {
         const [before, after] = [nameOf(points[at - 1]), nameOf(points[at])];
         if (before !== null && after !== null && before !== after) return { before, after };
