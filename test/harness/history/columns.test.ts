@@ -1,4 +1,4 @@
-/** Columns give back what was put into them: records as records, numbers of every size, rows in a stable order. */
+/** Round trips through the columnar storage: integers of every size, whole records, and stable row order. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -11,7 +11,7 @@ import { simulate } from "../checks/simulated.ts";
 
 const SHAPE = { operations: 300, keys: 5, clients: 4, members: 3, watchers: 4, unknown: 20, serializable: 40 };
 
-test("a column keeps every safe integer, close together or not", () => {
+test("a column stores any safe integers, however far apart", () => {
   const number = fc.oneof(fc.nat(9), fc.integer(), fc.maxSafeInteger());
   const writes = fc.array(fc.tuple(fc.nat(10_000), number), { maxLength: 60 });
   fc.assert(
@@ -23,7 +23,7 @@ test("a column keeps every safe integer, close together or not", () => {
   );
 });
 
-test("a record comes back as it went in", () => {
+test("operations and watch events round-trip through the columns", () => {
   const { operations, watchEvents } = simulate(new Prng(7), { ...SHAPE, writes: 60, conditional: 40 });
   const columns = Operations.of(operations);
   deepEqual(
@@ -37,10 +37,10 @@ test("a record comes back as it went in", () => {
   );
 });
 
-test("rows are sorted as a stable sort does it", () => {
+test("sortedBy matches a stable sort", () => {
   fc.assert(
     fc.property(fc.array(fc.nat(50), { maxLength: 300 }), fc.nat(300), (numbers, ordered) => {
-      // Histories are nearly in order.
+      // Real histories are nearly sorted, so sort a prefix of the input.
       const values = [...numbers.slice(0, ordered).sort((a, b) => a - b), ...numbers.slice(ordered)];
       const rows = Int32Array.from(values, (_, row) => row);
       const expected = [...rows].sort((a, b) => (values[a] as number) - (values[b] as number));

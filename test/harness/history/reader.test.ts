@@ -1,3 +1,4 @@
+/** Reading history files: accepted encodings, optional fields, and errors for malformed or truncated input. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -37,7 +38,7 @@ async function readAll(content: string | Uint8Array): Promise<{ records: History
   return { records, error: null };
 }
 
-async function complaint(...lines: readonly string[]): Promise<string> {
+async function errorOf(...lines: readonly string[]): Promise<string> {
   const { error } = await readAll(lines.map((line) => `${line}\n`).join(""));
   assert.ok(error instanceof HistoryError, String(error));
   return error.message.replace(file, "FILE");
@@ -49,23 +50,23 @@ test("a plain file is read like a compressed one", async () => {
   assert.deepEqual(await readAll(gzipSync(text)), { records: [OPERATION], error: null });
 });
 
-test("a history is read as people and their programs save it", async () => {
+test("byte-order marks, CRLF, UTF-16, blank lines and a missing final newline are accepted", async () => {
   const line = JSON.stringify(OPERATION);
   const text = `${HEADER}\n${line}\n`;
   const forms: Readonly<Record<string, string | Uint8Array>> = {
     "a byte-order mark": `\ufeff${text}`,
-    "Windows' line ends": text.replaceAll("\n", "\r\n"),
+    "CRLF line endings": text.replaceAll("\n", "\r\n"),
     "UTF-16": Buffer.from(`\ufeff${text}`, "utf16le"),
-    "UTF-16, packed": gzipSync(Buffer.from(`\ufeff${text}`, "utf16le")),
+    "UTF-16, gzip": gzipSync(Buffer.from(`\ufeff${text}`, "utf16le")),
     "no last newline": text.trimEnd(),
-    "no last newline, packed": gzipSync(text.trimEnd()),
+    "no last newline, gzip": gzipSync(text.trimEnd()),
     "blank lines": `\n${HEADER}\n\n \t\n${line}\n\n\n`,
   };
   for (const [form, content] of Object.entries(forms))
     assert.deepEqual(await readAll(content), { records: [OPERATION], error: null }, form);
 });
 
-test("a history has only to say what matters", async () => {
+test("optional fields of a history get defaults", async () => {
   const header = '{"type":"history","initialRevision":1}';
   writeFileSync(file, `${header}\n`);
   assert.deepEqual((await openHistory(file)).header, {
@@ -85,52 +86,52 @@ test("a history has only to say what matters", async () => {
     { ...OPERATION, id: 3, phase: "", intendedNs: OPERATION.startNs },
     {
       ...OPERATION,
-      ...{ id: 4, phase: "", intendedNs: OPERATION.startNs },
+      id: 4, phase: "", intendedNs: OPERATION.startNs,
       request: { kind: "get", key: "a", serializable: false },
       outcome: { kind: "unknown", reason: "" },
     },
   ]);
   assert.match(
-    await complaint('{"type":"history"}'),
-    /^FILE:1: initialRevision is missing: the store's revision before/,
+    await errorOf('{"type":"history"}'),
+    /^FILE:1: initialRevision: required \(the store's revision before/,
   );
 });
 
-test("garbage is named by file, line and field", async () => {
+test("an invalid record is reported with its file, line and field", async () => {
   const broken = (change: object): string => JSON.stringify({ ...OPERATION, ...change });
   const good = JSON.stringify(OPERATION);
-  assert.match(await complaint(HEADER, good, "{nonsense"), /^FILE:3: not JSON: /);
+  assert.match(await errorOf(HEADER, good, "{nonsense"), /^FILE:3: not JSON: /);
   assert.equal(
-    await complaint(HEADER, broken({ type: "oops" })),
-    'FILE:2: type: "operation", "event", "watcher", "lease", "list", "compaction" or "lock" is wanted, not "oops"',
+    await errorOf(HEADER, broken({ type: "oops" })),
+    'FILE:2: type: expected "operation", "event", "watcher", "lease", "list", "compaction", "lock" or "custom", got "oops"',
   );
-  assert.equal(await complaint(HEADER, broken({ startNs: 1.5 })), "FILE:2: startNs: a whole number is wanted, not 1.5");
+  assert.equal(await errorOf(HEADER, broken({ startNs: 1.5 })), "FILE:2: startNs: expected an integer, got 1.5");
   assert.equal(
-    await complaint(HEADER, broken({ startNs: 1_766_000_000_000_000_000 })),
-    "FILE:2: startNs: 1766000000000000000 cannot be kept exactly; times count from the beginning of the run",
+    await errorOf(HEADER, broken({ startNs: 1_766_000_000_000_000_000 })),
+    "FILE:2: startNs: 1766000000000000000 is too large to represent exactly; times must be relative to the start of the run",
   );
-  assert.equal(await complaint(HEADER, broken({ endNs: 1 })), "FILE:2: endNs: before startNs");
-  assert.equal(await complaint(HEADER, broken({ member: 7 })), "FILE:2: member: a text is wanted, not 7");
+  assert.equal(await errorOf(HEADER, broken({ endNs: 1 })), "FILE:2: endNs: must not be before startNs");
+  assert.equal(await errorOf(HEADER, broken({ member: 7 })), "FILE:2: member: expected a string, got 7");
   assert.equal(
-    await complaint(HEADER, broken({ outcome: { kind: "ok", response: { kind: "delete", revision: 2, deleted: 1 } } })),
-    "FILE:2: outcome: the response answers another kind of request",
+    await errorOf(HEADER, broken({ outcome: { kind: "ok", response: { kind: "delete", revision: 2, deleted: 1 } } })),
+    "FILE:2: outcome: the response kind does not match the request kind",
   );
   assert.equal(
-    await complaint(...JSON.stringify(JSON.parse(HEADER), null, 2).split("\n")),
-    "FILE:1: not JSON: one object a line is wanted, as `jq -c` writes them",
+    await errorOf(...JSON.stringify(JSON.parse(HEADER), null, 2).split("\n")),
+    "FILE:1: not JSON: expected one object per line, as `jq -c` writes",
   );
   const { error } = await readAll(Buffer.from(`${HEADER}\n\n${broken({ member: "mün" })}\n`, "latin1"));
   assert.match(String(error), /:3: byte 0xFC \("ü" in Windows-1252\) is not UTF-8/);
-  assert.equal(await complaint(HEADER, good, "[]"), "FILE:3: a record: an object is wanted, not []");
+  assert.equal(await errorOf(HEADER, good, "[]"), "FILE:3: a record: expected an object, got []");
 });
 
-test("a file that is not a history is refused at its first line", async () => {
-  assert.equal(await complaint(), "FILE: empty, not a history");
-  assert.match(await complaint('{"hello":1}'), /^FILE:1: the first line is not a history's header/);
-  assert.match(await complaint(HEADER.replace('version":1', 'version":2')), /^FILE:1: version 2 of the format/);
+test("a file that is not a history is rejected at its first line", async () => {
+  assert.equal(await errorOf(), "FILE: empty file, expected a history");
+  assert.match(await errorOf('{"hello":1}'), /^FILE:1: the first line must be a history header/);
+  assert.match(await errorOf(HEADER.replace('version":1', 'version":2')), /^FILE:1: unsupported history format version 2/);
 });
 
-test("a file cut short gives what it has, then says that it was cut", async () => {
+test("a truncated file yields its complete records, then reports the truncation", async () => {
   const lines = Array.from({ length: 2000 }, (_, id) => JSON.stringify({ ...OPERATION, id }));
   const whole = gzipSync(`${[HEADER, ...lines].join("\n")}\n`);
   const { records, error } = await readAll(whole.subarray(0, Math.floor(whole.length * 0.7)));
@@ -145,14 +146,14 @@ test("a file cut short gives what it has, then says that it was cut", async () =
   assert.ok(inCharacter.error instanceof HistoryError && inCharacter.error.truncated);
 });
 
-test("a damaged compressed file is an error, not an early end", async () => {
+test("a corrupt gzip file is an error, not an early end", async () => {
   const bytes = gzipSync(`${HEADER}\n${JSON.stringify(OPERATION)}\n`);
   bytes[bytes.length - 6] = (bytes[bytes.length - 6] as number) ^ 0xff;
   const { error } = await readAll(bytes);
   assert.ok(error instanceof HistoryError && !error.truncated, String(error));
-  assert.match(error.message, /damaged/);
+  assert.match(error.message, /corrupt/);
 });
 
-test("a file that is not there is the system's error", async () => {
+test("a missing file rejects with ENOENT", async () => {
   await assert.rejects(openHistory(join(directory, "absent")), { code: "ENOENT" });
 });

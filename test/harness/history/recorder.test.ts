@@ -1,3 +1,4 @@
+/** The recorder: round trips through the history file, streaming during a run, and limits. */
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -31,7 +32,7 @@ const NAMES = {
 
 const ordinal = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const gap = fc.integer({ min: 0, max: 1_000_000 });
-/** The driver's own (a number) or anything else (a text). */
+/** A generated key or value (a number), or a foreign one (a string). */
 const name = fc.oneof(
   fc.nat(1000),
   fc.string().map((text) => `x${text}`),
@@ -48,7 +49,7 @@ const step = fc.oneof(
     client: fc.nat(NAMES.clients.length - 1),
     phase: fc.nat(1),
     key: name,
-    // Of those classes that compare.
+    // Used only by the conditional classes and `look-back`.
     condition: fc.record({ target: fc.constantFrom("mod-revision" as const, "version" as const), equals: ordinal }),
     refused: fc.boolean(),
     outcome: fc.oneof(
@@ -99,14 +100,14 @@ const step = fc.oneof(
 );
 type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never;
 
-/** Records the steps, and says as plain objects what should come back, sorted by time. */
+/** Feeds the steps to the recorder, and returns the records expected back, sorted by time. */
 function play(steps: readonly Step[], recorder: Recorder): HistoryRecord[] {
   const code = (text: string | number): number => (typeof text === "number" ? text : recorder.foreign(text));
   const keyText = (key: string | number): string => (typeof key === "number" ? NAMES.keyText(key) : key);
   const expected: { atNs: number; record: HistoryRecord }[] = [];
   let now = 0;
   for (const one of steps) {
-    // Never two things at one instant: which comes first is then no question.
+    // Timestamps are distinct, so that the expected order is unambiguous.
     now += one.gap + 1;
     if (one.type === "event") {
       const { type, gap: _, watcher, previous, ...numbers } = one;
@@ -211,7 +212,7 @@ async function inDirectory(use: (directory: string) => Promise<void>): Promise<v
   }
 }
 
-test("what was recorded is what is read", async () => {
+test("recorded histories round-trip through the history file", async () => {
   await inDirectory(async (directory) => {
     const file = join(directory, "history.jsonl.gz");
     await fc.assert(
@@ -230,7 +231,7 @@ test("what was recorded is what is read", async () => {
   });
 });
 
-test("more operations than one chunk holds keep their order and their answers", () => {
+test("operations keep their order and responses across column chunks", () => {
   const recorder = new Recorder(NAMES);
   const total = 40_000;
   for (let i = 0; i < total; i++) assert.equal(recorder.begin(1, 0, 2, i % 10, i, i), i);
@@ -246,26 +247,26 @@ test("more operations than one chunk holds keep their order and their answers", 
   assert.equal(id, total);
 });
 
-test("while the run goes on its history is told up to what has not ended, each record once", () => {
+test("the cursor yields each record once, up to the first operation in flight", () => {
   const recorder = new Recorder(NAMES);
   const cursor = new HistoryCursor(recorder);
   const put = (atNs: number): number => recorder.begin(0, 0, OPERATION_CLASSES.indexOf("put"), 0, atNs, atNs);
-  const told = (): string[] =>
+  const take = (): string[] =>
     [...cursor.take()].map((record) => (record.type === "operation" ? `put ${record.id}` : record.type));
   const [first, second, third] = [put(10), put(20), put(30)];
   recorder.watcher(0, 25, "opened", 1, "");
   recorder.answeredPut(second, 40, 2);
-  assert.deepEqual(told(), []);
+  assert.deepEqual(take(), []);
   recorder.answeredPut(first, 50, 3);
-  assert.deepEqual(told(), ["put 0", "put 1", "watcher"]);
+  assert.deepEqual(take(), ["put 0", "put 1", "watcher"]);
   assert.equal(cursor.isAtEnd, false);
   recorder.unanswered(third, 60, "unknown", "no answer");
-  assert.deepEqual(told(), ["put 2"]);
+  assert.deepEqual(take(), ["put 2"]);
   assert.equal(cursor.isAtEnd, true);
-  assert.deepEqual(told(), []);
+  assert.deepEqual(take(), []);
 });
 
-test("a full recorder says so, and an operation ends exactly once", () => {
+test("a full recorder rejects operations, and an operation ends exactly once", () => {
   const recorder = new Recorder(NAMES, 1);
   const id = recorder.begin(0, 0, 0, 0, 5, 5);
   assert.equal(recorder.full, true);
@@ -276,16 +277,16 @@ test("a full recorder says so, and an operation ends exactly once", () => {
   assert.throws(() => recorder.begin(0, 0, 0, 0, 6, 6), /full/);
 });
 
-test("past its limit a table of texts forgets, but never confuses", () => {
+test("a full string table maps new strings to a placeholder and keeps the old ones", () => {
   const table = new TextTable(3);
   const codes = ["a", "b", "c", "a"].map((text) => table.code(text));
   assert.deepEqual(
     codes.map((code) => table.text(code)),
-    ["a", "b", "(too many different texts)", "a"],
+    ["a", "b", "(too many distinct strings)", "a"],
   );
 });
 
-test("requests about leases stand in the history in the order of their answers, and come back as they were", async () => {
+test("lease requests are ordered by response time and round-trip through the file", async () => {
   const recorder = new Recorder(NAMES);
   const lease = (startNs: number, endNs: number, outcome: LeaseRecord["outcome"]): LeaseRecord => ({
     type: "lease",

@@ -1,3 +1,4 @@
+/** Reading the run folders of earlier releases. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -5,14 +6,14 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { readPlan } from "../../../src/harness/history/run-files.ts";
 
-/** As the release f09421d wrote them. */
+/** Faults as release f09421d stored them, without names. */
 const FAULTS = [
   { fault: { kind: "partition", isolate: "leader" }, phase: "steady", atMs: 500, durationMs: 2500 },
   { fault: { kind: "pause", member: "follower" }, phase: "steady", atMs: 4000, durationMs: 100 },
   { fault: { kind: "partition", isolate: "leader" }, phase: "steady", atMs: 5000, durationMs: 100 },
 ];
 
-test("the plan of a released run opens with the names that its faults had in its events", (t) => {
+test("unnamed faults in an old plan.json get the names that the run's events use", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "run-"));
   t.after(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, "plan.json"), JSON.stringify({ phases: [{ name: "steady" }], faults: FAULTS }));

@@ -1,3 +1,4 @@
+/** The suite history file: appending, and recovery from torn or unknown lines. */
 import assert from "node:assert/strict";
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,10 +7,10 @@ import { type TestContext, test } from "node:test";
 import { appendNight, NIGHTS_FILE, readNights } from "../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 
-function nightOf(night: string): SuiteRun {
+function suiteRunOf(id: string): SuiteRun {
   return {
     format: 1,
-    night,
+    night: id,
     suite: "nightly",
     startedAt: "2026-12-18T02:00:00.000Z",
     tookMs: 1_800_000,
@@ -22,46 +23,46 @@ function nightOf(night: string): SuiteRun {
 }
 
 function makeReports(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "nights-"));
+  const folder = mkdtempSync(join(tmpdir(), "suite-history-"));
   t.after(() => rmSync(folder, { recursive: true }));
   return join(folder, "reports");
 }
 
-test("nights come back in their order, and a folder without any has none", (t) => {
+test("suite runs are read in the order of appending, and a new folder has none", (t) => {
   const reports = makeReports(t);
   assert.deepEqual(readNights(reports), { nights: [], unread: [] });
-  const nights = ["one", "two", "three"].map(nightOf);
-  for (const night of nights) appendNight(reports, night);
-  assert.deepEqual(readNights(reports), { nights, unread: [] });
+  const suiteRuns = ["one", "two", "three"].map(suiteRunOf);
+  for (const suiteRun of suiteRuns) appendNight(reports, suiteRun);
+  assert.deepEqual(readNights(reports), { nights: suiteRuns, unread: [] });
 });
 
-test("a last line torn at any byte loses nothing else, before and after the next night", (t) => {
+test("a last line torn at any byte loses nothing else, before and after the next append", (t) => {
   const reports = makeReports(t);
   const file = join(reports, NIGHTS_FILE);
-  appendNight(reports, nightOf("whole"));
+  appendNight(reports, suiteRunOf("whole"));
   const { length: whole } = readFileSync(file);
-  appendNight(reports, nightOf("torn"));
+  appendNight(reports, suiteRunOf("torn"));
   const { length: both } = readFileSync(file);
   for (let size = both - 2; size > whole; size--) {
     truncateSync(file, size);
-    assert.deepEqual(readNights(reports), { nights: [nightOf("whole")], unread: [2] });
+    assert.deepEqual(readNights(reports), { nights: [suiteRunOf("whole")], unread: [2] });
   }
-  appendNight(reports, nightOf("next"));
-  assert.deepEqual(readNights(reports), { nights: ["whole", "next"].map(nightOf), unread: [2] });
+  appendNight(reports, suiteRunOf("next"));
+  assert.deepEqual(readNights(reports), { nights: ["whole", "next"].map(suiteRunOf), unread: [2] });
 });
 
-test("a line that only lost its end of line is whole", (t) => {
+test("a line that lost only its newline is still read", (t) => {
   const reports = makeReports(t);
-  appendNight(reports, nightOf("one"));
+  appendNight(reports, suiteRunOf("one"));
   truncateSync(join(reports, NIGHTS_FILE), readFileSync(join(reports, NIGHTS_FILE)).length - 1);
-  appendNight(reports, nightOf("two"));
-  assert.deepEqual(readNights(reports), { nights: ["one", "two"].map(nightOf), unread: [] });
+  appendNight(reports, suiteRunOf("two"));
+  assert.deepEqual(readNights(reports), { nights: ["one", "two"].map(suiteRunOf), unread: [] });
 });
 
-test("what a later version wrote is passed over, and stays", (t) => {
+test("a line in a newer format is skipped and preserved", (t) => {
   const reports = makeReports(t);
-  appendNight(reports, nightOf("one"));
+  appendNight(reports, suiteRunOf("one"));
   appendFileSync(join(reports, NIGHTS_FILE), `${JSON.stringify({ format: 2, runs: [] })}\n`);
-  appendNight(reports, nightOf("two"));
-  assert.deepEqual(readNights(reports), { nights: ["one", "two"].map(nightOf), unread: [2] });
+  appendNight(reports, suiteRunOf("two"));
+  assert.deepEqual(readNights(reports), { nights: ["one", "two"].map(suiteRunOf), unread: [2] });
 });

@@ -1,4 +1,4 @@
-/** A history is on the disk while it is written: whoever kills its writer loses what was not there yet, and nothing else. */
+/** The history is streamed to disk, so killing its writer loses only the records that were not flushed yet. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,8 +23,8 @@ const HEADER: HistoryHeader = {
 };
 const { operations } = new HistoryBuilder().put("a", "1", 2, { at: [0, 1] }).put("a", "2", 3, { at: [2, 3] });
 
-/** What can be read, and whether the file ends in the middle. */
-async function read(file: string): Promise<readonly [header: HistoryHeader, ids: readonly number[], cut: boolean]> {
+/** Reads the header, the operation ids, and whether the file is truncated. */
+async function read(file: string): Promise<readonly [header: HistoryHeader, ids: readonly number[], truncated: boolean]> {
   const { header, records } = await openHistory(file);
   const ids: number[] = [];
   try {
@@ -36,12 +36,12 @@ async function read(file: string): Promise<readonly [header: HistoryHeader, ids:
   return [header, ids, false];
 }
 
-test("what was flushed is read while the writer still writes", async () => {
+test("flushed records are readable while the file is still open", async () => {
   const file = join(folder, "flushed.jsonl.gz");
   const writer = new HistoryWriter(file, HEADER);
   await writer.write(operations);
   writer.flush();
-  // The system writes when it likes.
+  // The flush reaches the file asynchronously, so poll.
   let seen = await read(file).catch(() => null);
   while (seen?.[1].length !== operations.length) seen = await read(file).catch(() => null);
   assert.deepEqual(seen, [HEADER, [0, 1], true]);
@@ -49,7 +49,7 @@ test("what was flushed is read while the writer still writes", async () => {
   assert.deepEqual(await read(file), [HEADER, [0, 1], false]);
 });
 
-test("a header that has changed by the end takes the place of the first", async () => {
+test("a header passed to end() replaces the initial one", async () => {
   const file = join(folder, "lost.jsonl.gz");
   const writer = new HistoryWriter(file, HEADER);
   await writer.write(operations);
@@ -58,7 +58,7 @@ test("a header that has changed by the end takes the place of the first", async 
   assert.deepEqual(await read(file), [header, [0, 1], false]);
 });
 
-test("what the system refuses is told at the end, and nobody waits for it", async () => {
+test("a write error is reported by end() and does not block writes", async () => {
   const writer = new HistoryWriter(join(folder, "absent", "history.jsonl.gz"), HEADER);
   await writer.write(operations);
   writer.flush();

@@ -1,8 +1,9 @@
+/** CPU accounting across member restarts and membership changes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CpuReading, cpuIn } from "../../../src/harness/metrics/cpu.ts";
 
-test("the members' CPU is unknown for a time in which one was started, came or left", () => {
+test("the members' CPU time is unknown for a span in which one restarted, joined or left", () => {
   const used = (before: CpuReading["members"], after: CpuReading["members"], starts: number) => {
     const first = { atNs: 0, members: before, starts: 0, clientMicros: 0 };
     return cpuIn([{ startNs: 0, endNs: 1 }], [first, { ...first, atNs: 1, members: after, starts }])?.serverMicros;

@@ -1,3 +1,4 @@
+/** Splitting phases into named intervals at fault injections and heals. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cutIntoStretches, slugOf, timedPhases } from "../../../src/harness/metrics/intervals.ts";
@@ -12,10 +13,10 @@ const phase = (name: string): Phase => ({
   measured: true,
 });
 
-type Happening = readonly [number, "begin" | "end" | "cut" | "heal", string];
+type Step = readonly [number, "begin" | "end" | "cut" | "heal", string];
 
-function stretches(names: readonly string[], happenings: readonly Happening[], runNs = 1000): string[] {
-  const events = happenings.map(([atNs, what, name]): RunEvent => {
+function intervals(names: readonly string[], steps: readonly Step[], runNs = 1000): string[] {
+  const events = steps.map(([atNs, what, name]): RunEvent => {
     if (what === "begin") return { atNs, kind: "phase-started", phase: name };
     if (what === "end") return { atNs, kind: "phase-ended", phase: name };
     if (what === "cut") return { atNs, kind: "fault-injected", fault: name, members: [], description: "" };
@@ -25,9 +26,9 @@ function stretches(names: readonly string[], happenings: readonly Happening[], r
   return cut.map(({ name, startNs, endNs }) => `${startNs}-${endNs} ${name}`);
 }
 
-test("a phase is cut at every injection and every heal, and nothing of it is left out", () => {
+test("a phase is split at every injection and heal, without gaps", () => {
   assert.deepEqual(
-    stretches(
+    intervals(
       ["Warm up!", "steady"],
       [
         [0, "begin", "Warm up!"],
@@ -55,9 +56,9 @@ test("a phase is cut at every injection and every heal, and nothing of it is lef
   );
 });
 
-test("a fault that outlasts its phase goes on in the next; an interrupted phase ends with the run", () => {
+test("a fault that outlasts its phase continues in the next; an interrupted phase ends with the run", () => {
   assert.deepEqual(
-    stretches(
+    intervals(
       ["one", "two"],
       [
         [0, "begin", "one"],
@@ -72,9 +73,9 @@ test("a fault that outlasts its phase goes on in the next; an interrupted phase 
   );
 });
 
-test("a fault over a whole phase leaves no time without it; healed between two phases it has no part in the second", () => {
+test("a fault that spans a whole phase names all of it; healed between phases, it does not affect the next", () => {
   assert.deepEqual(
-    stretches(
+    intervals(
       ["slow", "calm"],
       [
         [0, "begin", "slow"],
@@ -87,9 +88,9 @@ test("a fault over a whole phase leaves no time without it; healed between two p
     ),
     ["0-100 a", "110-200 calm"],
   );
-  // As it is planned, all at one time.
+  // The same with the planned times, where the events coincide.
   assert.deepEqual(
-    stretches(
+    intervals(
       ["slow", "calm"],
       [
         [0, "begin", "slow"],
@@ -104,12 +105,12 @@ test("a fault over a whole phase leaves no time without it; healed between two p
   );
 });
 
-test("names are lower case with dashes in every script, and two things never share one", () => {
+test("interval names are unique lower-case slugs, in any script", () => {
   assert.equal(slugOf("Reads & writes, 20 ms"), "reads-writes-20-ms");
   assert.equal(slugOf("Prüfung №1"), "prüfung-1");
   assert.equal(slugOf("!"), "phase");
   assert.deepEqual(
-    stretches(
+    intervals(
       ["a b", "A-B", "run", "cut"],
       [
         [0, "begin", "a b"],

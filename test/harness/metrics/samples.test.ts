@@ -1,3 +1,4 @@
+/** Computing samples, metrics and latency thresholds from a history. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Operations } from "../../../src/harness/history/operations.ts";
@@ -47,7 +48,7 @@ const most: Phase = {
 };
 const warmUp: Phase = { ...steady, name: "warm-up", measured: false };
 
-/** most 0-2 s, warm-up 2-4 s, steady 4-14 s. */
+/** The phases run at 0-2 s ("most"), 2-4 s ("warm-up") and 4-14 s ("steady"). */
 const PHASE_EVENTS: readonly RunEvent[] = [
   { atNs: 0, kind: "phase-started", phase: "most" },
   { atNs: 2 * SECOND, kind: "phase-ended", phase: "most" },
@@ -126,16 +127,16 @@ function operation(
 const get = (serializable: boolean): OperationRequest => ({ kind: "get", key: "a", serializable });
 const put = (value: string): OperationRequest => ({ kind: "put", key: "a", value });
 
-/** A put every 100 ms from 4 s to 14 s, each ok after 1 ms but for `silent`. */
-function puts(silent: (atNs: number) => boolean): HistoryRecord[] {
+/** A put every 100 ms from 4 s to 14 s. Each succeeds after 1 ms, or has an unknown outcome if `isLost`. */
+function puts(isLost: (atNs: number) => boolean): HistoryRecord[] {
   return Array.from({ length: 100 }, (_, i) => {
     const atNs = 4 * SECOND + i * 100 * MS;
-    return operation("steady", atNs, MS, put(`v${i}`), silent(atNs) ? "unknown" : "ok");
+    return operation("steady", atNs, MS, put(`v${i}`), isLost(atNs) ? "unknown" : "ok");
   });
 }
 
-test("operations fall before, during and after the fault by their intended start", () => {
-  // Meant to start at 6.9 s and answered before the fault.
+test("operations fall before, during and after the fault by their scheduled start", () => {
+  // Scheduled at 6.9 s, and completed just as the fault starts.
   const straggler = operation("steady", 6.9 * SECOND, 100 * MS, get(false));
   const samples = samplesOf(input(FAULT), [...puts(() => false), straggler]);
   assert.deepEqual(
@@ -157,7 +158,7 @@ test("operations fall before, during and after the fault by their intended start
   ]);
 });
 
-test("each stretch of time is one row, and each operation is in exactly one", () => {
+test("each interval is one row, and each operation is in exactly one", () => {
   const cut = (atNs: number) => atNs >= 7 * SECOND && atNs < 9 * SECOND;
   const reads = Array.from({ length: 10 }, (_, i) => operation("most", i * 200 * MS, MS, get(true)));
   const readings = [4, 7, 9, 14].map((seconds) => ({
@@ -178,7 +179,7 @@ test("each stretch of time is one row, and each operation is in exactly one", ()
     ["after-f1 of steady (open) 9+5", "put 50/50", 2100],
   ]);
   assert.equal(capacity[0]?.classes[0]?.ok, 10);
-  // A member that did not say at 9 s leaves both sides of that cut unknown; nothing is made up for the closed loop, which was not read.
+  // A missing CPU reading at 9 s makes both adjacent intervals unknown. The closed loop has no readings at all.
   assert.deepEqual(
     stretches.map(({ serverCpuMicrosPerOperation: micros }) => micros),
     [null, 1e5, null, null],
@@ -189,7 +190,7 @@ test("each stretch of time is one row, and each operation is in exactly one", ()
   );
 });
 
-test("every figure has a name that says what, where and which measure", () => {
+test("every metric has a unique WHAT.WHERE.MEASURE name", () => {
   const { stretches = [], ...rest } = samplesOf(
     input(FAULT),
     puts((atNs) => atNs >= 7 * SECOND && atNs < 8 * SECOND),
@@ -204,11 +205,11 @@ test("every figure has a name that says what, where and which measure", () => {
       { window: "f1", member: "n2", reads: 4, worstNs: 2 },
     ],
   } as unknown as Verdict;
-  const figures = figuresOf({ ...rest, stretches }, verdict);
-  const shown = figures.map(
+  const metrics = figuresOf({ ...rest, stretches }, verdict);
+  const shown = metrics.map(
     ({ name, value, unit, samples, better }) => `${name} ${value} ${unit} ${samples} ${better}`,
   );
-  assert.equal(new Set(figures.map(({ name }) => name)).size, figures.length);
+  assert.equal(new Set(metrics.map(({ name }) => name)).size, metrics.length);
   for (const line of [
     "put.steady.rate 10 per-second 30 higher",
     `put.steady.p50 ${MS} ns 30 lower`,
@@ -255,17 +256,17 @@ test("an interrupted phase ends where the run does", () => {
   assert.equal(samples.windows[0]?.endNs, 6 * SECOND);
 });
 
-test("the outage is the longest stretch without an acknowledged write that touches the fault or follows it", () => {
+test("the outage is the longest gap between acknowledged writes that overlaps or follows the fault", () => {
   const quiet = (from: number, to: number) => (atNs: number) => atNs >= from * SECOND && atNs < to * SECOND;
-  const outage = (silent: (atNs: number) => boolean) => samplesOf(input(FAULT), puts(silent)).outage;
-  // 6.9 s + 1 ms was the last acknowledgement, 8.5 s + 1 ms the next.
+  const outage = (isLost: (atNs: number) => boolean) => samplesOf(input(FAULT), puts(isLost)).outage;
+  // The acknowledgements around the gap are at 6.901 s and 8.501 s.
   assert.deepEqual(outage(quiet(7, 8.5)), { startNs: 6901 * MS, endNs: 8501 * MS });
-  // A longer silence that ended before the fault does not count.
+  // A longer gap that ended before the fault does not count.
   assert.deepEqual(
     outage((atNs) => quiet(4.5, 6.8)(atNs) || quiet(7, 8)(atNs)),
     { startNs: 6901 * MS, endNs: 8001 * MS },
   );
-  // Writes that never come back: until the phase ends.
+  // If writes never recover, the outage lasts until the phase ends.
   assert.deepEqual(outage(quiet(12, 14)), { startNs: 11_901 * MS, endNs: 14 * SECOND });
   assert.deepEqual(
     outage(() => true),
@@ -273,7 +274,7 @@ test("the outage is the longest stretch without an acknowledged write that touch
   );
 });
 
-test("between two phases nobody asks: that is neither an outage nor a drop in the charts", () => {
+test("the idle time between phases is neither an outage nor a dip in the charts", () => {
   const later: Phase = { ...steady, name: "later" };
   const events: readonly RunEvent[] = [
     { atNs: 4 * SECOND, kind: "phase-started", phase: "steady" },
@@ -282,11 +283,11 @@ test("between two phases nobody asks: that is neither an outage nor a drop in th
     { atNs: 11.1 * SECOND, kind: "phase-started", phase: "later" },
     { atNs: 14 * SECOND, kind: "phase-ended", phase: "later" },
   ];
-  const asked = [4, 5, 6, 7, 8, 8.8, 11.1, 12, 13].map((at, i) =>
+  const sent = [4, 5, 6, 7, 8, 8.8, 11.1, 12, 13].map((at, i) =>
     operation(at < 9 ? "steady" : "later", at * SECOND, 50 * MS, put(`v${i}`)),
   );
-  const samples = samplesOf(input([], { phases: [steady, later], events }), asked);
-  // The last before it was acknowledged at 8.85 s, the first after it at 11.15 s: 50 ms of each phase. Later ones are 900 ms apart.
+  const samples = samplesOf(input([], { phases: [steady, later], events }), sent);
+  // The gap from 8.85 s to 11.15 s has only 50 ms in each phase, so the longest outage is a later, ordinary gap.
   assert.deepEqual(samples.outage, { startNs: 12.05 * SECOND, endNs: 13.05 * SECOND });
   const columns = new Set(samples.series.map(({ atNs }) => atNs / SECOND));
   assert.ok(columns.has(8.5) && columns.has(11.25));
@@ -328,7 +329,7 @@ test("latencies are of successful requests only", () => {
   assert.deepEqual([summary?.latency.count, summary?.latency.maxNs], [1, MS]);
 });
 
-/** Evaluates thresholds on puts with these outcomes, through JSON as `faultline check` does. The i-th takes i+1 ms. */
+/** Evaluates thresholds on puts with these outcomes, through JSON as `faultline check` does. Put i takes i+1 ms. */
 function evaluate(counts: Partial<Record<OperationOutcome["kind"] | "timeout", number>>, ...texts: string[]): string[] {
   const { thresholds, mistakes } = readThresholds({ phases: [steady], faults: [], thresholds: texts });
   assert.deepEqual(mistakes, []);
@@ -343,7 +344,7 @@ function evaluate(counts: Partial<Record<OperationOutcome["kind"] | "timeout", n
   );
 }
 
-test("for a suite's history a timeout is a request that took the deadline", () => {
+test("in the suite history a timeout counts as a request that took the full deadline", () => {
   const records = Array.from({ length: 1000 }, (_, i) =>
     i < 960
       ? operation("steady", 5 * SECOND, (i < 490 ? 1 : 10) * MS, put(`${i}`))
@@ -372,7 +373,7 @@ test("in a threshold a timeout is slower than any limit", () => {
   );
 });
 
-test("in a threshold errors are never fast, and a successful minority does not speak for them", () => {
+test("in a threshold errors do not count as fast, and a successful minority cannot pass it", () => {
   assert.deepEqual(evaluate({ ok: 60, unknown: 20, failed: 20 }, "put.steady.p50 < 25ms", "put.steady.p50 < 35ms"), [
     "missed: 30",
     "met: 30",
@@ -383,7 +384,7 @@ test("in a threshold errors are never fast, and a successful minority does not s
   ]);
 });
 
-test("any percentile can be asked for, and says how many samples it needs", () => {
+test("a threshold can name any percentile, and reports how many samples it needs", () => {
   assert.deepEqual(
     evaluate({ ok: 114 }, "put.steady.p75 < 1s", "put.run.p12.5 < 1s", "put.steady.p99 < 1s", "put.steady.p999 < 1s"),
     [
@@ -421,7 +422,7 @@ test("all classes together, the whole run and the members' memory have metrics, 
     clientMicros: 0,
   }));
   const records = [...reads, ...puts((atNs) => atNs >= 7 * SECOND && atNs < 9 * SECOND)];
-  const figures = figuresOf(samplesOf(input(FAULT, { cpu }), records), { staleness: [] });
+  const metrics = figuresOf(samplesOf(input(FAULT, { cpu }), records), { staleness: [] });
   const expected = {
     "put.run.errors": 0.2,
     "put.run.unanswered": 0.2,
@@ -439,13 +440,13 @@ test("all classes together, the whole run and the members' memory have metrics, 
     "member.run.memory": 9000,
   };
   for (const [name, value] of Object.entries(expected))
-    assert.equal(figures.find((figure) => figure.name === name)?.value, value, name);
+    assert.equal(metrics.find((metric) => metric.name === name)?.value, value, name);
   const faults = [{ name: "f1", fault: { kind: "partition" }, phase: "steady", atMs: 3000, durationMs: 2000 }];
   const known = knownFigures({ phases: [most, warmUp, steady], faults });
-  for (const { name, unit } of figures) assert.equal(known.get(name), unit, name);
+  for (const { name, unit } of metrics) assert.equal(known.get(name), unit, name);
 });
 
-test("warm-up and final reads are in no figure", () => {
+test("warm-up and final reads are in no metric", () => {
   const records = [
     operation("warm-up", 3 * SECOND, MS, put("a")),
     operation("final", 14.5 * SECOND, MS, get(false)),
@@ -468,7 +469,7 @@ test("warm-up and final reads are in no figure", () => {
   assert.ok(samples.series.every((point) => point.ok === 0));
 });
 
-test("capacity is what a closed loop did, with CPU for each ok operation", () => {
+test("capacity is a closed loop's throughput and CPU per successful operation", () => {
   const records = Array.from({ length: 100 }, (_, i) =>
     operation("most", i * MS, MS, get(true), i < 50 ? "ok" : "unknown"),
   );
@@ -480,14 +481,14 @@ test("capacity is what a closed loop did, with CPU for each ok operation", () =>
   assert.equal(capacity?.clientCpuMicrosPerOperation, 4);
 });
 
-test("a delivery counts from its put's intended start, for a fault that it overlaps, once for each watcher", () => {
+test("watch delivery counts from the put's scheduled start, once per watcher, towards a fault that it overlaps", () => {
   const event = (watcher: number, atNs: number, value: string) =>
     ({ type: "event", watcher, member: "n1", atNs, kind: "put", key: "a", value, revision: 2, version: 1 }) as const;
   const samples = samplesOf(input(FAULT), [
     operation("steady", 6.9 * SECOND, SECOND, put("a"), "unknown", 50 * MS),
     event(0, 6.97 * SECOND, "a"),
     event(1, 8.9 * SECOND, "a"),
-    event(1, 8.9 * SECOND, "nobody wrote this"),
+    event(1, 8.9 * SECOND, "never written"),
   ]);
   const [before, during] = samples.windows;
   assert.deepEqual([before?.watchDelivery.count, before?.watchDelivery.maxNs], [1, 70 * MS]);
@@ -496,7 +497,7 @@ test("a delivery counts from its put's intended start, for a fault that it overl
   assert.equal(samples.unsent, 3);
 });
 
-test("a watcher's lag counts from its put's acknowledgement; an event that was there before has none", () => {
+test("a watcher's lag counts from its put's acknowledgement; an event that arrived earlier has no lag", () => {
   const event = (atNs: number, value: string) =>
     ({ type: "event", watcher: 0, member: "n1", atNs, kind: "put", key: "a", value, revision: 2, version: 1 }) as const;
   const { stretches = [] } = samplesOf(input([]), [
@@ -512,7 +513,7 @@ test("a watcher's lag counts from its put's acknowledgement; an event that was t
   assert.equal(watchLag?.maxNs, 0.25 * SECOND);
 });
 
-test("the series has a point for every class in every column, zero where nothing was meant to start", () => {
+test("the series has a point for every class in every bucket, zero where nothing was scheduled", () => {
   const records = puts((atNs) => atNs >= 7 * SECOND && atNs < 8 * SECOND).filter(
     (record) => record.type === "operation" && !(record.intendedNs >= 10 * SECOND && record.intendedNs < 11 * SECOND),
   );
@@ -527,7 +528,7 @@ test("the series has a point for every class in every column, zero where nothing
   assert.equal(total, records.length);
 });
 
-test("a long run gets wider columns, and a run of closed loops alone is charted, too", () => {
+test("a long run gets wider buckets, and a run with only closed loops is charted too", () => {
   const events = (endNs: number): RunEvent[] => [
     { atNs: 0, kind: "phase-started", phase: "most" },
     { atNs: endNs, kind: "phase-ended", phase: "most" },
@@ -538,7 +539,7 @@ test("a long run gets wider columns, and a run of closed loops alone is charted,
   assert.deepEqual(samples.windows, []);
 });
 
-test("a distribution's buckets join up and hold every latency", () => {
+test("a distribution's buckets are contiguous and count every latency", () => {
   const latencies = [MS, MS, 1.01 * MS, 3 * MS, 800 * MS];
   const records = latencies.map((latency) => operation("steady", 5 * SECOND, latency, put("a")));
   const [distribution] = samplesOf(input([]), records).distributions;

@@ -1,3 +1,4 @@
+/** Parsing and evaluating thresholds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { knownFigures } from "../../../src/harness/metrics/known.ts";
@@ -34,7 +35,7 @@ function parsed(text: string): Threshold {
   return threshold;
 }
 
-test("a plan knows the names of its figures before it runs", () => {
+test("a plan's metric names are known before it runs", () => {
   for (const name of [
     "get-serializable.most-reads.rate",
     "get-serializable.run.staleness",
@@ -51,7 +52,7 @@ test("a plan knows the names of its figures before it runs", () => {
     assert.ok(!known.has(name), name);
 });
 
-test("thresholds are read in the units of their figures", () => {
+test("thresholds are parsed in the units of their metrics", () => {
   assert.deepEqual(parsed(" put.steady.p99<50ms "), {
     text: "put.steady.p99<50ms",
     figure: "put.steady.p99",
@@ -67,28 +68,28 @@ test("thresholds are read in the units of their figures", () => {
   assert.equal(parsed("request.run.p99.99 < 1s").limit, 1e9);
 });
 
-test("a mistake names the nearest figure, or the unit that is missing", () => {
-  const mistake = (text: string) => String(parseThreshold(text, known));
+test("an invalid threshold's error suggests the nearest metric or the missing unit", () => {
+  const errorOf = (text: string) => String(parseThreshold(text, known));
   assert.match(
-    mistake("put.stedy.p99 < 5ms"),
-    /no figure of this plan is named "put.stedy.p99"; did you mean put.steady.p99\?/,
+    errorOf("put.stedy.p99 < 5ms"),
+    /unknown metric "put.stedy.p99"; did you mean put.steady.p99\?/,
   );
-  assert.match(mistake("put.steady.p99 < 50"), /put\.steady\.p99: "50" is not a duration: add the unit, 50s or 50ms/);
-  assert.match(mistake("put.steady.unanswered < 0.3"), /"0.3" is not a share: write 30%/);
-  assert.match(mistake("put.steady.p99"), /is not a threshold; write, for example/);
-  assert.match(mistake("put.stedy.p97 < 5ms"), /did you mean put\.steady\.p97\?/);
-  assert.match(mistake("put.steady.avg < 5ms"), /; put\.steady has throughput, errors, p50, .*mean, max, outage$/);
-  assert.match(mistake("member.run.memory < 512"), /"512" is not a size: write 512MiB/);
+  assert.match(errorOf("put.steady.p99 < 50"), /put\.steady\.p99: "50" is not a duration: add the unit, 50s or 50ms/);
+  assert.match(errorOf("put.steady.unanswered < 0.3"), /"0.3" is not a percentage; write, for example, 30%/);
+  assert.match(errorOf("put.steady.p99"), /is not a threshold; write, for example/);
+  assert.match(errorOf("put.stedy.p97 < 5ms"), /did you mean put\.steady\.p97\?/);
+  assert.match(errorOf("put.steady.avg < 5ms"), /; put\.steady has throughput, errors, p50, .*mean, max, outage$/);
+  assert.match(errorOf("member.run.memory < 512"), /"512" is not a size; write, for example, 512MiB/);
   for (const name of ["put.steady.p0", "put.steady.p100", "member.steady.p50"])
-    assert.match(mistake(`${name} < 1s`), /of this plan is named/);
+    assert.match(errorOf(`${name} < 1s`), /unknown metric/);
 });
 
-test("a figure that is not there is inconclusive, never met", () => {
-  const figure = (name: string, value: number): Metric => ({ name, value, unit: "ns", samples: 5, better: "lower" });
+test("a threshold on an absent metric is inconclusive, never a pass", () => {
+  const metric = (name: string, value: number): Metric => ({ name, value, unit: "ns", samples: 5, better: "lower" });
   const texts = ["put.steady.p99 < 50ms", "put.steady.p50 < 5ms", "put.steady.longest < 5ms", "put.steady.p50 > 5ms"];
   const results = judgeThresholds(texts.map(parsed), [
-    figure("put.steady.p50", 5e6),
-    figure("put.steady.longest", 4e6),
+    metric("put.steady.p50", 5e6),
+    metric("put.steady.longest", 4e6),
   ]);
   assert.deepEqual(
     results.map(({ verdict, value }) => [verdict, value]),

@@ -45,7 +45,7 @@ test("wherever a right history is cut, nothing in it is wrong, and it says that 
     const some = lines.length >> 2;
     const [exitCode, headline] = await judgedUpTo(lines, some + prng.below(lines.length - some));
     assert.equal(exitCode, 3, `seed ${seed}: ${headline}`);
-    assert.match(headline, /ends in the middle, after line \d+/);
+    assert.match(headline, /truncated after line \d+/);
   }
 });
 

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { BaselineTracker, type OpenRegression } from "../../../../src/harness/metrics/trends/baseline.ts";
 import { noisyHistory } from "./noise.ts";
 
-/** What is reported after each value. */
+/** The open regression, if any, after each value. */
 function reported(values: readonly number[], better: "lower" | "higher" = "lower"): (OpenRegression | null)[] {
   const tracker = new BaselineTracker(better);
   return values.map((value) => {
@@ -49,7 +49,7 @@ test("a step after 30 values is found within 3 or 5 more, with or without an old
         const values = noise.map((value, i) => value * (i >= 30 ? ratio : i === seed % 30 ? outlier : 1));
         return (alarms(values).find((i) => i >= 30) ?? Number.POSITIVE_INFINITY) - 29;
       });
-      const [by3, by5] = [3, 5].map((most) => delays.filter((delay) => delay <= most).length / delays.length);
+      const [by3, by5] = [3, 5].map((max) => delays.filter((delay) => delay <= max).length / delays.length);
       const text = `${ratio} times at a spread of ${spread}, outlier ${outlier}: ${by3} by 3, ${by5} by 5`;
       t.diagnostic(text);
       assert.ok((by3 as number) >= least3 && (by5 as number) >= least5, text);
@@ -79,7 +79,7 @@ test("a lasting improvement becomes the baseline, and a short one does not", () 
   assert.deepEqual(alarms(levels([30, 100], [5, 50], [20, 100])), []);
 });
 
-test("where higher is better, a fall is the regression; under 5 % and two values are none", () => {
+test("where higher is better, a drop is the regression; a change under 5% or of only two values is ignored", () => {
   assert.equal(reported(levels([30, 100], [3, 50]), "higher").at(-1)?.since, 30);
   assert.equal(reported(levels([30, 100], [9, 200]), "higher").at(-1), null);
   assert.deepEqual(alarms(levels([30, 100], [30, 104], [2, 900], [1, 100])), []);

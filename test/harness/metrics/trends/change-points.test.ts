@@ -1,4 +1,4 @@
-/** Change points on generated series, each from its seed, looked at anew each night as an index is. */
+/** Change-point detection on seeded series, repeated after every suite run as the dashboard does. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changePoints } from "../../../../src/harness/stats/change-points.ts";
@@ -7,16 +7,16 @@ import { series } from "./noise.ts";
 
 const SERIES = 200;
 
-/** In which night a series first shows a change, near `place` where one is given; null: in none. */
+/** The number of values after which a change point is first detected (near `place`, if given); null if never. */
 function firstSeen(values: readonly number[], place?: number): number | null {
-  for (let nights = place ?? 6; nights <= values.length; nights++) {
-    const found = changePoints(values.slice(0, nights));
-    if (found.some(({ index }) => place === undefined || Math.abs(index - place) <= 3)) return nights;
+  for (let runs = place ?? 6; runs <= values.length; runs++) {
+    const found = changePoints(values.slice(0, runs));
+    if (found.some(({ index }) => place === undefined || Math.abs(index - place) <= 3)) return runs;
   }
   return null;
 }
 
-test("Student's t has the probabilities of the printed tables", () => {
+test("Student's t matches the published tables", () => {
   const table = [
     [12.706, 1, 0.05],
     [2.228, 10, 0.05],
@@ -30,7 +30,7 @@ test("Student's t has the probabilities of the printed tables", () => {
   assert.equal(studentTails(Number.POSITIVE_INFINITY, 5), 0);
 });
 
-test("of series without a change at most 3 in 100 ever show one in 48 nights, and 1 in 100 after a year", () => {
+test("false positives: at most 3% of unchanged series at any time in 48 runs, and 1% after a year", () => {
   const seeds = Array.from({ length: SERIES }, (_, seed) => seed);
   const alarms = seeds.filter((seed) => firstSeen(series(seed, 48, 0.05)) !== null);
   assert.ok(alarms.length <= 0.03 * SERIES, `seeds ${alarms}`);
@@ -38,20 +38,20 @@ test("of series without a change at most 3 in 100 ever show one in 48 nights, an
   assert.ok(afterYear.length <= 0.01 * SERIES, `seeds ${afterYear}`);
 });
 
-test("a tenth more at a spread of 5 % is found after some nights, 5 % more at a spread of 2 % sooner", () => {
-  const medianNights = (ratio: number, spread: number): number => {
-    const nights = Array.from({ length: SERIES }, (_, seed) => {
+test("a 10% step in 5% noise is found within 7 runs, and a 5% step in 2% noise within 4", () => {
+  const medianDelay = (ratio: number, spread: number): number => {
+    const runs = Array.from({ length: SERIES }, (_, seed) => {
       const seen = firstSeen(series(seed, 60, spread, [[40, ratio]]), 40);
       return seen === null ? Number.POSITIVE_INFINITY : seen - 40;
     });
-    return nights.sort((a, b) => a - b)[SERIES / 2] as number;
+    return runs.sort((a, b) => a - b)[SERIES / 2] as number;
   };
-  assert.ok(medianNights(1.1, 0.05) <= 7);
-  assert.ok(medianNights(1 / 1.1, 0.05) <= 7);
-  assert.ok(medianNights(1.05, 0.02) <= 4);
+  assert.ok(medianDelay(1.1, 0.05) <= 7);
+  assert.ok(medianDelay(1 / 1.1, 0.05) <= 7);
+  assert.ok(medianDelay(1.05, 0.02) <= 4);
 });
 
-test("a change that was taken back after ten nights is seen among three hundred, with its levels", () => {
+test("a change that was reverted after 10 runs is found among 300, with its levels", () => {
   const values = series(1, 300, 0.02, [
     [140, 1.2],
     [150, 1 / 1.2],
@@ -75,7 +75,7 @@ test("one old outlier does not hide a step of 30 %", () => {
   assert.ok(found.filter(Boolean).length >= 0.98 * SERIES, `${found.filter(Boolean).length}`);
 });
 
-test("less than 3 %, fewer than 3 nights on a side, and single spikes are no changes", () => {
+test("steps under 3%, fewer than 3 runs on a side, and single spikes are not change points", () => {
   const exact = (...groups: readonly (readonly [number, number])[]): number[] =>
     groups.flatMap(([length, value]) => new Array<number>(length).fill(value));
   const places = (values: readonly number[]): number[] => changePoints(values).map(({ index }) => index);

@@ -1,21 +1,24 @@
+/** Seeded generators of noisy benchmark series. */
 import { Prng } from "../../../../src/base/prng.ts";
 
-/** Of mean 0 and deviation 1 (Box and Muller). */
-export function normal(chance: Prng): number {
-  return Math.sqrt(-2 * Math.log(1 - chance.float())) * Math.cos(2 * Math.PI * chance.float());
+/** A standard normal variate (Box-Muller transform). */
+export function normal(rng: Prng): number {
+  return Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
 }
 
-/** Values around 5 ms that spread by `spread`; from each step's place on they are so many times as high. */
+/**
+ * Log-normal values around 5 ms with deviation `spread`. Each step multiplies the level by its ratio from its index on.
+ */
 export function series(
   seed: number,
   length: number,
   spread: number,
-  steps: readonly (readonly [place: number, ratio: number])[] = [],
+  steps: readonly (readonly [index: number, ratio: number])[] = [],
 ): number[] {
-  const chance = new Prng(seed);
+  const rng = new Prng(seed);
   return Array.from({ length }, (_, i) => {
-    const level = steps.reduce((product, [place, ratio]) => (i >= place ? product * ratio : product), 5e6);
-    return level * Math.exp(spread * normal(chance));
+    const level = steps.reduce((product, [index, ratio]) => (i >= index ? product * ratio : product), 5e6);
+    return level * Math.exp(spread * normal(rng));
   });
 }
 
@@ -27,10 +30,10 @@ function heavyTailed(rng: Prng): number {
 }
 
 /**
- * One series for each of `spreads`, without any change of level, as a shared host measures them: heavy tails, each value
- * correlated with the one before (0.3), a host whose speed varies by 2 % for all metrics together, and one suite run in
- * 30 in which a noisy neighbour makes half of the metrics up to three times worse. Every tenth metric has a second mode,
- * as an outage has that sometimes takes a second election.
+ * One stationary series for each of `spreads`, with the noise of a shared host: heavy tails, autocorrelation of 0.3, a
+ * host speed that varies by 2% for all metrics together, and one suite run in 30 in which a noisy neighbour makes half
+ * of the metrics up to three times worse. Every tenth metric is bimodal, like an outage that sometimes needs a second
+ * election.
  */
 export function noisyHistory(seed: number, length: number, spreads: readonly number[]): number[][] {
   const rng = new Prng(seed);

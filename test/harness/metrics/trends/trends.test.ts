@@ -1,3 +1,4 @@
+/** Change points in the suite history, and their attribution to a version or to the host. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Step, trendsOf } from "../../../../src/harness/metrics/trends/trends.ts";
@@ -6,9 +7,9 @@ import { series } from "./noise.ts";
 
 const MACHINE: SuiteHost = { cpu: "a CPU", cores: 2, node: "v20.19.0", filesystem: "ext4", probes: [] };
 
-function nightOf(
+function suiteRunOf(
   i: number,
-  figure: Partial<SuiteMetric>,
+  metric: Partial<SuiteMetric>,
   version = "etcd-ts 1",
   machine: Partial<SuiteHost> = {},
 ): SuiteRun {
@@ -34,44 +35,44 @@ function nightOf(
         command: "",
         report: null,
         broken: [],
-        figures: [{ name: "put.steady.p99", value: 5e6, unit: "ns", better: "lower", ...figure }],
+        figures: [{ name: "put.steady.p99", value: 5e6, unit: "ns", better: "lower", ...metric }],
       },
     ],
   };
 }
 
-function stepsOf(nights: readonly SuiteRun[]): readonly Step[] {
-  const [trend] = trendsOf(nights);
+function stepsOf(suiteRuns: readonly SuiteRun[]): readonly Step[] {
+  const [trend] = trendsOf(suiteRuns);
   return trend?.lines[0]?.steps ?? [];
 }
 
-test("a step names the nights and the versions that it lies between, also when they are a night or two off", () => {
+test("a change point names the suite runs around it, and a version change up to two runs away", () => {
   const values = series(3, 40, 0.02, [[20, 1.2]]);
   for (const released of [19, 20, 22]) {
-    const steps = stepsOf(values.map((value, i) => nightOf(i, { value }, i < released ? "etcd-ts 1" : "etcd-ts 2")));
+    const steps = stepsOf(values.map((value, i) => suiteRunOf(i, { value }, i < released ? "etcd-ts 1" : "etcd-ts 2")));
     assert.equal(steps.length, 1);
     assert.equal(steps[0]?.last.night.night, "night-19");
     assert.equal(steps[0]?.first.night.night, "night-20");
     assert.deepEqual(steps[0]?.versions, { before: "etcd-ts 1", after: "etcd-ts 2" });
   }
-  const [same] = stepsOf(values.map((value, i) => nightOf(i, { value })));
+  const [same] = stepsOf(values.map((value, i) => suiteRunOf(i, { value })));
   assert.equal(same?.versions, null);
 });
 
-test("a step is the machine's when its own probes got slower by half as much at least, and not when they got faster", () => {
+test("a change point is attributed to the host if its probes slowed by at least half as much", () => {
   const values = series(3, 40, 0.02, [[20, 1.2]]);
   const withProbe = (ratio: number): Step | undefined => {
     const times = series(4, 40, 0.01, [[20, ratio]]);
-    const nights = values.map((value, i) => {
+    const suiteRuns = values.map((value, i) => {
       const probe: MachineProbe = {
         name: "cpu",
         beforeNs: times[i] as number,
         afterNs: times[i] as number,
         ratio: null,
       };
-      return nightOf(i, { value }, "etcd-ts 1", { probes: [probe] });
+      return suiteRunOf(i, { value }, "etcd-ts 1", { probes: [probe] });
     });
-    return stepsOf(nights)[0];
+    return stepsOf(suiteRuns)[0];
   };
   assert.equal(withProbe(1.2)?.machine?.isCause, true);
   assert.equal(withProbe(1.05)?.machine?.isCause, false);
@@ -79,26 +80,26 @@ test("a step is the machine's when its own probes got slower by half as much at 
   assert.equal(withProbe(0.8)?.machine, null);
 });
 
-test("another machine breaks a series, and one that comes back goes on where it was", () => {
+test("each kind of host has its own series, which continues when the host returns", () => {
   const level = (machine: string): number => (machine === "fast" ? 5e6 : 9e6);
   const values = (machines: readonly string[]): readonly SuiteRun[] =>
-    machines.map((cpu, i) => nightOf(i, { value: level(cpu) * (1 + (i % 3) / 100) }, "etcd-ts 1", { cpu }));
+    machines.map((cpu, i) => suiteRunOf(i, { value: level(cpu) * (1 + (i % 3) / 100) }, "etcd-ts 1", { cpu }));
   const turns = Array.from({ length: 40 }, (_, i) => (i % 2 === 0 ? "fast" : "slow"));
   assert.deepEqual(stepsOf(values([...turns].sort())), []);
   assert.deepEqual(stepsOf(values(turns)), []);
-  const slower = values(turns).map((night, i) => {
-    const [run] = night.runs;
+  const slower = values(turns).map((suiteRun, i) => {
+    const [run] = suiteRun.runs;
     const figures = run?.figures.map((one) => ({ ...one, value: one.value * (i < 20 ? 1 : 1.3) })) ?? [];
-    return { ...night, runs: night.runs.map((one) => ({ ...one, figures })) };
+    return { ...suiteRun, runs: suiteRun.runs.map((one) => ({ ...one, figures })) };
   });
   assert.equal(stepsOf(slower).length, 2, "one on each machine");
 });
 
-test("figures that are often nothing have steps too: from no unanswered requests to a third", () => {
-  const unanswered = (i: number): number => (i < 10 ? (i % 4 === 0 ? 0.0004 : 0) : 0.3 + (i % 3) / 100);
-  const nights = Array.from({ length: 20 }, (_, i) => nightOf(i, { value: unanswered(i), unit: "share" }));
+test("a metric that is often zero has change points too: an error rate going from 0 to 30%", () => {
+  const errorRate = (i: number): number => (i < 10 ? (i % 4 === 0 ? 0.0004 : 0) : 0.3 + (i % 3) / 100);
+  const suiteRuns = Array.from({ length: 20 }, (_, i) => suiteRunOf(i, { value: errorRate(i), unit: "share" }));
   assert.deepEqual(
-    stepsOf(nights).map(({ first }) => first.night.night),
+    stepsOf(suiteRuns).map(({ first }) => first.night.night),
     ["night-10"],
   );
 });
