@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { RUN_FILES } from "../harness/history/run-files.ts";
-import { NIGHTS_FILE } from "../harness/history/suite-history.ts";
+import { SUITE_HISTORY_FILE } from "../harness/history/suite-history.ts";
 import { CommandError } from "./shared/exit.ts";
 import { print } from "./shared/print.ts";
 
@@ -10,7 +10,7 @@ import { print } from "./shared/print.ts";
 export function addReport(program: Command): void {
   program
     .command("report")
-    .argument("<folder>", `of a run, reports/..., or of ${NIGHTS_FILE}`)
+    .argument("<folder>", `of a run, reports/..., or of ${SUITE_HISTORY_FILE}`)
     .argument("[run]", "folder of a second run, to lay both side by side")
     .action(async (folder: string, second?: string) => {
       if (second === undefined && isOfNights(folder)) {
@@ -31,7 +31,7 @@ export function addReport(program: Command): void {
 
 /** A run's folder may hold a file of that name, too: its own history, unpacked. */
 function isOfNights(folder: string): boolean {
-  return existsSync(join(folder, NIGHTS_FILE)) && !existsSync(join(folder, RUN_FILES.plan));
+  return existsSync(join(folder, SUITE_HISTORY_FILE)) && !existsSync(join(folder, RUN_FILES.plan));
 }
 
 function checkRun(folder: string): void {

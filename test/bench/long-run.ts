@@ -77,12 +77,12 @@ export function recordLongRun(prng: Prng, operations: number): Recorder {
         modRevision: 0,
         version: 0,
       };
-      recorder.answeredGet(id, answerNs, revision, value, createRevision, modRevision, version, before !== null);
+      recorder.completeGet(id, answerNs, revision, value, createRevision, modRevision, version, before !== null);
       continue;
     }
     const isLost = startNs % FAULT_EVERY_NS < FAULT_NS && prng.below(5) === 0;
     const changes = (name === "put" || before !== null) && !(isLost && prng.below(2) === 0);
-    if (isLost) recorder.unanswered(id, startNs + 2e9, "unknown", "no answer by the deadline");
+    if (isLost) recorder.fail(id, startNs + 2e9, "unknown", "no answer by the deadline");
     if (changes) {
       revision++;
       const createRevision = before?.createRevision ?? revision;
@@ -100,8 +100,8 @@ export function recordLongRun(prng: Prng, operations: number): Recorder {
       for (const watcher of MEMBERS.keys()) recorder.event(watcher, takesNs, { ...event, response: revision });
     }
     if (isLost) continue;
-    if (name === "put") recorder.answeredPut(id, answerNs, revision);
-    else recorder.answeredDelete(id, answerNs, revision, changes ? 1 : 0);
+    if (name === "put") recorder.completePut(id, answerNs, revision);
+    else recorder.completeDelete(id, answerNs, revision, changes ? 1 : 0);
   }
   return recorder;
 }

@@ -174,8 +174,8 @@ async function judgedBy(
   const { limits, mistakes } = readLimits(texts, plan, phase);
   if (mistakes.length > 0) throw new CommandError(mistakes.map(({ message }) => `--limit: ${message}`).join("\n"));
   const read = readThresholds({ ...compared, thresholds: file === undefined ? [] : await readThresholdFile(file) });
-  if (read.mistakes.length > 0)
-    throw new CommandError(read.mistakes.map(({ message }) => `${file}: ${message}`).join("\n"));
+  if (read.errors.length > 0)
+    throw new CommandError(read.errors.map(({ message }) => `${file}: ${message}`).join("\n"));
   return { limits: withDefaultLimits(phase, limits), thresholds: read.thresholds };
 }
 

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { amendVerdict } from "../../harness/checks/verdict.ts";
-import { figuresOf } from "../../harness/metrics/metrics.ts";
+import { metricsOf } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
 import { interruptEvidence } from "../../harness/model/outcome.ts";
 import type { ProxyChoice, Runtime } from "../../harness/model/plan.ts";
@@ -131,7 +131,7 @@ function resultOf(
     command: samples.command,
     markdown: metricsMarkdown(samples),
     text: summaryText(samples, verdict, leases, reportPath),
-    json: { samples, verdict, figures: figuresOf(samples, verdict), ...(leases === null ? {} : { leases }) },
+    json: { samples, verdict, figures: metricsOf(samples, verdict), ...(leases === null ? {} : { leases }) },
   };
 }
 

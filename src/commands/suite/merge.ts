@@ -2,7 +2,7 @@
 import { cpSync, existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { appendNight, readNights } from "../../harness/history/suite-history.ts";
+import { appendSuiteRun, readSuiteHistory } from "../../harness/history/suite-history.ts";
 import type { SuiteEntry, SuiteRun } from "../../harness/model/suite-run.ts";
 import { writeIndex } from "../../harness/report/dashboard/write.ts";
 import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
@@ -52,8 +52,8 @@ async function run(folders: readonly string[], options: MergeOptions): Promise<n
     const runs = last.runs.map((one) => withReport(one, folder, last, out, join(name, `machine-${i + 1}`)));
     return { folder, night: { ...last, runs }, unfinished: unfinishedAfter(last, folder) };
   });
-  const night = mergeNights(shards, { name, now: new Date(), maxAgeMs, history: readNights(out).nights });
-  appendNight(out, night);
+  const night = mergeNights(shards, { name, now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns });
+  appendSuiteRun(out, night);
   writeIndex(out);
   return await publishResult(nightResult(night, out), options);
 }
@@ -64,7 +64,7 @@ function unfinishedAfter({ suite, startedAt }: SuiteRun, folder: string): string
 }
 
 function lastNight(folder: string): SuiteRun {
-  const last = readNights(folder).nights.at(-1);
+  const last = readSuiteHistory(folder).suiteRuns.at(-1);
   if (last === undefined) throw new CommandError(`${folder}: no night has ended there; name a folder of reports`);
   return last;
 }

@@ -1,6 +1,6 @@
 /** The result of `suite` and `merge`, for the terminal and every other output. */
 import { join } from "node:path";
-import { NIGHTS_FILE } from "../../harness/history/suite-history.ts";
+import { SUITE_HISTORY_FILE } from "../../harness/history/suite-history.ts";
 import { type Evidence, evidenceOf } from "../../harness/model/outcome.ts";
 import { INDEX_FILE } from "../../harness/report/dashboard/write.ts";
 import { formatDuration } from "../../harness/report/format.ts";
@@ -29,7 +29,7 @@ function nightText(night: DecidedNight, reportsDir: string): string {
     ...(figures.length > 1 ? ["", formatTable(figures), ""] : []),
     ...(builds === "" ? [] : [`builds     ${builds}`]),
     `runs       ${join(reportsDir, night.night)}`,
-    `history    ${join(reportsDir, NIGHTS_FILE)}`,
+    `history    ${join(reportsDir, SUITE_HISTORY_FILE)}`,
     `dashboard  ${join(reportsDir, INDEX_FILE)}`,
   ].join("\n");
 }

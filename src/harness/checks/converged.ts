@@ -125,7 +125,7 @@ function checkSurvived(last: number, read: number, facts: StoreFacts, findings: 
   const isDelete = operations.isDelete(last);
   const written = revision.get(last);
   const isSame = (): boolean => !isDelete && modRevision.get(read) === written && value.get(read) === value.get(last);
-  const survived = operations.isShown(read)
+  const survived = operations.hasValue(read)
     ? modRevision.get(read) > written || isSame()
     : isDelete || facts.ofKey(key.get(last)).unknownDeletes.length > 0;
   if (survived) return;

@@ -26,7 +26,7 @@ export interface RecordedTables {
   readonly watchEvents: Table<WatchEventRecord> & { readonly atNs: { get(row: number): number } };
   readonly watchers: readonly WatcherRecord[];
   readonly leases: readonly LeaseRecord[];
-  readonly lists: readonly (ListRecord | CompactionRecord | LockRecord | CustomRecord)[];
+  readonly otherRecords: readonly (ListRecord | CompactionRecord | LockRecord | CustomRecord)[];
 }
 
 /**
@@ -66,9 +66,9 @@ export class HistoryCursor {
    * sorts before its events and its `closed` record after them.
    */
   *#arrivals(limitNs: number): Generator<HistoryRecord> {
-    const { watchEvents, watchers, leases, lists } = this.#tables;
+    const { watchEvents, watchers, leases, otherRecords } = this.#tables;
     for (;;) {
-      const [lifecycle, lease, other] = [watchers[this.#watcher], leases[this.#lease], lists[this.#other]];
+      const [lifecycle, lease, other] = [watchers[this.#watcher], leases[this.#lease], otherRecords[this.#other]];
       const lifecycleNs = lifecycle?.atNs ?? Number.POSITIVE_INFINITY;
       const eventNs = this.#event < watchEvents.length ? watchEvents.atNs.get(this.#event) : Number.POSITIVE_INFINITY;
       const responseNs = Math.min(lease?.endNs ?? Number.POSITIVE_INFINITY, other?.endNs ?? Number.POSITIVE_INFINITY);
@@ -78,7 +78,10 @@ export class HistoryCursor {
         if (isLease) this.#lease++;
         else this.#other++;
         yield (isLease ? lease : other) as HistoryRecord;
-      } else if (lifecycle !== undefined && (lifecycleNs < eventNs || (lifecycleNs === eventNs && lifecycle.what === "opened"))) {
+      } else if (
+        lifecycle !== undefined &&
+        (lifecycleNs < eventNs || (lifecycleNs === eventNs && lifecycle.what === "opened"))
+      ) {
         this.#watcher++;
         yield lifecycle;
       } else yield watchEvents.record(this.#event++);

@@ -18,7 +18,7 @@ const LIMITS = [
  * stores offsets from its first value in the narrowest type that fits (frame-of-reference encoding). Only rows that
  * were set may be read.
  */
-export class Numbers {
+export class IntColumn {
   readonly #chunks: (Chunk | undefined)[] = [];
   readonly #bases: number[] = [];
   readonly #limits: number[] = [];

@@ -8,7 +8,7 @@ import type {
   OperationRequest,
 } from "../model/history.ts";
 import { FORMS, type Form, type GetForm, type Operation, type PutForm } from "../model/operations.ts";
-import { Numbers } from "./numbers.ts";
+import { IntColumn } from "./numbers.ts";
 import { type Texts, TextTable, ValueTexts } from "./texts.ts";
 
 const KINDS = ["get", "put", "delete"] as const;
@@ -49,28 +49,28 @@ export function newTexts(): OperationTexts {
  */
 export class Operations {
   readonly texts: OperationTexts;
-  readonly id: Numbers = new Numbers();
-  readonly client: Numbers = new Numbers();
-  readonly member: Numbers = new Numbers();
-  readonly phase: Numbers = new Numbers();
-  readonly key: Numbers = new Numbers();
+  readonly id: IntColumn = new IntColumn();
+  readonly client: IntColumn = new IntColumn();
+  readonly member: IntColumn = new IntColumn();
+  readonly phase: IntColumn = new IntColumn();
+  readonly key: IntColumn = new IntColumn();
   /** The value that a put writes or that a get returned. */
-  readonly value: Numbers = new Numbers();
-  readonly intendedNs: Numbers = new Numbers();
-  readonly startNs: Numbers = new Numbers();
-  readonly endNs: Numbers = new Numbers();
+  readonly value: IntColumn = new IntColumn();
+  readonly intendedNs: IntColumn = new IntColumn();
+  readonly startNs: IntColumn = new IntColumn();
+  readonly endNs: IntColumn = new IntColumn();
   /** The header revision; set only for successful operations. */
-  readonly revision: Numbers = new Numbers();
+  readonly revision: IntColumn = new IntColumn();
   /** `createRevision`, `modRevision` and `version` are set only if `hasValue`. */
-  readonly createRevision: Numbers = new Numbers();
-  readonly modRevision: Numbers = new Numbers();
-  readonly version: Numbers = new Numbers();
+  readonly createRevision: IntColumn = new IntColumn();
+  readonly modRevision: IntColumn = new IntColumn();
+  readonly version: IntColumn = new IntColumn();
   /** Number of keys that a successful delete removed. */
-  readonly deleted: Numbers = new Numbers();
-  readonly #requestFlags = new Numbers();
-  readonly #outcome = new Numbers();
-  readonly #reason = new Numbers();
-  readonly #compared = new Numbers();
+  readonly deleted: IntColumn = new IntColumn();
+  readonly #requestFlags = new IntColumn();
+  readonly #outcome = new IntColumn();
+  readonly #reason = new IntColumn();
+  readonly #compared = new IntColumn();
   #length = 0;
 
   constructor(texts: OperationTexts = newTexts()) {
@@ -89,7 +89,7 @@ export class Operations {
   }
 
   /** The request's kind and options as a small integer, equal for requests that differ only in key and value. */
-  asked(row: number): number {
+  requestFlags(row: number): number {
     return this.#requestFlags.get(row);
   }
 
@@ -117,7 +117,7 @@ export class Operations {
   }
 
   /** Whether the operation is a put that first deletes its key in the same transaction. */
-  beginsAnew(row: number): boolean {
+  recreatesKey(row: number): boolean {
     return this.form(row) === "rewrite";
   }
 
@@ -134,7 +134,7 @@ export class Operations {
   }
 
   /** Whether the operation is a get that returned a value. */
-  isShown(row: number): boolean {
+  hasValue(row: number): boolean {
     return this.#outcome.get(row) === OK_WITH_VALUE;
   }
 
@@ -166,11 +166,11 @@ export class Operations {
   }
 
   /** The past revision at which a `look-back` read its key. */
-  lookedAt(row: number): number {
+  lookBackRevision(row: number): number {
     return this.#compared.get(row);
   }
 
-  lookBack(row: number, revision: number): void {
+  setLookBackRevision(row: number, revision: number): void {
     this.#compared.set(row, revision);
   }
 
@@ -199,25 +199,26 @@ export class Operations {
     return row;
   }
 
-  compare(row: number, { target, equals, wanted }: Condition): void {
-    const flags = CONDITIONAL | (target === "version" ? COMPARES_VERSION : 0) | (wanted === "delete" ? WANTS_DELETE : 0);
+  setCondition(row: number, { target, equals, wanted }: Condition): void {
+    const flags =
+      CONDITIONAL | (target === "version" ? COMPARES_VERSION : 0) | (wanted === "delete" ? WANTS_DELETE : 0);
     this.#requestFlags.set(row, this.#requestFlags.get(row) | flags);
     this.#compared.set(row, equals);
   }
 
   /** Turns a transaction whose comparison failed into the get of its else branch. */
-  refuse(row: number): void {
+  failComparison(row: number): void {
     assert(this.isConditional(row), "only a conditional transaction can fail its comparison");
     this.#requestFlags.set(row, this.#requestFlags.get(row) & ~KIND_MASK);
   }
 
-  answer(row: number, endNs: number, revision: number): void {
+  complete(row: number, endNs: number, revision: number): void {
     this.#end(row, endNs, OK);
     this.revision.set(row, revision);
   }
 
   /** Sets the key-value pair that a successful get returned. */
-  show(row: number, value: number, createRevision: number, modRevision: number, version: number): void {
+  setResult(row: number, value: number, createRevision: number, modRevision: number, version: number): void {
     this.#outcome.set(row, OK_WITH_VALUE);
     this.value.set(row, value);
     this.createRevision.set(row, createRevision);
@@ -225,7 +226,7 @@ export class Operations {
     this.version.set(row, version);
   }
 
-  unanswered(row: number, endNs: number, outcome: "failed" | "unknown", reason: string): void {
+  fail(row: number, endNs: number, outcome: "failed" | "unknown", reason: string): void {
     this.#end(row, endNs, outcome === "failed" ? FAILED : UNKNOWN);
     this.#reason.set(row, this.texts.reasons.code(reason));
   }
@@ -260,19 +261,19 @@ export class Operations {
     const [memberCode, phaseCode, key] = [members.code(member), phases.code(phase), keys.code(request.key)];
     const row = this.begin(client, memberCode, phaseCode, key, intendedNs, startNs, traits);
     this.id.set(row, id);
-    if (request.condition !== undefined) this.compare(row, request.condition);
+    if (request.condition !== undefined) this.setCondition(row, request.condition);
     if (request.kind === "put") this.value.set(row, values.code(request.value));
-    if (request.kind === "put" && request.at !== undefined) this.lookBack(row, request.at);
+    if (request.kind === "put" && request.at !== undefined) this.setLookBackRevision(row, request.at);
     if (outcome.kind !== "ok") {
-      this.unanswered(row, endNs, outcome.kind, outcome.reason);
+      this.fail(row, endNs, outcome.kind, outcome.reason);
       return;
     }
     const { response } = outcome;
-    this.answer(row, endNs, response.revision);
+    this.complete(row, endNs, response.revision);
     if (response.kind === "delete") this.deleted.set(row, response.deleted);
     if (response.kind !== "get" || response.kv === null) return;
     const { value, createRevision, modRevision, version } = response.kv;
-    this.show(row, values.code(value), createRevision, modRevision, version);
+    this.setResult(row, values.code(value), createRevision, modRevision, version);
   }
 
   /** The row as a history record. */
@@ -294,7 +295,7 @@ export class Operations {
 
   /** The key-value pair that a get returned, or null if it returned none. */
   observed(row: number): ObservedKeyValue | null {
-    if (!this.isShown(row)) return null;
+    if (!this.hasValue(row)) return null;
     return {
       value: this.texts.values.text(this.value.get(row)),
       createRevision: this.createRevision.get(row),
@@ -316,7 +317,7 @@ export class Operations {
       return { kind, key, serializable: (flags & SERIALIZABLE) !== 0, ...compared, ...formed };
     }
     if (kind === "put") {
-      const looked = form === "look-back" ? { at: this.lookedAt(row) } : {};
+      const looked = form === "look-back" ? { at: this.lookBackRevision(row) } : {};
       const formed = form === null ? {} : { form: form as PutForm, ...looked };
       return { kind, key, value: values.text(this.value.get(row)), ...compared, ...formed };
     }

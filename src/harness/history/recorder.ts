@@ -63,7 +63,7 @@ export class Recorder {
   readonly watchers: WatcherRecord[] = [];
   readonly leases: LeaseRecord[] = [];
   /** Lists, compactions, lock requests and plugins' entries, in the order in which they ended. */
-  readonly lists: (ListRecord | CompactionRecord | LockRecord | CustomRecord)[] = [];
+  readonly otherRecords: (ListRecord | CompactionRecord | LockRecord | CustomRecord)[] = [];
   #customRecords = 0;
   #customBytes = 0;
   readonly #names: RecorderNames;
@@ -117,47 +117,50 @@ export class Recorder {
 
   /** Marks operation `id` as a transaction that compares its key's mod revision or version with `equals`. */
   condition(id: number, target: Condition["target"], equals: number): void {
-    this.operations.compare(id, { target, equals, wanted: this.operations.isDelete(id) ? "delete" : "put" });
+    this.operations.setCondition(id, { target, equals, wanted: this.operations.isDelete(id) ? "delete" : "put" });
   }
 
   /** Marks operation `id` as also reading its key at the past `revision`. */
   lookBack(id: number, revision: number): void {
-    this.operations.lookBack(id, revision);
+    this.operations.setLookBackRevision(id, revision);
   }
 
   /**
    * Records the result of the historical read in operation `id`; `kv` is null if the key did not exist. The caller must
    * still complete the operation itself.
    */
-  lookedBack(id: number, endNs: number, revision: number, kv: ObservedKeyValue | null): void {
+  lookBackResult(id: number, endNs: number, revision: number, kv: ObservedKeyValue | null): void {
     const { operations } = this;
     const key = operations.texts.keys.text(operations.key.get(id));
-    const at = operations.lookedAt(id);
-    this.list({
+    const at = operations.lookBackRevision(id);
+    this.other({
       type: "list",
       member: operations.texts.members.text(operations.member.get(id)),
       request: { from: key, to: `${key}\0`, limit: 0, revision: at, countOnly: false, stream: false },
       startNs: operations.startNs.get(id),
       endNs,
       outcome: {
-        kind: "ok", revision, count: kv === null ? 0 : 1, more: false,
+        kind: "ok",
+        revision,
+        count: kv === null ? 0 : 1,
+        more: false,
         kvs: kv === null ? [] : [{ key, ...kv }],
       },
     });
   }
 
   /** Records that the comparison of transaction `id` failed. The caller then calls `completeGet`. */
-  refused(id: number): void {
-    this.operations.refuse(id);
+  failComparison(id: number): void {
+    this.operations.failComparison(id);
   }
 
   /** Sets the one key that represents the range read `id` in the history. */
-  chose(id: number, key: number): void {
+  setKey(id: number, key: number): void {
     this.operations.key.set(id, this.#key(key));
   }
 
   /** Completes a get. If `present` is false the key did not exist, and the four parameters before it are ignored. */
-  answeredGet(
+  completeGet(
     id: number,
     endNs: number,
     revision: number,
@@ -167,21 +170,21 @@ export class Recorder {
     version: number,
     present: boolean,
   ): void {
-    this.operations.answer(id, endNs, revision);
-    if (present) this.operations.show(id, value, createRevision, modRevision, version);
+    this.operations.complete(id, endNs, revision);
+    if (present) this.operations.setResult(id, value, createRevision, modRevision, version);
   }
 
-  answeredPut(id: number, endNs: number, revision: number): void {
-    this.operations.answer(id, endNs, revision);
+  completePut(id: number, endNs: number, revision: number): void {
+    this.operations.complete(id, endNs, revision);
   }
 
-  answeredDelete(id: number, endNs: number, revision: number, deleted: number): void {
-    this.operations.answer(id, endNs, revision);
+  completeDelete(id: number, endNs: number, revision: number, deleted: number): void {
+    this.operations.complete(id, endNs, revision);
     this.operations.deleted.set(id, deleted);
   }
 
-  unanswered(id: number, endNs: number, outcome: "failed" | "unknown", reason: string): void {
-    this.operations.unanswered(id, endNs, outcome, reason);
+  fail(id: number, endNs: number, outcome: "failed" | "unknown", reason: string): void {
+    this.operations.fail(id, endNs, outcome, reason);
   }
 
   /** `key`, `value` and `previous.value` are codes. */
@@ -218,9 +221,9 @@ export class Recorder {
   }
 
   /** Records a finished list, compaction or lock request. Returns false if the limit is reached. */
-  list(record: ListRecord | CompactionRecord | LockRecord): boolean {
-    if (this.lists.length - this.#customRecords >= OTHER_RECORDS_MAX) return false;
-    this.lists.push(record);
+  other(record: ListRecord | CompactionRecord | LockRecord): boolean {
+    if (this.otherRecords.length - this.#customRecords >= OTHER_RECORDS_MAX) return false;
+    this.otherRecords.push(record);
     return true;
   }
 
@@ -236,7 +239,7 @@ export class Recorder {
     if (this.#customRecords >= CUSTOM_RECORDS_MAX || this.#customBytes + bytes > CUSTOM_TOTAL_MAX_BYTES) return false;
     this.#customRecords++;
     this.#customBytes += bytes;
-    this.lists.push({ type: "custom", name, startNs, endNs, data: JSON.parse(json) });
+    this.otherRecords.push({ type: "custom", name, startNs, endNs, data: JSON.parse(json) });
     return true;
   }
 

@@ -76,7 +76,11 @@ export function readRecord(input: unknown, line = 0): HistoryRecord {
     case "custom":
       return { type: "custom", name: text(fields, "name"), ...readTimes(fields), data: fields["data"] ?? null };
     default:
-      throw invalidField(fields, "type", '"operation", "event", "watcher", "lease", "list", "compaction", "lock" or "custom"');
+      throw invalidField(
+        fields,
+        "type",
+        '"operation", "event", "watcher", "lease", "list", "compaction", "lock" or "custom"',
+      );
   }
 }
 
@@ -136,7 +140,8 @@ function readForm<Form extends string>(fields: Fields, forms: readonly Form[]): 
 
 function readCondition(fields: Fields): Condition {
   const { target, wanted } = fields as { readonly target?: unknown; readonly wanted?: unknown };
-  if (target !== "mod-revision" && target !== "version") throw invalidField(fields, "target", '"mod-revision" or "version"');
+  if (target !== "mod-revision" && target !== "version")
+    throw invalidField(fields, "target", '"mod-revision" or "version"');
   if (wanted !== "put" && wanted !== "delete") throw invalidField(fields, "wanted", '"put" or "delete"');
   return { target, equals: nonNegative(fields, "equals"), wanted };
 }
@@ -371,7 +376,9 @@ function integer(fields: Fields, name: string, fallback?: number): number {
   const value = fields[name] ?? fallback;
   if (!Number.isSafeInteger(value))
     throw Number.isInteger(value)
-      ? new RecordError(`${name}: ${value} is too large to represent exactly; times must be relative to the start of the run`)
+      ? new RecordError(
+          `${name}: ${value} is too large to represent exactly; times must be relative to the start of the run`,
+        )
       : invalidField(fields, name, "an integer");
   return value as number;
 }

@@ -5,49 +5,49 @@ import { makeDirectories } from "../../env/node/directories.ts";
 import type { SuiteRun } from "../model/suite-run.ts";
 
 /** The suite history: one line per suite run, oldest first, next to the folders of the runs. */
-export const NIGHTS_FILE = "history.jsonl";
+export const SUITE_HISTORY_FILE = "history.jsonl";
 
 const NEWLINE = 0x0a;
 
-export interface Nights {
+export interface SuiteHistory {
   /** Oldest first. */
-  readonly nights: readonly SuiteRun[];
+  readonly suiteRuns: readonly SuiteRun[];
   /** Line numbers of unreadable lines: torn by a crash, or in a newer format. They stay in the file. */
-  readonly unread: readonly number[];
+  readonly unreadableLines: readonly number[];
 }
 
 /** Reads all suite runs in `reportsDir`; none if it has no history yet. Throws system errors. */
-export function readNights(reportsDir: string): Nights {
+export function readSuiteHistory(reportsDir: string): SuiteHistory {
   let text: string;
   try {
-    text = readFileSync(join(reportsDir, NIGHTS_FILE), "utf8");
+    text = readFileSync(join(reportsDir, SUITE_HISTORY_FILE), "utf8");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    return { nights: [], unread: [] };
+    return { suiteRuns: [], unreadableLines: [] };
   }
-  const nights: SuiteRun[] = [];
-  const unread: number[] = [];
+  const suiteRuns: SuiteRun[] = [];
+  const unreadableLines: number[] = [];
   text.split("\n").forEach((line, i) => {
     if (line.trim() === "") return;
-    const night = parse(line);
-    if (night === null) unread.push(i + 1);
-    else nights.push(night);
+    const suiteRun = parse(line);
+    if (suiteRun === null) unreadableLines.push(i + 1);
+    else suiteRuns.push(suiteRun);
   });
-  return { nights, unread };
+  return { suiteRuns, unreadableLines };
 }
 
 /**
  * Appends a suite run. A torn last line is terminated first, so that it does not corrupt the new one. Throws system
  * errors.
  */
-export function appendNight(reportsDir: string, night: SuiteRun): void {
+export function appendSuiteRun(reportsDir: string, suiteRun: SuiteRun): void {
   makeDirectories(reportsDir);
-  const file = openSync(join(reportsDir, NIGHTS_FILE), "a+");
+  const file = openSync(join(reportsDir, SUITE_HISTORY_FILE), "a+");
   try {
     const { size } = fstatSync(file);
     const last = Buffer.alloc(1);
     const isTorn = size > 0 && readSync(file, last, 0, 1, size - 1) === 1 && last[0] !== NEWLINE;
-    writeSync(file, `${isTorn ? "\n" : ""}${JSON.stringify(night)}\n`);
+    writeSync(file, `${isTorn ? "\n" : ""}${JSON.stringify(suiteRun)}\n`);
   } finally {
     closeSync(file);
   }

@@ -1,6 +1,6 @@
 /** Columnar in-memory storage for the watch events of a history. */
 import type { ObservedKeyValue, WatchEventRecord } from "../model/history.ts";
-import { Numbers } from "./numbers.ts";
+import { IntColumn } from "./numbers.ts";
 import { newTexts, type OperationTexts } from "./operations.ts";
 
 /** An event that a watcher received, with its key and values as numeric codes. */
@@ -23,21 +23,21 @@ const RECREATED = 32;
 /** Watch events stored in columns, one row each, like `Operations`. */
 export class WatchEvents {
   readonly texts: OperationTexts;
-  readonly atNs: Numbers = new Numbers();
-  readonly watcher: Numbers = new Numbers();
-  readonly member: Numbers = new Numbers();
-  readonly key: Numbers = new Numbers();
+  readonly atNs: IntColumn = new IntColumn();
+  readonly watcher: IntColumn = new IntColumn();
+  readonly member: IntColumn = new IntColumn();
+  readonly key: IntColumn = new IntColumn();
   /** Set only for puts. */
-  readonly value: Numbers = new Numbers();
-  readonly revision: Numbers = new Numbers();
-  readonly version: Numbers = new Numbers();
-  readonly #createRevision = new Numbers();
-  readonly #response = new Numbers();
-  readonly #flags = new Numbers();
-  readonly #previousValue = new Numbers();
-  readonly #previousCreateRevision = new Numbers();
-  readonly #previousModRevision = new Numbers();
-  readonly #previousVersion = new Numbers();
+  readonly value: IntColumn = new IntColumn();
+  readonly revision: IntColumn = new IntColumn();
+  readonly version: IntColumn = new IntColumn();
+  readonly #createRevision = new IntColumn();
+  readonly #response = new IntColumn();
+  readonly #flags = new IntColumn();
+  readonly #previousValue = new IntColumn();
+  readonly #previousCreateRevision = new IntColumn();
+  readonly #previousModRevision = new IntColumn();
+  readonly #previousVersion = new IntColumn();
   #length = 0;
 
   constructor(texts: OperationTexts = newTexts()) {
@@ -61,7 +61,7 @@ export class WatchEvents {
   }
 
   /** Whether the event is a put whose revision deleted the key first. */
-  isAnew(row: number): boolean {
+  recreatesKey(row: number): boolean {
     return (this.#flags.get(row) & RECREATED) !== 0;
   }
 
@@ -148,7 +148,7 @@ export class WatchEvents {
       ...(createRevision === undefined ? {} : { createRevision }),
       ...(response === undefined ? {} : { response }),
       ...(decoded === undefined ? {} : { previous: decoded }),
-      ...(this.isAnew(row) ? { anew: true } : {}),
+      ...(this.recreatesKey(row) ? { anew: true } : {}),
     };
   }
 }

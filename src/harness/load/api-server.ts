@@ -179,7 +179,7 @@ export class ApiServer {
       this.#streamless = true;
       return await this.#range(connection, { ...asked, stream: false });
     }
-    recorder.list({ type: "list", member, request, startNs, endNs: nowNs(), outcome });
+    recorder.other({ type: "list", member, request, startNs, endNs: nowNs(), outcome });
     return outcome;
   }
 
@@ -242,7 +242,7 @@ export class ApiServer {
       );
     });
     if (answer instanceof GrpcError) {
-      recorder.unanswered(id, nowNs(), outcomeOf(answer), reasonOf(answer));
+      recorder.fail(id, nowNs(), outcomeOf(answer), reasonOf(answer));
       return;
     }
     kv.record(UPDATE, key, id, nowNs(), answer);
@@ -260,7 +260,7 @@ export class ApiServer {
       );
     });
     if (outcome.kind === "ok") this.#compacted = revision;
-    recorder.list({ type: "compaction", member, revision, startNs, endNs: nowNs(), outcome });
+    recorder.other({ type: "compaction", member, revision, startNs, endNs: nowNs(), outcome });
   }
 
   /** Objects share a lease until it has enough of them. */

@@ -96,7 +96,7 @@ export class Calls {
     const own = kind === CONNECT ? (link?.another() ?? null) : null;
     const connection = own ?? link?.connection ?? null;
     if (connection === null) {
-      recorder.unanswered(id, startNs, "failed", NOT_CONNECTED);
+      recorder.fail(id, startNs, "failed", NOT_CONNECTED);
       this.tally.failed++;
       this.#tellEnded(lane, startNs, false);
       return;
@@ -128,7 +128,7 @@ export class Calls {
     const endNs = nowNs();
     for (let call = this.#oldest; call !== null && endNs - call.startNs >= deadlineNs; call = this.#oldest) {
       this.#remove(call);
-      recorder.unanswered(call.id, endNs, "unknown", DEADLINE_REASON);
+      recorder.fail(call.id, endNs, "unknown", DEADLINE_REASON);
       this.tally.unknown++;
       call.handle?.cancel();
       this.#tellEnded(call.lane, endNs, true);
@@ -145,12 +145,12 @@ export class Calls {
       if (TAKES_ROOM[call.kind] === true) this.#refusals.accepted();
       this.tally.ok++;
     } else if (error === null) {
-      recorder.unanswered(call.id, endNs, "unknown", "an answer without a header");
+      recorder.fail(call.id, endNs, "unknown", "an answer without a header");
       this.tally.unknown++;
     } else {
       const isRefused = lacksSpace(error) && this.#refusals.refused(call.client, call.startNs, endNs);
       const outcome = isRefused ? "failed" : outcomeOf(error);
-      recorder.unanswered(call.id, endNs, outcome, reasonOf(error));
+      recorder.fail(call.id, endNs, outcome, reasonOf(error));
       this.tally[outcome]++;
     }
     this.#tellEnded(call.lane, endNs, error === null || error.reached);

@@ -218,12 +218,12 @@ export class KvWorkload {
         const [kv] = response.value.kvs;
         this.#seenRevisions[key] = kv?.modRevision ?? 0;
         this.#seenVersions[key] = kv?.version ?? 0;
-        this.#recorder.refused(id);
+        this.#recorder.failComparison(id);
         this.#recordRead(key, id, endNs, revision, kv);
         return;
       }
       default:
-        this.#recorder.unanswered(id, endNs, "unknown", `a transaction (${succeeded}) answered without its operation`);
+        this.#recorder.fail(id, endNs, "unknown", `a transaction (${succeeded}) answered without its operation`);
     }
   }
 
@@ -231,17 +231,17 @@ export class KvWorkload {
     const revision = header?.revision ?? 0;
     const past = responses[1]?.response ?? null;
     if (past?.kind !== "responseRange") {
-      this.#recorder.unanswered(id, endNs, "unknown", "a transaction answered without what it read");
+      this.#recorder.fail(id, endNs, "unknown", "a transaction answered without what it read");
       return;
     }
     const [kv] = past.value.kvs;
-    this.#recorder.lookedBack(id, endNs, revision, kv === undefined ? null : this.#observed(key, kv));
+    this.#recorder.lookBackResult(id, endNs, revision, kv === undefined ? null : this.#observed(key, kv));
     this.#recordPut(key, id, endNs, revision);
   }
 
   #recordRange(asked: number, id: number, endNs: number, revision: number, answer: RangeResponse): void {
     const { key, kv, wrong } = this.#ranges.tellingOf(this.#ranges.from(asked), answer);
-    this.#recorder.chose(id, key);
+    this.#recorder.setKey(id, key);
     if (wrong === null) {
       this.#recordRead(key, id, endNs, revision, kv ?? undefined);
       return;
@@ -249,27 +249,27 @@ export class KvWorkload {
     const { createRevision = revision, modRevision = revision, version = 1 } = kv ?? {};
     const text = `${wrong}${kv === null ? "" : `: ${foreignText(kv.key)}`}`;
     const value = this.#recorder.foreign(text);
-    this.#recorder.answeredGet(id, endNs, revision, value, createRevision, modRevision, version, true);
+    this.#recorder.completeGet(id, endNs, revision, value, createRevision, modRevision, version, true);
   }
 
   #recordPut(key: number, id: number, endNs: number, revision: number): void {
     this.#changed(key, revision, false);
-    this.#recorder.answeredPut(id, endNs, revision);
+    this.#recorder.completePut(id, endNs, revision);
   }
 
   #recordDelete(key: number, id: number, endNs: number, revision: number, deleted: number): void {
     if (deleted > 0) this.#changed(key, revision, true);
-    this.#recorder.answeredDelete(id, endNs, revision, deleted);
+    this.#recorder.completeDelete(id, endNs, revision, deleted);
   }
 
   #recordRead(key: number, id: number, endNs: number, revision: number, kv: KeyValue | undefined): void {
     if (kv === undefined) {
-      this.#recorder.answeredGet(id, endNs, revision, 0, 0, 0, 0, false);
+      this.#recorder.completeGet(id, endNs, revision, 0, 0, 0, 0, false);
       return;
     }
     if (this.#keys.indexOf(kv.key) === key) this.#changed(key, kv.modRevision, false);
     const value = this.#valueOf(key, kv);
-    this.#recorder.answeredGet(id, endNs, revision, value, kv.createRevision, kv.modRevision, kv.version, true);
+    this.#recorder.completeGet(id, endNs, revision, value, kv.createRevision, kv.modRevision, kv.version, true);
   }
 
   /** A value of another key is nothing that this key ever held, so the checks must not take it for one of its own. */

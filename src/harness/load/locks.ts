@@ -219,7 +219,7 @@ export class Locks {
           ? { kind: outcomeOf(answer), reason: reasonOf(answer) }
           : { kind: "ok", revision: answer.header?.revision ?? 0, ...shown };
     const of = { name, lease: leaseName(lease), action, member: this.#nameOf(member) };
-    if (!this.#context.recorder.list({ type: "lock", ...of, startNs, endNs, outcome })) this.#full = true;
+    if (!this.#context.recorder.other({ type: "lock", ...of, startNs, endNs, outcome })) this.#full = true;
   }
 
   #recordLease(

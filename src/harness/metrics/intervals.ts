@@ -13,7 +13,7 @@ export interface TimedPhase extends Span {
 }
 
 /** A part of a phase with constant load and a constant set of active faults. */
-export interface Stretch extends Span {
+export interface Interval extends Span {
   readonly phase: Phase;
   /**
    * The interval's name in metrics: the phase until its first fault; then the active faults, joined by "+"; or, while
@@ -35,13 +35,13 @@ export function timedPhases(phases: readonly Phase[], events: readonly RunEvent[
 }
 
 /** The intervals of the measured phases. */
-export function measuredStretches(
+export function measuredIntervals(
   phases: readonly Phase[],
   events: readonly RunEvent[],
   runNs: number,
-): readonly Stretch[] {
+): readonly Interval[] {
   const measured = timedPhases(phases, events, runNs).filter(({ phase }) => phase.measured);
-  return cutIntoStretches(measured, events);
+  return splitIntoIntervals(measured, events);
 }
 
 /** How much of the span lies between phases, when there is no load. `phases` must be sorted by time. */
@@ -53,10 +53,10 @@ export function idleNs(phases: readonly Span[], { startNs, endNs }: Span): numbe
 }
 
 /** Splits phases at every injection and heal. `phases` and `events` must be sorted by time. */
-export function cutIntoStretches(phases: readonly TimedPhase[], events: readonly RunEvent[]): readonly Stretch[] {
+export function splitIntoIntervals(phases: readonly TimedPhase[], events: readonly RunEvent[]): readonly Interval[] {
   const names = namesOf(phases, events);
   const faults = new Set<string>();
-  const intervals: Stretch[] = [];
+  const intervals: Interval[] = [];
   let next = 0;
   for (const { phase, startNs, endNs } of phases) {
     let name = names.get(phase.name) as string;

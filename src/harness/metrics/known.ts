@@ -11,7 +11,7 @@ import {
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Plan } from "../model/plan.ts";
-import { measuredStretches, type Stretch } from "./intervals.ts";
+import { type Interval, measuredIntervals } from "./intervals.ts";
 
 type Measures = Readonly<Record<string, MetricUnit>>;
 
@@ -25,7 +25,7 @@ const REQUEST_MEASURES: Measures = { throughput: "per-second", errors: "share", 
 /** The standard names of the plan's metrics, with their units: the list to show to users. */
 export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, MetricUnit> {
   const known = new Map<string, MetricUnit>();
-  const intervals = plannedStretches(plan);
+  const intervals = plannedIntervals(plan);
   for (const { name: where, phase } of [...intervals, ...intervals.map((one) => ({ ...one, name: WHOLE_RUN }))]) {
     const add = (what: string, measures: Measures): void => {
       for (const [measure, unit] of Object.entries(measures)) known.set(`${what}.${where}.${measure}`, unit);
@@ -44,7 +44,7 @@ export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<
 }
 
 /** `planMetrics` and their older spellings: every name that `metricsOf` can return for any run of this plan. */
-export function knownFigures(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, MetricUnit> {
+export function knownMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, MetricUnit> {
   const known = new Map(planMetrics(plan));
   for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);
   return known;
@@ -59,7 +59,7 @@ export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): Me
 }
 
 /** The intervals of a run in which everything happens exactly on schedule. */
-function plannedStretches({ phases, faults }: Pick<Plan, "phases" | "faults">): readonly Stretch[] {
+function plannedIntervals({ phases, faults }: Pick<Plan, "phases" | "faults">): readonly Interval[] {
   const events: RunEvent[] = [];
   let startNs = 0;
   for (const { name, durationMs } of phases) {
@@ -73,5 +73,5 @@ function plannedStretches({ phases, faults }: Pick<Plan, "phases" | "faults">): 
     events.push({ atNs: startNs, kind: "phase-ended", phase: name });
   }
   events.sort((a, b) => a.atNs - b.atNs);
-  return measuredStretches(phases, events, startNs);
+  return measuredIntervals(phases, events, startNs);
 }

@@ -17,7 +17,7 @@ export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness">;
  * Every metric of a run under its standard name, each followed by a copy under its older spelling if it has one
  * (`aliasOf`). Metrics that were not measured or have too few samples are omitted. Latencies cover successful requests.
  */
-export function figuresOf(samples: Samples, verdict: Staleness): readonly Metric[] {
+export function metricsOf(samples: Samples, verdict: Staleness): readonly Metric[] {
   const { stretches: intervals = [], total } = samples;
   return [
     ...intervals.flatMap((interval) => intervalMetrics(interval, interval.name)),

@@ -1,20 +1,20 @@
 /** Finds outages: the longest gaps between successful operations. */
 import { partitionPoint } from "../../base/partition-point.ts";
-import { Numbers } from "../history/numbers.ts";
+import { IntColumn } from "../history/numbers.ts";
 import type { OperationClass } from "../model/operations.ts";
 import type { Outage } from "../model/samples.ts";
 import { idleNs, type Span } from "./intervals.ts";
 
 /** The completion times of successful open-loop operations, by class. */
 export class Acknowledgements {
-  readonly #atNs = new Map<OperationClass, { readonly instants: Numbers; count: number }>();
+  readonly #atNs = new Map<OperationClass, { readonly instants: IntColumn; count: number }>();
   /** Cache of sorted completion times, keyed by the list of classes. */
   readonly #sorted = new Map<string, Float64Array>();
 
   add(name: OperationClass, isOk: boolean, endNs: number): void {
     let own = this.#atNs.get(name);
     if (own === undefined) {
-      own = { instants: new Numbers(), count: 0 };
+      own = { instants: new IntColumn(), count: 0 };
       this.#atNs.set(name, own);
     }
     if (isOk) own.instants.set(own.count++, endNs);

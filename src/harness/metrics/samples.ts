@@ -20,10 +20,10 @@ import type {
 } from "../model/samples.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
 import { isIndicativeOnly } from "./indicative.ts";
-import { cutIntoStretches, idleNs, type Span, type Stretch, type TimedPhase, timedPhases } from "./intervals.ts";
+import { type Interval, idleNs, type Span, splitIntoIntervals, type TimedPhase, timedPhases } from "./intervals.ts";
 import { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
-import { classesOf, quantile, TimeTally } from "./tally.ts";
+import { classesOf, PeriodTally, quantile } from "./tally.ts";
 
 /** Minimum samples for the p99 of a chart bucket. Lower than for a metric, because a chart only shows the trend. */
 const SERIES_P99_SAMPLES_MIN = 100;
@@ -66,8 +66,8 @@ class SamplesBuilder {
   readonly #closed: readonly TimedPhase[];
   readonly #fault: Span | null;
   /** Sorted by time. Every other period that is summarized consists of whole intervals. */
-  readonly #intervals: readonly Stretch[];
-  readonly #tallies: readonly TimeTally[];
+  readonly #intervals: readonly Interval[];
+  readonly #tallies: readonly PeriodTally[];
   /** For each interval, whether it ends because another fault starts. */
   readonly #endsInFault: readonly boolean[];
   readonly #percentiles: readonly number[];
@@ -75,7 +75,7 @@ class SamplesBuilder {
   /** The phases that the charts cover: the open-loop ones, or the closed-loop ones if there are none. */
   readonly #charted: readonly TimedPhase[];
   readonly #bucketNs: number;
-  readonly #columns = new Map<number, TimeTally>();
+  readonly #columns = new Map<number, PeriodTally>();
   readonly #startLag: Histogram = new Histogram();
   /** Rows of puts by value, for puts whose value is not their row number (it is for the load generator's). */
   readonly #otherPuts = new Map<number, number>();
@@ -91,8 +91,8 @@ class SamplesBuilder {
     this.#open = measured.filter(({ phase }) => phase.loop.kind === "open");
     this.#closed = measured.filter(({ phase }) => phase.loop.kind === "closed");
     this.#fault = faultSpan(events, Math.max(0, ...this.#open.map(({ endNs }) => endNs)));
-    this.#intervals = cutIntoStretches(measured, events);
-    this.#tallies = this.#intervals.map(() => new TimeTally());
+    this.#intervals = splitIntoIntervals(measured, events);
+    this.#tallies = this.#intervals.map(() => new PeriodTally());
     this.#endsInFault = this.#intervals.map((interval, i) => addsFault(interval, this.#intervals[i + 1]));
     this.#percentiles = [...new Set([...STANDARD_PERCENTILES, ...(input.percentiles ?? [])])].sort((a, b) => a - b);
     this.#charted = this.#open.length > 0 ? this.#open : this.#closed;
@@ -183,9 +183,9 @@ class SamplesBuilder {
   }
 
   /** The tally for a request in flight from `startNs` to `endNs`. Null when `phase`, if given, is not measured. */
-  #tallyOf(startNs: number, endNs: number, phase: string | null): TimeTally | null {
+  #tallyOf(startNs: number, endNs: number, phase: string | null): PeriodTally | null {
     let index = this.#intervalAt(startNs, phase);
-    while (this.#endsInFault[index] === true && endNs > (this.#intervals[index] as Stretch).endNs) index++;
+    while (this.#endsInFault[index] === true && endNs > (this.#intervals[index] as Interval).endNs) index++;
     return this.#tallies[index] ?? null;
   }
 
@@ -194,31 +194,32 @@ class SamplesBuilder {
    * unmeasured phase.
    */
   #intervalAt(atNs: number, phase: string | null): number {
-    const fits = (interval: Stretch | undefined): boolean =>
+    const fits = (interval: Interval | undefined): boolean =>
       interval !== undefined && isWithin(atNs, interval) && (phase === null || interval.phase.name === phase);
     // Records are ordered by start time, so the previous interval usually fits.
     if (!fits(this.#intervals[this.#hint])) {
       const found = this.#intervals.findIndex(fits);
-      if (found < 0) return this.#intervals.findLastIndex((interval) => phase === null || interval.phase.name === phase);
+      if (found < 0)
+        return this.#intervals.findLastIndex((interval) => phase === null || interval.phase.name === phase);
       this.#hint = found;
     }
     return this.#hint;
   }
 
-  #sum(chosen: (interval: Stretch) => boolean): TimeTally {
-    return TimeTally.sum(this.#tallies.filter((_, i) => chosen(this.#intervals[i] as Stretch)));
+  #sum(chosen: (interval: Interval) => boolean): PeriodTally {
+    return PeriodTally.sum(this.#tallies.filter((_, i) => chosen(this.#intervals[i] as Interval)));
   }
 
   /** One summary per interval name, in order of first occurrence. */
   #summaries(): readonly NamedIntervalSummary[] {
     return [...new Set(this.#intervals.map(({ name }) => name))].map((name) => {
       const spans = this.#intervals.filter((interval) => interval.name === name);
-      const [{ phase, faults, startNs }] = spans as [Stretch];
+      const [{ phase, faults, startNs }] = spans as [Interval];
       return { name, phase: phase.name, loop: phase.loop.kind, faults, startNs, ...this.#summarize(spans) };
     });
   }
 
-  #summarize(spans: readonly Stretch[]): IntervalSummary {
+  #summarize(spans: readonly Interval[]): IntervalSummary {
     const percentiles = this.#percentiles;
     const durationNs = lengthOf(spans);
     const tally = this.#sum((interval) => spans.includes(interval));
@@ -243,11 +244,11 @@ class SamplesBuilder {
     };
   }
 
-  #column(atNs: number): TimeTally {
+  #column(atNs: number): PeriodTally {
     const column = Math.floor(atNs / this.#bucketNs);
     let tally = this.#columns.get(column);
     if (tally === undefined) {
-      tally = new TimeTally();
+      tally = new PeriodTally();
       this.#columns.set(column, tally);
     }
     return tally;
@@ -303,7 +304,7 @@ class SamplesBuilder {
 }
 
 /** Whether `next` continues the phase with all faults of `interval` and at least one more. */
-function addsFault(interval: Stretch, next: Stretch | undefined): boolean {
+function addsFault(interval: Interval, next: Interval | undefined): boolean {
   if (next?.phase !== interval.phase || next.faults.length <= interval.faults.length) return false;
   return interval.faults.every((fault) => next.faults.includes(fault));
 }
@@ -313,11 +314,11 @@ function lengthOf(spans: readonly Span[]): number {
 }
 
 /** Returns null if the CPU time is unknown or no operation succeeded. */
-function perOperation(micros: number | null | undefined, { ok }: TimeTally): number | null {
+function perOperation(micros: number | null | undefined, { ok }: PeriodTally): number | null {
   return micros === null || micros === undefined || ok === 0 ? null : micros / ok;
 }
 
-function distributions(window: WindowSummary["name"], { classes }: TimeTally): readonly Distribution[] {
+function distributions(window: WindowSummary["name"], { classes }: PeriodTally): readonly Distribution[] {
   return OPERATION_CLASSES.flatMap((name) => {
     const buckets = classes.get(name)?.latency.sparse(DISTRIBUTION_PER_OCTAVE) ?? [];
     if (buckets.length === 0) return [];

@@ -47,7 +47,7 @@ export class Tally {
 }
 
 /** The tallies of one period: its operations by class, and the watch delivery latencies of its puts. */
-export class TimeTally {
+export class PeriodTally {
   readonly classes: Map<OperationClass, Tally> = new Map();
   readonly deliveries: Histogram = new Histogram();
   /** Watch delivery latencies measured from the put's acknowledgement instead of its start. */
@@ -63,8 +63,8 @@ export class TimeTally {
   }
 
   /** Merges the tallies of several periods. */
-  static sum(times: readonly TimeTally[]): TimeTally {
-    const all = new TimeTally();
+  static sum(times: readonly PeriodTally[]): PeriodTally {
+    const all = new PeriodTally();
     for (const { classes, deliveries, lags } of times) {
       for (const [name, tally] of classes) all.of(name).merge(tally);
       all.deliveries.merge(deliveries);
@@ -99,7 +99,7 @@ export class TimeTally {
 export function classesOf(operations: Operations): (row: number) => OperationClass {
   const known: OperationClass[] = [];
   return (row) => {
-    const flags = operations.asked(row);
+    const flags = operations.requestFlags(row);
     known[flags] ??= classOf(operations, row);
     return known[flags] as OperationClass;
   };

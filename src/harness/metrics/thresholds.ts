@@ -12,8 +12,8 @@ import {
 import type { Plan } from "../model/plan.ts";
 import type { LatencySummary, RequestSummary, Samples } from "../model/samples.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
-import { knownFigures, unitOf } from "./known.ts";
-import { figuresOf, type Staleness } from "./metrics.ts";
+import { knownMetrics, unitOf } from "./known.ts";
+import { metricsOf, type Staleness } from "./metrics.ts";
 import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
 
 const FORM = /^(\S+?)\s*(<=|>=|<|>)\s*(\S.*)$/u;
@@ -22,23 +22,23 @@ const RATE = /^(\d+(?:[_,]\d{3})*(?:\.\d+)?)\s*(?:\/\s*s)?$/;
 const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
 
 /** The unit of each metric that a plan's run can produce, by name. */
-export type KnownFigures = ReadonlyMap<string, MetricUnit>;
+export type KnownMetrics = ReadonlyMap<string, MetricUnit>;
 
 /** Parses a plan's thresholds. Each error carries the threshold's index in the plan's list. */
 export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "thresholds">): {
   readonly thresholds: readonly Threshold[];
-  readonly mistakes: readonly { readonly place: number; readonly message: string }[];
+  readonly errors: readonly { readonly index: number; readonly message: string }[];
 } {
-  const known = knownFigures(plan);
+  const known = knownMetrics(plan);
   const read = (plan.thresholds ?? []).map((text) => parseThreshold(text, known));
   return {
     thresholds: read.filter((one) => typeof one !== "string"),
-    mistakes: read.flatMap((one, place) => (typeof one === "string" ? [{ place, message: one }] : [])),
+    errors: read.flatMap((one, index) => (typeof one === "string" ? [{ index: index, message: one }] : [])),
   };
 }
 
 /** Parses a threshold such as `put.steady.p99 < 50ms`. Returns an error message if it is invalid. */
-export function parseThreshold(text: string, known: KnownFigures): Threshold | string {
+export function parseThreshold(text: string, known: KnownMetrics): Threshold | string {
   const match = FORM.exec(text.trim());
   if (match === null) return `"${text}" is not a threshold; write, for example, put.steady.p99 < 50ms`;
   const [, figure, comparison, limitText] = match as unknown as readonly [string, string, string, string];
@@ -57,7 +57,7 @@ export function refersToBaseline(text: string): boolean {
 }
 
 /** A hint for an unknown metric name. Never suggests another percentile, which would be a different threshold. */
-function hintFor(name: string, known: KnownFigures): string {
+function hintFor(name: string, known: KnownMetrics): string {
   const parts = splitMetricName(standardName(name));
   if (parts === null) return "; a name is WHAT.WHERE.MEASURE, such as put.steady.p99";
   const { what, where, measure } = parts;
@@ -109,7 +109,7 @@ export function percentilesIn(thresholds: readonly Pick<Threshold, "figure">[]):
 }
 
 /** Evaluates thresholds on plain values. A threshold on an absent metric is inconclusive, never a pass. */
-export function judgeThresholds(
+export function evaluateThresholds(
   thresholds: readonly Threshold[],
   metrics: readonly Metric[],
 ): readonly ThresholdResult[] {
@@ -118,18 +118,18 @@ export function judgeThresholds(
     const metric = byName.get(standardName(threshold.figure));
     if (metric === undefined) return { ...threshold, verdict: "inconclusive", value: null, unit: null, samples: 0 };
     const { value, unit, samples } = metric;
-    return { ...threshold, verdict: holds(threshold, value) ? "met" : "missed", value, unit, samples };
+    return { ...threshold, verdict: meetsThreshold(threshold, value) ? "met" : "missed", value, unit, samples };
   });
 }
 
 /** Evaluates thresholds on a run. Unlike the reported latencies, latency thresholds account for timeouts and errors. */
-export function judgeRunThresholds(
+export function evaluateRunThresholds(
   thresholds: readonly Threshold[],
   samples: Samples,
   staleness: Staleness,
 ): readonly ThresholdResult[] {
   if (thresholds.length === 0) return [];
-  return judgeThresholds(thresholds, figuresOf(samples, staleness)).map((plain, i) => {
+  return evaluateThresholds(thresholds, metricsOf(samples, staleness)).map((plain, i) => {
     const latency = latencyNamed(plain.figure, samples);
     return latency === null ? plain : evaluateLatency(thresholds[i] as Threshold, latency.measure, latency.population);
   });
@@ -191,17 +191,17 @@ function evaluateLatency(threshold: Threshold, measure: string, population: Popu
   const mostFailed = samples < sent / 2 ? `${share(sent - samples, sent)} requests failed` : null;
   if (samples < needed) return { ...result, reason: mostFailed ?? `too few samples (${share(samples, needed)})` };
   if (rankOf(percentileOf(measure) ?? 100, samples) > ok) {
-    const verdict = holds(threshold, Number.POSITIVE_INFINITY) ? "met" : "missed";
+    const verdict = meetsThreshold(threshold, Number.POSITIVE_INFINITY) ? "met" : "missed";
     return { ...result, verdict, reason: `${share(timeouts, sent)} requests timed out` };
   }
   const value = timeouts > 0 ? withTimeoutsNs?.[measure] : latenciesOf(latency).get(measure);
   if (value === undefined) return result;
-  if (!holds(threshold, value)) return { ...result, verdict: "missed", value };
+  if (!meetsThreshold(threshold, value)) return { ...result, verdict: "missed", value };
   return mostFailed === null ? { ...result, verdict: "met", value } : { ...result, value, reason: mostFailed };
 }
 
 /** Whether `value` meets the threshold. */
-export function holds({ comparison, limit }: Pick<Threshold, "comparison" | "limit">, value: number): boolean {
+export function meetsThreshold({ comparison, limit }: Pick<Threshold, "comparison" | "limit">, value: number): boolean {
   switch (comparison) {
     case "<":
       return value < limit;

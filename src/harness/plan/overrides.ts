@@ -36,8 +36,8 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
 /** Adds thresholds to the plan's own. `source` is only named in errors. Throws `PlanError`. */
 export function withThresholds(plan: Plan, thresholds: readonly string[], source: string): Plan {
   if (thresholds.length === 0) return plan;
-  const { mistakes } = readThresholds({ ...plan, thresholds });
-  if (mistakes.length > 0) throw new PlanError(mistakes.map(({ message }) => `${source}: ${message}`).join("\n"));
+  const { errors } = readThresholds({ ...plan, thresholds });
+  if (errors.length > 0) throw new PlanError(errors.map(({ message }) => `${source}: ${message}`).join("\n"));
   return { ...plan, thresholds: [...(plan.thresholds ?? []), ...thresholds] };
 }
 

@@ -263,7 +263,7 @@ export function withoutExtensions(value: unknown): unknown {
 }
 
 function crossChecks(plan: Plan): ValidationError[] {
-  const issues: ValidationError[] = readThresholds(plan).mistakes.map(({ place, message }) => ({
+  const issues: ValidationError[] = readThresholds(plan).errors.map(({ index: place, message }) => ({
     path: ["thresholds", place],
     message,
   }));

@@ -6,8 +6,8 @@ import { amendVerdict } from "../checks/verdict.ts";
 import type { Recorder } from "../history/recorder.ts";
 import { historyOf, RUN_FILES, readEvents, readPlan, readSamples, writeVerdict } from "../history/run-files.ts";
 import { LEASES } from "../load/kinds/leases.ts";
-import { measuredStretches } from "../metrics/intervals.ts";
-import { judgeRunThresholds, readThresholds } from "../metrics/thresholds.ts";
+import { measuredIntervals } from "../metrics/intervals.ts";
+import { evaluateRunThresholds, readThresholds } from "../metrics/thresholds.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { HistoryHeader } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
@@ -51,7 +51,7 @@ async function checkUnfinished(folder: string, registry: Registry): Promise<Verd
 
 /** Judges a run that has just ended from memory, whatever became of its files. */
 export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Recorder): Verdict {
-  const { operations, watchEvents, watchers, leases, lists } = recorder;
+  const { operations, watchEvents, watchers, leases, otherRecords: lists } = recorder;
   return checkTables(run, {
     header,
     operations,
@@ -87,7 +87,7 @@ export function livenessOptionsOf(
 function checkTables({ plan, registry, events, samples }: RunFacts, tables: ReadTables): Verdict {
   const interrupted = events.find((event) => event.kind === "interrupted");
   const { thresholds } = readThresholds(plan);
-  const stretches = measuredStretches(plan.phases, events, samples.durationNs);
+  const stretches = measuredIntervals(plan.phases, events, samples.durationNs);
   const checked = runChecks(tables, {
     kinds: registry.checks,
     checks: plan.checks,
@@ -103,7 +103,7 @@ function checkTables({ plan, registry, events, samples }: RunFacts, tables: Read
     nowMs: () => performance.now(),
   });
   const measured = thresholds.length === 0 ? samples : currentSamples({ plan, events, samples }, tables);
-  const results = judgeRunThresholds(thresholds, measured, checked);
+  const results = evaluateRunThresholds(thresholds, measured, checked);
   return gate(checked, interrupted === undefined ? results : afterInterrupt(results, plan.phases, stretches));
 }
 

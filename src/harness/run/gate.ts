@@ -1,6 +1,6 @@
 /** Adds a run's thresholds to the verdict of its checks. */
 import { amendVerdict } from "../checks/verdict.ts";
-import type { Stretch } from "../metrics/intervals.ts";
+import type { Interval } from "../metrics/intervals.ts";
 import { splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
 import type { Evidence } from "../model/outcome.ts";
 import type { Phase } from "../model/plan.ts";
@@ -35,7 +35,7 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
 export function afterInterrupt(
   results: readonly ThresholdResult[],
   phases: readonly Phase[],
-  stretches: readonly Stretch[],
+  stretches: readonly Interval[],
 ): readonly ThresholdResult[] {
   const cut = new Set<string>();
   for (const { name, durationMs } of phases.filter(({ measured }) => measured)) {

@@ -3,7 +3,7 @@ import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { sortedBy } from "../../../src/harness/checks/index/rows.ts";
-import { Numbers } from "../../../src/harness/history/numbers.ts";
+import { IntColumn } from "../../../src/harness/history/numbers.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import fc from "../../support/fast-check.ts";
@@ -16,7 +16,7 @@ test("a column stores any safe integers, however far apart", () => {
   const writes = fc.array(fc.tuple(fc.nat(10_000), number), { maxLength: 60 });
   fc.assert(
     fc.property(writes, (written) => {
-      const column = new Numbers();
+      const column = new IntColumn();
       for (const [row, value] of written) column.set(row, value);
       for (const [row, value] of new Map(written)) deepEqual(column.get(row), value);
     }),

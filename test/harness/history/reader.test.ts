@@ -86,15 +86,14 @@ test("optional fields of a history get defaults", async () => {
     { ...OPERATION, id: 3, phase: "", intendedNs: OPERATION.startNs },
     {
       ...OPERATION,
-      id: 4, phase: "", intendedNs: OPERATION.startNs,
+      id: 4,
+      phase: "",
+      intendedNs: OPERATION.startNs,
       request: { kind: "get", key: "a", serializable: false },
       outcome: { kind: "unknown", reason: "" },
     },
   ]);
-  assert.match(
-    await errorOf('{"type":"history"}'),
-    /^FILE:1: initialRevision: required \(the store's revision before/,
-  );
+  assert.match(await errorOf('{"type":"history"}'), /^FILE:1: initialRevision: required \(the store's revision before/);
 });
 
 test("an invalid record is reported with its file, line and field", async () => {
@@ -128,7 +127,10 @@ test("an invalid record is reported with its file, line and field", async () => 
 test("a file that is not a history is rejected at its first line", async () => {
   assert.equal(await errorOf(), "FILE: empty file, expected a history");
   assert.match(await errorOf('{"hello":1}'), /^FILE:1: the first line must be a history header/);
-  assert.match(await errorOf(HEADER.replace('version":1', 'version":2')), /^FILE:1: unsupported history format version 2/);
+  assert.match(
+    await errorOf(HEADER.replace('version":1', 'version":2')),
+    /^FILE:1: unsupported history format version 2/,
+  );
 });
 
 test("a truncated file yields its complete records, then reports the truncation", async () => {

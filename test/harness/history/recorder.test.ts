@@ -150,7 +150,7 @@ function requestOf(
   recorder.condition(id, target, equals);
   const condition = { target, equals, wanted: kind === "update" ? "put" : "delete" } as const;
   if (one.refused) {
-    recorder.refused(id);
+    recorder.failComparison(id);
     return { kind: "get", key, serializable: false, condition };
   }
   return kind === "update" ? { kind: "put", key, value: String(id), condition } : { kind: "delete", key, condition };
@@ -181,23 +181,23 @@ function playOperation(
   } as const;
   const { outcome } = one;
   if (outcome.kind !== "ok") {
-    recorder.unanswered(id, endNs, outcome.kind, outcome.reason);
+    recorder.fail(id, endNs, outcome.kind, outcome.reason);
     return { ...common, outcome: { ...outcome } };
   }
   const { revision, deleted } = outcome;
   if (kind === "put") {
-    recorder.answeredPut(id, endNs, revision);
+    recorder.completePut(id, endNs, revision);
     return { ...common, outcome: { kind: "ok", response: { kind, revision } } };
   }
   if (kind === "delete") {
-    recorder.answeredDelete(id, endNs, revision, deleted);
+    recorder.completeDelete(id, endNs, revision, deleted);
     return { ...common, outcome: { kind: "ok", response: { kind, revision, deleted } } };
   }
   const seen = outcome.kv;
-  if (seen === null) recorder.answeredGet(id, endNs, revision, 0, 0, 0, 0, false);
+  if (seen === null) recorder.completeGet(id, endNs, revision, 0, 0, 0, 0, false);
   else {
     const value = typeof seen.value === "number" ? seen.value : recorder.foreign(seen.value);
-    recorder.answeredGet(id, endNs, revision, value, seen.createRevision, seen.modRevision, seen.version, true);
+    recorder.completeGet(id, endNs, revision, value, seen.createRevision, seen.modRevision, seen.version, true);
   }
   const observed = seen && { ...seen, value: String(seen.value) };
   return { ...common, outcome: { kind: "ok", response: { kind: "get", revision, kv: observed } } };
@@ -235,7 +235,7 @@ test("operations keep their order and responses across column chunks", () => {
   const recorder = new Recorder(NAMES);
   const total = 40_000;
   for (let i = 0; i < total; i++) assert.equal(recorder.begin(1, 0, 2, i % 10, i, i), i);
-  for (let i = total - 1; i >= 0; i--) recorder.answeredPut(i, total + i, i * 2);
+  for (let i = total - 1; i >= 0; i--) recorder.completePut(i, total + i, i * 2);
   let id = 0;
   for (const record of recorder.records()) {
     assert.equal(record.type, "operation");
@@ -255,12 +255,12 @@ test("the cursor yields each record once, up to the first operation in flight", 
     [...cursor.take()].map((record) => (record.type === "operation" ? `put ${record.id}` : record.type));
   const [first, second, third] = [put(10), put(20), put(30)];
   recorder.watcher(0, 25, "opened", 1, "");
-  recorder.answeredPut(second, 40, 2);
+  recorder.completePut(second, 40, 2);
   assert.deepEqual(take(), []);
-  recorder.answeredPut(first, 50, 3);
+  recorder.completePut(first, 50, 3);
   assert.deepEqual(take(), ["put 0", "put 1", "watcher"]);
   assert.equal(cursor.isAtEnd, false);
-  recorder.unanswered(third, 60, "unknown", "no answer");
+  recorder.fail(third, 60, "unknown", "no answer");
   assert.deepEqual(take(), ["put 2"]);
   assert.equal(cursor.isAtEnd, true);
   assert.deepEqual(take(), []);
@@ -271,9 +271,9 @@ test("a full recorder rejects operations, and an operation ends exactly once", (
   const id = recorder.begin(0, 0, 0, 0, 5, 5);
   assert.equal(recorder.full, true);
   assert.throws(() => [...recorder.records()], /has ended/);
-  assert.throws(() => recorder.answeredPut(id, 4, 1), /after it starts/);
-  recorder.unanswered(id, 6, "unknown", "deadline");
-  assert.throws(() => recorder.unanswered(id, 7, "unknown", "deadline"), /ends once/);
+  assert.throws(() => recorder.completePut(id, 4, 1), /after it starts/);
+  recorder.fail(id, 6, "unknown", "deadline");
+  assert.throws(() => recorder.fail(id, 7, "unknown", "deadline"), /ends once/);
   assert.throws(() => recorder.begin(0, 0, 0, 0, 6, 6), /full/);
 });
 
@@ -302,7 +302,7 @@ test("lease requests are ordered by response time and round-trip through the fil
   const last = lease(50, 51, { kind: "ok", ttlSeconds: 0 });
   recorder.watcher(0, 1, "opened", 1, "");
   const id = recorder.begin(0, 0, OPERATION_CLASSES.indexOf("put"), 0, 10, 10);
-  recorder.answeredPut(id, 12, 2);
+  recorder.completePut(id, 12, 2);
   for (const record of [first, late, last]) assert.ok(recorder.lease(record));
   const records = [...recorder.records()];
   assert.deepEqual(

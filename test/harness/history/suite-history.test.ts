@@ -4,7 +4,7 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { appendNight, NIGHTS_FILE, readNights } from "../../../src/harness/history/suite-history.ts";
+import { appendSuiteRun, readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 
 function suiteRunOf(id: string): SuiteRun {
@@ -30,39 +30,39 @@ function makeReports(t: TestContext): string {
 
 test("suite runs are read in the order of appending, and a new folder has none", (t) => {
   const reports = makeReports(t);
-  assert.deepEqual(readNights(reports), { nights: [], unread: [] });
+  assert.deepEqual(readSuiteHistory(reports), { suiteRuns: [], unreadableLines: [] });
   const suiteRuns = ["one", "two", "three"].map(suiteRunOf);
-  for (const suiteRun of suiteRuns) appendNight(reports, suiteRun);
-  assert.deepEqual(readNights(reports), { nights: suiteRuns, unread: [] });
+  for (const suiteRun of suiteRuns) appendSuiteRun(reports, suiteRun);
+  assert.deepEqual(readSuiteHistory(reports), { suiteRuns, unreadableLines: [] });
 });
 
 test("a last line torn at any byte loses nothing else, before and after the next append", (t) => {
   const reports = makeReports(t);
-  const file = join(reports, NIGHTS_FILE);
-  appendNight(reports, suiteRunOf("whole"));
+  const file = join(reports, SUITE_HISTORY_FILE);
+  appendSuiteRun(reports, suiteRunOf("whole"));
   const { length: whole } = readFileSync(file);
-  appendNight(reports, suiteRunOf("torn"));
+  appendSuiteRun(reports, suiteRunOf("torn"));
   const { length: both } = readFileSync(file);
   for (let size = both - 2; size > whole; size--) {
     truncateSync(file, size);
-    assert.deepEqual(readNights(reports), { nights: [suiteRunOf("whole")], unread: [2] });
+    assert.deepEqual(readSuiteHistory(reports), { suiteRuns: [suiteRunOf("whole")], unreadableLines: [2] });
   }
-  appendNight(reports, suiteRunOf("next"));
-  assert.deepEqual(readNights(reports), { nights: ["whole", "next"].map(suiteRunOf), unread: [2] });
+  appendSuiteRun(reports, suiteRunOf("next"));
+  assert.deepEqual(readSuiteHistory(reports), { suiteRuns: ["whole", "next"].map(suiteRunOf), unreadableLines: [2] });
 });
 
 test("a line that lost only its newline is still read", (t) => {
   const reports = makeReports(t);
-  appendNight(reports, suiteRunOf("one"));
-  truncateSync(join(reports, NIGHTS_FILE), readFileSync(join(reports, NIGHTS_FILE)).length - 1);
-  appendNight(reports, suiteRunOf("two"));
-  assert.deepEqual(readNights(reports), { nights: ["one", "two"].map(suiteRunOf), unread: [] });
+  appendSuiteRun(reports, suiteRunOf("one"));
+  truncateSync(join(reports, SUITE_HISTORY_FILE), readFileSync(join(reports, SUITE_HISTORY_FILE)).length - 1);
+  appendSuiteRun(reports, suiteRunOf("two"));
+  assert.deepEqual(readSuiteHistory(reports), { suiteRuns: ["one", "two"].map(suiteRunOf), unreadableLines: [] });
 });
 
 test("a line in a newer format is skipped and preserved", (t) => {
   const reports = makeReports(t);
-  appendNight(reports, suiteRunOf("one"));
-  appendFileSync(join(reports, NIGHTS_FILE), `${JSON.stringify({ format: 2, runs: [] })}\n`);
-  appendNight(reports, suiteRunOf("two"));
-  assert.deepEqual(readNights(reports), { nights: ["one", "two"].map(suiteRunOf), unread: [2] });
+  appendSuiteRun(reports, suiteRunOf("one"));
+  appendFileSync(join(reports, SUITE_HISTORY_FILE), `${JSON.stringify({ format: 2, runs: [] })}\n`);
+  appendSuiteRun(reports, suiteRunOf("two"));
+  assert.deepEqual(readSuiteHistory(reports), { suiteRuns: ["one", "two"].map(suiteRunOf), unreadableLines: [2] });
 });

@@ -23,26 +23,30 @@ test("a transaction is recorded as its put or delete, or as a get if its compari
   const begin = (kind: number): number => recorder.begin(0, 0, kind, 5, 10, 10);
   const written = begin(UPDATE);
   recorder.condition(written, "mod-revision", 7);
-  recorder.answeredPut(written, 20, 9);
+  recorder.completePut(written, 20, 9);
   const refused = begin(UPDATE);
   recorder.condition(refused, "version", 3);
-  recorder.refused(refused);
-  recorder.answeredGet(refused, 21, 9, written, 9, 9, 1, true);
+  recorder.failComparison(refused);
+  recorder.completeGet(refused, 21, 9, written, 9, 9, 1, true);
   const removed = begin(REMOVE);
   recorder.condition(removed, "mod-revision", 9);
-  recorder.answeredDelete(removed, 22, 10, 1);
+  recorder.completeDelete(removed, 22, 10, 1);
   const lost = begin(UPDATE);
   recorder.condition(lost, "mod-revision", 0);
-  recorder.unanswered(lost, 30, "unknown", "no answer");
+  recorder.fail(lost, 30, "unknown", "no answer");
   const records = [...recorder.records()];
   assert.deepEqual(records.map(reread), records);
   const [first, second, third, fourth] = records.map((record) => (record.type === "operation" ? record.request : null));
   assert.deepEqual(first, {
-    kind: "put", key: "k5", value: String(written),
+    kind: "put",
+    key: "k5",
+    value: String(written),
     condition: { target: "mod-revision", equals: 7, wanted: "put" },
   });
   assert.deepEqual(second, {
-    kind: "get", key: "k5", serializable: false,
+    kind: "get",
+    key: "k5",
+    serializable: false,
     condition: { target: "version", equals: 3, wanted: "put" },
   });
   assert.deepEqual(third, {
@@ -58,9 +62,9 @@ test("a look-back is recorded as a put with its read revision, and its read resu
   const [first, second] = [recorder.begin(0, 0, LOOK_BACK, 5, 10, 10), recorder.begin(0, 0, LOOK_BACK, 6, 11, 11)];
   recorder.lookBack(first, 7);
   recorder.lookBack(second, 3);
-  recorder.lookedBack(first, 20, 9, { value: "4", createRevision: 2, modRevision: 6, version: 3 });
-  recorder.answeredPut(first, 20, 9);
-  recorder.unanswered(second, 21, "failed", "compacted");
+  recorder.lookBackResult(first, 20, 9, { value: "4", createRevision: 2, modRevision: 6, version: 3 });
+  recorder.completePut(first, 20, 9);
+  recorder.fail(second, 21, "failed", "compacted");
   const records = [...recorder.records()];
   assert.deepEqual(records.map(reread), records);
   const [put, refused, list] = records;
@@ -88,7 +92,7 @@ test("lists and compactions round-trip with every outcome", () => {
     { type: "compaction", member: "n1", revision: 7, ...times, outcome: { kind: "ok" } },
     { type: "compaction", member: "n1", revision: 7, ...times, outcome: { kind: "unknown", reason: "late" } },
   ];
-  for (const record of records) if (record.type === "list" || record.type === "compaction") recorder.list(record);
+  for (const record of records) if (record.type === "list" || record.type === "compaction") recorder.other(record);
   assert.deepEqual([...recorder.records()].map(reread), records);
 });
 
@@ -100,7 +104,7 @@ test("lock requests round-trip with every action", () => {
     { ...lock, action: "line", outcome: { kind: "ok", revision: 9, line: ["b2", "a1"] } },
     { ...lock, action: "unlock", outcome: { kind: "unknown", reason: "late" } },
   ];
-  for (const record of records) recorder.list(record);
+  for (const record of records) recorder.other(record);
   assert.deepEqual([...recorder.records()].map(reread), records);
 });
 

@@ -24,7 +24,9 @@ const HEADER: HistoryHeader = {
 const { operations } = new HistoryBuilder().put("a", "1", 2, { at: [0, 1] }).put("a", "2", 3, { at: [2, 3] });
 
 /** Reads the header, the operation ids, and whether the file is truncated. */
-async function read(file: string): Promise<readonly [header: HistoryHeader, ids: readonly number[], truncated: boolean]> {
+async function read(
+  file: string,
+): Promise<readonly [header: HistoryHeader, ids: readonly number[], truncated: boolean]> {
   const { header, records } = await openHistory(file);
   const ids: number[] = [];
   try {

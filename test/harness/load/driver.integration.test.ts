@@ -579,7 +579,7 @@ test("API servers list as soon as they are connected, not an interval later", as
   await withDriver(
     async ({ driver, abort }) => {
       const phase = driver.runPhase(long);
-      await until(() => driver.recorder.lists.some(({ type }) => type === "list")).finally(() => abort.abort());
+      await until(() => driver.recorder.otherRecords.some(({ type }) => type === "list")).finally(() => abort.abort());
       await phase;
     },
     { plan: { ...plan, phases: [long], kubernetes } },

@@ -102,7 +102,7 @@ test("looks back go to every revision so far, and often to the newest, which no 
   const revisions = Array.from({ length: 1000 }, () => {
     const id = recorder.begin(0, 0, LOOK_BACK, 3, 0, 0);
     workload.send({ unary: () => null } as unknown as Connection, LOOK_BACK, 3, id, () => undefined);
-    return recorder.operations.lookedAt(id);
+    return recorder.operations.lookBackRevision(id);
   });
   assert.deepEqual([new Set(revisions).size, Math.min(...revisions), Math.max(...revisions)], [40, 1, 40]);
   assert.ok(revisions.filter((revision) => revision === 40).length > 200);

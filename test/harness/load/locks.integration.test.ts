@@ -89,7 +89,7 @@ class LockServer {
       },
     );
     try {
-      await use(locks, () => recorder.lists.filter((record) => record.type === "lock"));
+      await use(locks, () => recorder.otherRecords.filter((record) => record.type === "lock"));
     } finally {
       locks.close();
       await member.close();

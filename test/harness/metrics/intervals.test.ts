@@ -1,7 +1,7 @@
 /** Splitting phases into named intervals at fault injections and heals. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cutIntoStretches, slugOf, timedPhases } from "../../../src/harness/metrics/intervals.ts";
+import { slugOf, splitIntoIntervals, timedPhases } from "../../../src/harness/metrics/intervals.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
 
@@ -22,7 +22,7 @@ function intervals(names: readonly string[], steps: readonly Step[], runNs = 100
     if (what === "cut") return { atNs, kind: "fault-injected", fault: name, members: [], description: "" };
     return { atNs, kind: "fault-healed", fault: name };
   });
-  const cut = cutIntoStretches(timedPhases(names.map(phase), events, runNs), events);
+  const cut = splitIntoIntervals(timedPhases(names.map(phase), events, runNs), events);
   return cut.map(({ name, startNs, endNs }) => `${startNs}-${endNs} ${name}`);
 }
 

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
-import { knownFigures } from "../../../src/harness/metrics/known.ts";
-import { figuresOf } from "../../../src/harness/metrics/metrics.ts";
+import { knownMetrics } from "../../../src/harness/metrics/known.ts";
+import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { type SamplesInput, samplesOf as samplesOfTables } from "../../../src/harness/metrics/samples.ts";
 import {
-  judgeRunThresholds,
+  evaluateRunThresholds,
   percentilesIn,
   readThresholds,
   valueWithTimeouts,
@@ -205,7 +205,7 @@ test("every metric has a unique WHAT.WHERE.MEASURE name", () => {
       { window: "f1", member: "n2", reads: 4, worstNs: 2 },
     ],
   } as unknown as Verdict;
-  const metrics = figuresOf({ ...rest, stretches }, verdict);
+  const metrics = metricsOf({ ...rest, stretches }, verdict);
   const shown = metrics.map(
     ({ name, value, unit, samples, better }) => `${name} ${value} ${unit} ${samples} ${better}`,
   );
@@ -331,15 +331,15 @@ test("latencies are of successful requests only", () => {
 
 /** Evaluates thresholds on puts with these outcomes, through JSON as `faultline check` does. Put i takes i+1 ms. */
 function evaluate(counts: Partial<Record<OperationOutcome["kind"] | "timeout", number>>, ...texts: string[]): string[] {
-  const { thresholds, mistakes } = readThresholds({ phases: [steady], faults: [], thresholds: texts });
-  assert.deepEqual(mistakes, []);
+  const { thresholds, errors } = readThresholds({ phases: [steady], faults: [], thresholds: texts });
+  assert.deepEqual(errors, []);
   const records = Object.entries(counts).flatMap(([outcome, count]) =>
     Array.from({ length: count }, (_, i) =>
       operation("steady", 5 * SECOND, (i + 1) * MS, put(`${outcome}${i}`), outcome as OperationOutcome["kind"]),
     ),
   );
   const samples = samplesOf(input([], { percentiles: percentilesIn(thresholds) }), records);
-  return judgeRunThresholds(thresholds, JSON.parse(JSON.stringify(samples)), { staleness: [] }).map(
+  return evaluateRunThresholds(thresholds, JSON.parse(JSON.stringify(samples)), { staleness: [] }).map(
     ({ verdict, value, reason }) => `${verdict}: ${reason ?? Math.round((value as number) / MS)}`,
   );
 }
@@ -422,7 +422,7 @@ test("all classes together, the whole run and the members' memory have metrics, 
     clientMicros: 0,
   }));
   const records = [...reads, ...puts((atNs) => atNs >= 7 * SECOND && atNs < 9 * SECOND)];
-  const metrics = figuresOf(samplesOf(input(FAULT, { cpu }), records), { staleness: [] });
+  const metrics = metricsOf(samplesOf(input(FAULT, { cpu }), records), { staleness: [] });
   const expected = {
     "put.run.errors": 0.2,
     "put.run.unanswered": 0.2,
@@ -442,7 +442,7 @@ test("all classes together, the whole run and the members' memory have metrics, 
   for (const [name, value] of Object.entries(expected))
     assert.equal(metrics.find((metric) => metric.name === name)?.value, value, name);
   const faults = [{ name: "f1", fault: { kind: "partition" }, phase: "steady", atMs: 3000, durationMs: 2000 }];
-  const known = knownFigures({ phases: [most, warmUp, steady], faults });
+  const known = knownMetrics({ phases: [most, warmUp, steady], faults });
   for (const { name, unit } of metrics) assert.equal(known.get(name), unit, name);
 });
 

@@ -1,8 +1,8 @@
 /** Parsing and evaluating thresholds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { knownFigures } from "../../../src/harness/metrics/known.ts";
-import { judgeThresholds, parseThreshold } from "../../../src/harness/metrics/thresholds.ts";
+import { knownMetrics } from "../../../src/harness/metrics/known.ts";
+import { evaluateThresholds, parseThreshold } from "../../../src/harness/metrics/thresholds.ts";
 import type { Metric } from "../../../src/harness/model/metric.ts";
 import type { Phase, PlannedFault } from "../../../src/harness/model/plan.ts";
 import type { Threshold } from "../../../src/harness/model/threshold.ts";
@@ -27,7 +27,7 @@ const phases: readonly Phase[] = [
 const faults: readonly PlannedFault[] = [
   { name: "partition-leader", fault: { kind: "partition" }, phase: "steady", atMs: 10, durationMs: 50 },
 ];
-const known = knownFigures({ phases, faults });
+const known = knownMetrics({ phases, faults });
 
 function parsed(text: string): Threshold {
   const threshold = parseThreshold(text, known);
@@ -70,10 +70,7 @@ test("thresholds are parsed in the units of their metrics", () => {
 
 test("an invalid threshold's error suggests the nearest metric or the missing unit", () => {
   const errorOf = (text: string) => String(parseThreshold(text, known));
-  assert.match(
-    errorOf("put.stedy.p99 < 5ms"),
-    /unknown metric "put.stedy.p99"; did you mean put.steady.p99\?/,
-  );
+  assert.match(errorOf("put.stedy.p99 < 5ms"), /unknown metric "put.stedy.p99"; did you mean put.steady.p99\?/);
   assert.match(errorOf("put.steady.p99 < 50"), /put\.steady\.p99: "50" is not a duration: add the unit, 50s or 50ms/);
   assert.match(errorOf("put.steady.unanswered < 0.3"), /"0.3" is not a percentage; write, for example, 30%/);
   assert.match(errorOf("put.steady.p99"), /is not a threshold; write, for example/);
@@ -87,7 +84,7 @@ test("an invalid threshold's error suggests the nearest metric or the missing un
 test("a threshold on an absent metric is inconclusive, never a pass", () => {
   const metric = (name: string, value: number): Metric => ({ name, value, unit: "ns", samples: 5, better: "lower" });
   const texts = ["put.steady.p99 < 50ms", "put.steady.p50 < 5ms", "put.steady.longest < 5ms", "put.steady.p50 > 5ms"];
-  const results = judgeThresholds(texts.map(parsed), [
+  const results = evaluateThresholds(texts.map(parsed), [
     metric("put.steady.p50", 5e6),
     metric("put.steady.longest", 4e6),
   ]);

@@ -27,7 +27,7 @@ function linesOf({ header, operations: records, watchEvents, watchers }: Simulat
     operations.texts,
   );
   const told = [...watchers].sort((a, b) => a.atNs - b.atNs);
-  const cursor = new HistoryCursor({ operations, watchEvents: events, watchers: told, leases: [], lists: [] });
+  const cursor = new HistoryCursor({ operations, watchEvents: events, watchers: told, leases: [], otherRecords: [] });
   return [header, ...cursor.take()].map((record) => `${JSON.stringify(record)}\n`);
 }
 

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { NIGHTS_FILE, readNights } from "../../../src/harness/history/suite-history.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { type Ended, Faultline, faultline } from "../../support/faultline.ts";
 
@@ -43,7 +43,7 @@ function assertEnded({ code, stdout, stderr }: Ended, exitCode: number, firstLin
 }
 
 function writeHistory(reports: string, nights: readonly SuiteRun[]): void {
-  writeFileSync(join(reports, NIGHTS_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
+  writeFileSync(join(reports, SUITE_HISTORY_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
 }
 
 function daysEarlier(night: SuiteRun, days: number): SuiteRun {
@@ -56,7 +56,7 @@ describe("suite and merge", { concurrency: 3 }, () => {
   test("a store that hangs fails the suite, and is not run again", async () => {
     const { suite, reports } = place("mutant:hang", ONCE, { duration: "4s", deadline: "1s" });
     assertEnded(await faultline(...suite), 1, /^FAIL .*plan\.yaml on mutant:hang: Liveness failure/);
-    assert.equal(readNights(reports).nights[0]?.runs[0]?.times, undefined);
+    assert.equal(readSuiteHistory(reports).suiteRuns[0]?.runs[0]?.times, undefined);
   });
 
   test("a threshold that only a search has is judged", async () => {
@@ -78,7 +78,7 @@ describe("suite and merge", { concurrency: 3 }, () => {
     assertEnded(await faultline(...suite, "--shard", "2/3"), 0, /^PASS /);
     const merge = ["merge", reports, "--out", `${reports}-merged`];
     assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*No result for shard 1\/3/);
-    const [night] = readNights(reports).nights as [SuiteRun];
+    const [night] = readSuiteHistory(reports).suiteRuns as [SuiteRun];
     writeHistory(reports, [{ ...daysEarlier(night, 7), shard: { index: 1, of: 1 } }]);
     assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*shard 1\/1 in .* is stale: it ended at/);
   });
@@ -99,7 +99,7 @@ describe("suite and merge", { concurrency: 3 }, () => {
     const { suite, reports } = place("mutant:slower", `${ONCE}figures: [request.steady.cpu]\nregressions: fail\n`);
     assertEnded(await faultline(...suite, "--label", "slow"), 0, /^PASS /);
     // This run stands for the first two slow ones, after a week in which a request took a fifth of the CPU time.
-    const [measured] = readNights(reports).nights as [SuiteRun];
+    const [measured] = readSuiteHistory(reports).suiteRuns as [SuiteRun];
     const slow = { ...measured, machine: { ...measured.machine, probes: [] } };
     const runs = slow.runs.map((run) => ({
       ...run,

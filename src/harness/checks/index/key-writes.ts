@@ -185,7 +185,7 @@ export class StoreFacts {
   #count(place: number, isFirst: boolean): void {
     const row = this.rows[place] as number;
     if (this.operations.isDelete(row)) return;
-    const version = isFirst || this.operations.beginsAnew(row) ? 0 : (this.versions[place - 1] as number);
+    const version = isFirst || this.operations.recreatesKey(row) ? 0 : (this.versions[place - 1] as number);
     this.versions[place] = version + 1;
     this.createRevisions[place] = (version === 0 ? this.revisions[place] : this.createRevisions[place - 1]) as number;
   }

@@ -20,7 +20,7 @@ export class Judged {
     this.byRevision = sortedBy(rows, (row) => revision.get(row));
     this.unclaimed = rows.filter(
       (row) =>
-        operations.isShown(row) && (facts.owner(modRevision.get(row)) < 0 || facts.owner(createRevision.get(row)) < 0),
+        operations.hasValue(row) && (facts.owner(modRevision.get(row)) < 0 || facts.owner(createRevision.get(row)) < 0),
     );
   }
 }

@@ -109,7 +109,7 @@ class KeyOrder {
     const { unknownPuts, unknownDeletes } = facts.ofKey(key);
     this.#shown = new Set(unknownPuts.filter((put) => shown.has(put)));
     // What deletes its key first explains no version: a search may find room for it.
-    this.#puts = unknownPuts.filter((put) => !shown.has(put) && !facts.operations.beginsAnew(put));
+    this.#puts = unknownPuts.filter((put) => !shown.has(put) && !facts.operations.recreatesKey(put));
     this.#deletes = [...unknownDeletes];
     this.#last = linkOf(facts.initialRevision);
     this.#links = [this.#last];
@@ -120,7 +120,7 @@ class KeyOrder {
     const operations = this.#operations;
     const fits = operations.changesStore(row)
       ? this.#write(row)
-      : operations.isShown(row)
+      : operations.hasValue(row)
         ? this.#read(row)
         : this.#version === 0 || this.#hide("delete", operations.endNs.get(row));
     const revision = operations.revision.get(row);
@@ -147,7 +147,7 @@ class KeyOrder {
 
   /** `row`: the write that made this revision. */
   #link(revision: number, row: number): boolean {
-    const [isDelete, isAnew] = [this.#operations.isDelete(row), this.#operations.beginsAnew(row)];
+    const [isDelete, isAnew] = [this.#operations.isDelete(row), this.#operations.recreatesKey(row)];
     const { revision: before, hidden } = this.#last;
     if (revision <= before || (hidden > 0 && this.#free(before, revision) < hidden)) return false;
     if (this.#isSeen) this.#links = [this.#last];

@@ -48,7 +48,12 @@ export function recordsOf(rows: Rows, facts: StoreFacts): KeyRecords {
     writes: Array.from(facts.rows.subarray(first, end), (row) => {
       const isPut = !operations.isDelete(row);
       const value = isPut ? texts.values.text(operations.value.get(row)) : "";
-      return { revision: revision.get(row), kind: isPut ? "put" : "delete", value, isAnew: operations.beginsAnew(row) };
+      return {
+        revision: revision.get(row),
+        kind: isPut ? "put" : "delete",
+        value,
+        isAnew: operations.recreatesKey(row),
+      };
     }),
     unknownPuts: unknownPuts.map(record),
     unknownDeletes: unknownDeletes.map(record),

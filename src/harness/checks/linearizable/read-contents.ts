@@ -25,7 +25,7 @@ export class ContentCheck {
   /** Of an answered operation: false when what it was shown was found wrong. */
   judge(row: number): boolean {
     const operations = this.#operations;
-    const isShown = operations.isShown(row);
+    const isShown = operations.hasValue(row);
     if (!isShown && (!operations.isOk(row) || operations.changesStore(row))) return true;
     const problem = isShown ? this.#problemOfValue(row) : this.#problemOfAbsence(row);
     if (problem === null) return true;

@@ -38,7 +38,7 @@ function problemOf(condition: Condition, row: number, facts: StoreFacts): string
 
 function problemOfRefusal(condition: Condition, row: number, operations: Operations): string | null {
   const { version, modRevision } = operations;
-  const held = operations.isShown(row) ? (condition.target === "version" ? version : modRevision).get(row) : 0;
+  const held = operations.hasValue(row) ? (condition.target === "version" ? version : modRevision).get(row) : 0;
   if (held !== condition.equals) return null;
   const shown = content(keyOf(row, operations), operations.observed(row));
   return `because ${named(condition)} did not hold, but it was shown ${shown}`;

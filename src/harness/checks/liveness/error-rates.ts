@@ -1,7 +1,7 @@
 /** Counts the errors of each operation class in the fault-free intervals of a run, and sorts them by possible cause. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
-import type { Span, Stretch } from "../../metrics/intervals.ts";
+import type { Interval, Span } from "../../metrics/intervals.ts";
 import { classesOf } from "../../metrics/tally.ts";
 import { isTimeout } from "../../model/history.ts";
 import type { OperationClass } from "../../model/operations.ts";
@@ -19,7 +19,7 @@ const NO_SPACE = /database space exceeded/;
 
 export interface ErrorContext {
   /** The measured stretches, in order. */
-  readonly stretches: readonly Stretch[];
+  readonly stretches: readonly Interval[];
   readonly disruptions: Disruptions;
   /** The initial members. Others belong to the cluster only while a fault is active. */
   readonly members: readonly string[];
@@ -35,7 +35,7 @@ export interface ErrorContext {
 /** One operation class in one fault-free interval. */
 export interface ErrorRate extends Span {
   readonly class: OperationClass;
-  readonly stretch: Stretch;
+  readonly stretch: Interval;
   readonly requests: number;
   /** Without expected errors and those of deliberate overload. */
   readonly errors: number;

@@ -2,7 +2,7 @@
  * Liveness: while no fault is active the store serves its requests, and after the last fault every member serves again.
  * Every run is checked; a failure is exit code 1, since no safety guarantee was violated.
  */
-import type { Stretch } from "../../metrics/intervals.ts";
+import type { Interval } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { exemptMembers } from "../../model/exempt.ts";
 import { standardName, WHOLE_RUN } from "../../model/metric.ts";
@@ -30,7 +30,7 @@ const SUBJECT = "liveness";
 
 export interface LivenessOptions {
   /** The measured stretches, in order. */
-  readonly stretches: readonly Stretch[];
+  readonly stretches: readonly Interval[];
   readonly faults: readonly PlannedFault[];
   /** Those on `errors` raise the limit for the requests that they cover. */
   readonly thresholds: readonly Threshold[];

@@ -1,4 +1,4 @@
-import { Numbers } from "../../history/numbers.ts";
+import { IntColumn } from "../../history/numbers.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
 import { ByRevision } from "../index/by-revision.ts";
@@ -17,18 +17,18 @@ interface Shown {
  * later.
  */
 export class Changes {
-  readonly revision: Numbers = new Numbers();
-  readonly key: Numbers = new Numbers();
+  readonly revision: IntColumn = new IntColumn();
+  readonly key: IntColumn = new IntColumn();
   /** The row of the write that was acknowledged with this revision; -1: none was. */
-  readonly write: Numbers = new Numbers();
+  readonly write: IntColumn = new IntColumn();
   /** The row of the event that its first watcher was sent; -1: none was. */
-  readonly event: Numbers = new Numbers();
+  readonly event: IntColumn = new IntColumn();
   readonly #operations: Operations;
   readonly #events: WatchEvents;
   readonly #shown = new Map<number, Shown>();
   readonly #first: ByRevision;
   /** The next of the same revision: a transaction changes several keys. */
-  readonly #next = new Numbers();
+  readonly #next = new IntColumn();
   #length = 0;
 
   /** Begins with the acknowledged writes. */

@@ -35,7 +35,7 @@ function problemOf(session: Session, row: number, truth: Truth): string | null {
   const since = before < 0 ? truth.initialRevision : changes.revision.get(before);
   if (!answersSince(session, since)) return null;
   const wasAbsent = before < 0 || changes.isDelete(before);
-  if (events.isAnew(row)) return wasAbsent ? "behind its deletion, but the key was not there" : null;
+  if (events.recreatesKey(row)) return wasAbsent ? "behind its deletion, but the key was not there" : null;
   if (creates && !wasAbsent && revision === session.first && mayBeRewrite(revision, row, truth)) return null;
   if (creates && !wasAbsent) return `as a creation, but the key was there since rev ${since}`;
   if (!creates && wasAbsent) {
@@ -53,7 +53,7 @@ function mayBeRewrite(revision: number, row: number, { changes, events, operatio
   const change = changes.find(revision, events.key.get(row));
   if (change < 0) return false;
   const write = changes.write.get(change);
-  return write < 0 || operations.beginsAnew(write);
+  return write < 0 || operations.recreatesKey(write);
 }
 
 /** A change of the key since that revision would have been sent to this watcher: it sees all kinds, and was there. */

@@ -62,7 +62,7 @@ export class Sights {
     const [operations, events, changes] = [this.#operations, this.#events, this.#changes];
     const compared = new Uint8Array(changes.length);
     for (let row = 0; row < operations.length; row++) {
-      if (!operations.isShown(row)) continue;
+      if (!operations.hasValue(row)) continue;
       const [key, value] = [operations.key.get(row), operations.value.get(row)];
       const revision = operations.modRevision.get(row);
       const change = changes.find(revision, key);

@@ -31,7 +31,7 @@ function problemOf(row: number, previous: NonNullable<DeliveredEvent["previous"]
   const { modRevision, version, createRevision, value } = previous;
   const [revision, key] = [events.revision.get(row), events.key.get(row)];
   if (modRevision >= revision) return "that is no earlier change";
-  if (!events.isDelete(row) && !events.isAnew(row)) {
+  if (!events.isDelete(row) && !events.recreatesKey(row)) {
     const made = events.version.get(row);
     if (made === 1) return "the event creates the key";
     if (made !== version + 1) return `the event makes version ${made}`;

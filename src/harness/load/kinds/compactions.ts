@@ -80,6 +80,6 @@ class Compactor {
     });
     if (outcome.kind === "ok") this.#compacted = revision;
     const { name: member } = members[place] as LoadMember;
-    recorder.list({ type: "compaction", member, revision, startNs, endNs: nowNs(), outcome });
+    recorder.other({ type: "compaction", member, revision, startNs, endNs: nowNs(), outcome });
   }
 }

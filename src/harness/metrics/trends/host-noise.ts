@@ -3,7 +3,7 @@ import type { SuiteHost } from "../../model/suite-run.ts";
 import { differenceOf } from "../../stats/change-points.ts";
 
 /** The change in a host probe at a metric's change point. */
-export interface MachineShare {
+export interface HostChange {
   readonly probe: string;
   /** Probe time after the change divided by before: 1.12 is 12% slower. */
   readonly ratio: number;
@@ -21,11 +21,11 @@ const SIZE_MIN = Math.log(1.03);
  * The probe that changed most in the same direction as a metric, between the suite runs before and after the metric's
  * change; null if none did. `slower` is the factor by which the metric got worse, below 1 if it improved.
  */
-export function machineShare(
+export function hostChange(
   before: readonly SuiteHost[],
   after: readonly SuiteHost[],
   slower: number,
-): MachineShare | null {
+): HostChange | null {
   const metricChange = Math.log(slower);
   const names = new Set(before.flatMap(({ probes }) => probes.map(({ name }) => name)));
   const changes = [...names].flatMap((probe) => {

@@ -3,13 +3,13 @@
 import { standardName } from "../../model/metric.ts";
 import type { Acceptance, BaselineThreshold, SuiteEntry, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
-import { holds } from "../thresholds.ts";
+import { meetsThreshold } from "../thresholds.ts";
 import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS } from "./baseline.ts";
-import { type MachineShare, machineShare } from "./host-noise.ts";
-import { FLOORS, machineName } from "./trends.ts";
+import { type HostChange, hostChange } from "./host-noise.ts";
+import { FLOORS, hostKind } from "./trends.ts";
 
 /** The fields of a suite run that assign its values to a series. */
-export type SeriesNight = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard">;
+export type SeriesRun = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard">;
 
 /** One metric of one plan on one target. */
 export interface Series {
@@ -19,9 +19,9 @@ export interface Series {
 }
 
 export interface SeriesPoint {
-  readonly night: SeriesNight;
+  readonly suiteRun: SeriesRun;
   readonly run: SuiteEntry;
-  readonly figure: SuiteMetric;
+  readonly measured: SuiteMetric;
 }
 
 export interface Regression {
@@ -32,7 +32,7 @@ export interface Regression {
   readonly before: number;
   readonly after: number;
   /** How the host's probes changed at the same time; null if they did not. */
-  readonly host: MachineShare | null;
+  readonly host: HostChange | null;
 }
 
 export interface Standing {
@@ -49,21 +49,21 @@ const PROBED_RUNS = 10 * CONFIRMING_RUNS;
  * The suite runs that `suiteRun` can be compared with, oldest first: earlier ones of the same suite on the same kind of
  * host. A shard counts only once it is merged.
  */
-export function comparableNights(night: SeriesNight, history: readonly SuiteRun[]): readonly SeriesNight[] {
-  return nightsByHost(night, history).get(machineName(night.machine)) ?? [];
+export function comparableSuiteRuns(suiteRun: SeriesRun, history: readonly SuiteRun[]): readonly SeriesRun[] {
+  return suiteRunsByHost(suiteRun, history).get(hostKind(suiteRun.machine)) ?? [];
 }
 
 /** The suite runs before `suiteRun`, oldest first, grouped by `hostKind`. */
-export function nightsByHost(
-  night: SeriesNight,
+export function suiteRunsByHost(
+  suiteRun: SeriesRun,
   history: readonly SuiteRun[],
-): ReadonlyMap<string, readonly SeriesNight[]> {
+): ReadonlyMap<string, readonly SeriesRun[]> {
   const earlier = history
-    .filter((one) => one.suite === night.suite && one.startedAt < night.startedAt && (one.shard?.of ?? 1) === 1)
+    .filter((one) => one.suite === suiteRun.suite && one.startedAt < suiteRun.startedAt && (one.shard?.of ?? 1) === 1)
     .sort((a, b) => Date.parse(a.startedAt) - Date.parse(b.startedAt));
-  const hosts = new Map<string, SeriesNight[]>();
+  const hosts = new Map<string, SeriesRun[]>();
   for (const one of earlier) {
-    const name = machineName(one.machine);
+    const name = hostKind(one.machine);
     const same = hosts.get(name) ?? [];
     hosts.set(name, same);
     same.push(one);
@@ -77,17 +77,17 @@ export function nightsByHost(
  */
 export function inheritedRegression(
   series: Series,
-  night: SeriesNight,
-  hosts: ReadonlyMap<string, readonly SeriesNight[]>,
+  suiteRun: SeriesRun,
+  hosts: ReadonlyMap<string, readonly SeriesRun[]>,
   accepted: readonly Acceptance[],
 ): Regression | null {
-  const host = machineName(night.machine);
+  const host = hostKind(suiteRun.machine);
   const own = pointsOf(series, hosts.get(host) ?? []);
   for (const [name, earlier] of hosts) {
     if (name === host) continue;
-    const { regression } = standingOf(series, { ...night, runs: [] }, earlier, accepted);
+    const { regression } = standingOf(series, { ...suiteRun, runs: [] }, earlier, accepted);
     if (regression === null) continue;
-    const before = own.filter((one) => one.night.startedAt < regression.first.night.startedAt);
+    const before = own.filter((one) => one.suiteRun.startedAt < regression.first.suiteRun.startedAt);
     if (before.length < BASELINE_MIN) return regression;
   }
   return null;
@@ -96,38 +96,38 @@ export function inheritedRegression(
 /** Replays the series over `earlier` (from `comparableSuiteRuns`) and then `suiteRun`. */
 export function standingOf(
   series: Series,
-  night: SeriesNight,
-  earlier: readonly SeriesNight[],
+  suiteRun: SeriesRun,
+  earlier: readonly SeriesRun[],
   accepted: readonly Acceptance[],
 ): Standing {
   // Results that were merged twice are one measurement.
-  const points = [...new Map(pointsOf(series, earlier).map((one) => [one.night.startedAt, one])).values()];
-  const [own] = pointsOf(series, [night]);
-  const figure = (own ?? points[0])?.figure;
-  if (figure === undefined) return { baseline: [], regression: null };
-  const tracker = new BaselineTracker(figure.better);
+  const points = [...new Map(pointsOf(series, earlier).map((one) => [one.suiteRun.startedAt, one])).values()];
+  const [own] = pointsOf(series, [suiteRun]);
+  const measured = (own ?? points[0])?.measured;
+  if (measured === undefined) return { baseline: [], regression: null };
+  const tracker = new BaselineTracker(measured.better);
   let restarts = accepted.filter((one) => covers(one, series)).map(({ since }) => Date.parse(since));
-  const reach = ({ startedAt }: SeriesNight): void => {
+  const reach = ({ startedAt }: SeriesRun): void => {
     const later = restarts.filter((sinceMs) => sinceMs > Date.parse(startedAt));
     if (later.length < restarts.length) tracker.restart();
     restarts = later;
   };
   for (const point of points) {
-    reach(point.night);
-    tracker.add(flooredValue(point.figure));
+    reach(point.suiteRun);
+    tracker.add(flooredValue(point.measured));
   }
-  reach(night);
+  reach(suiteRun);
   const { baseline } = tracker;
   if (own !== undefined) {
     points.push(own);
-    tracker.add(flooredValue(own.figure));
+    tracker.add(flooredValue(own.measured));
   }
   if (tracker.regression === null) return { baseline, regression: null };
   const { since, before, after } = tracker.regression;
-  const hosts = (from: number, to: number): SeriesNight["machine"][] =>
-    points.slice(Math.max(0, from), to).map((one) => one.night.machine);
-  const slower = figure.better === "lower" ? after / before : before / after;
-  const host = machineShare(hosts(since - PROBED_RUNS, since), hosts(since, since + PROBED_RUNS), slower);
+  const hosts = (from: number, to: number): SeriesRun["machine"][] =>
+    points.slice(Math.max(0, from), to).map((one) => one.suiteRun.machine);
+  const slower = measured.better === "lower" ? after / before : before / after;
+  const host = hostChange(hosts(since - PROBED_RUNS, since), hosts(since, since + PROBED_RUNS), slower);
   const [last, first] = points.slice(since - 1) as [SeriesPoint, SeriesPoint];
   return { baseline, regression: { last, first, before, after, host } };
 }
@@ -143,33 +143,33 @@ export interface BaselineResult {
  * Returns null if there is no baseline. Earlier values that failed the threshold are left out of its baseline, so that
  * it keeps failing however long a regression lasts.
  */
-export function judgeAgainstBaseline(
+export function evaluateAgainstBaseline(
   { comparison, factor }: BaselineThreshold,
-  figure: SuiteMetric,
+  measured: SuiteMetric,
   earlier: Standing["baseline"],
 ): BaselineResult | null {
   const met: number[] = [];
   for (const value of earlier)
-    if (met.length === 0 || holds({ comparison, limit: median(met) * factor }, value)) met.push(value);
+    if (met.length === 0 || meetsThreshold({ comparison, limit: median(met) * factor }, value)) met.push(value);
   if (met.length === 0) return null;
   const baseline = median(met);
   const limit = baseline * factor;
-  return { baseline, limit, isMet: holds({ comparison, limit }, flooredValue(figure)) };
+  return { baseline, limit, isMet: meetsThreshold({ comparison, limit }, flooredValue(measured)) };
 }
 
 /** Finds a metric by name, in its standard or older spelling. */
-export function figureNamed(figures: readonly SuiteMetric[], metric: string): SuiteMetric | undefined {
+export function findMetric(metrics: readonly SuiteMetric[], wanted: string): SuiteMetric | undefined {
   return (
-    figures.find(({ name }) => name === metric) ??
-    figures.find(({ name }) => standardName(name) === standardName(metric))
+    metrics.find(({ name }) => name === wanted) ??
+    metrics.find(({ name }) => standardName(name) === standardName(wanted))
   );
 }
 
-function pointsOf({ plan, target, metric }: Series, nights: readonly SeriesNight[]): SeriesPoint[] {
-  return nights.flatMap((night) => {
-    const run = night.runs.find((one) => one.plan === plan && one.target === target);
-    const figure = figureNamed(run?.figures ?? [], metric);
-    return run === undefined || figure === undefined ? [] : [{ night, run, figure }];
+function pointsOf({ plan, target, metric }: Series, suiteRuns: readonly SeriesRun[]): SeriesPoint[] {
+  return suiteRuns.flatMap((suiteRun) => {
+    const run = suiteRun.runs.find((one) => one.plan === plan && one.target === target);
+    const measured = findMetric(run?.figures ?? [], metric);
+    return run === undefined || measured === undefined ? [] : [{ suiteRun, run, measured }];
   });
 }
 

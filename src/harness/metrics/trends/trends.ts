@@ -8,13 +8,13 @@ import {
   testedBuild,
 } from "../../model/suite-run.ts";
 import { type ChangePoint, changePoints } from "../../stats/change-points.ts";
-import { type MachineShare, machineShare } from "./host-noise.ts";
+import { type HostChange, hostChange } from "./host-noise.ts";
 
 /** One metric of one plan across the runs of a suite, with a line for each target. */
 export interface Trend {
   readonly suite: string;
   readonly plan: string;
-  readonly figure: Pick<SuiteMetric, "name" | "unit" | "better">;
+  readonly metric: Pick<SuiteMetric, "name" | "unit" | "better">;
   readonly lines: readonly TrendLine[];
 }
 
@@ -26,7 +26,7 @@ export interface TrendLine {
 }
 
 export interface TrendPoint {
-  readonly night: SuiteRun;
+  readonly suiteRun: SuiteRun;
   readonly run: SuiteEntry;
   readonly value: number;
 }
@@ -37,7 +37,7 @@ export interface Step extends Omit<ChangePoint, "index"> {
   readonly first: TrendPoint;
   readonly versions: VersionChange | null;
   /** How the host's probes changed at the same time; null if they did not. */
-  readonly machine: MachineShare | null;
+  readonly host: HostChange | null;
 }
 
 export interface VersionChange {
@@ -55,26 +55,26 @@ export const FLOORS: Readonly<Record<MetricUnit, number>> = { ns: 1_000, share: 
 const NEARBY_RUNS = 3;
 
 /** The trend of every metric of every plan, in order of first appearance. `suiteRuns` must be oldest first. */
-export function trendsOf(nights: readonly SuiteRun[]): readonly Trend[] {
+export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   const trends = new Map<string, Omit<Trend, "lines"> & { readonly lines: Map<string, TrendPoint[]> }>();
-  for (const night of nights)
-    for (const run of night.runs)
+  for (const suiteRun of suiteRuns)
+    for (const run of suiteRun.runs)
       for (const { name, unit, better, value } of run.figures) {
-        const key = JSON.stringify([night.suite, name, run.plan]);
+        const key = JSON.stringify([suiteRun.suite, name, run.plan]);
         const trend = trends.get(key) ?? {
-          suite: night.suite,
+          suite: suiteRun.suite,
           plan: run.plan,
-          figure: { name, unit, better },
+          metric: { name, unit, better },
           lines: new Map<string, TrendPoint[]>(),
         };
         trends.set(key, trend);
         const points = trend.lines.get(run.target) ?? [];
         trend.lines.set(run.target, points);
-        points.push({ night, run, value });
+        points.push({ suiteRun, run, value });
       }
   return [...trends.values()].map((trend) => ({
     ...trend,
-    lines: [...trend.lines].map(([target, points]) => ({ target, points, steps: stepsOf(points, trend.figure) })),
+    lines: [...trend.lines].map(([target, points]) => ({ target, points, steps: stepsOf(points, trend.metric) })),
   }));
 }
 
@@ -82,31 +82,31 @@ export function trendsOf(nights: readonly SuiteRun[]): readonly Trend[] {
  * Finds change points per kind of host. Values from different hosts are never compared; a host that returns continues
  * its own series.
  */
-function stepsOf(points: readonly TrendPoint[], figure: Trend["figure"]): readonly Step[] {
+function stepsOf(points: readonly TrendPoint[], metric: Trend["metric"]): readonly Step[] {
   const hosts = new Map<string, TrendPoint[]>();
   for (const point of points) {
-    const name = machineName(point.night.machine);
+    const name = hostKind(point.suiteRun.machine);
     const same = hosts.get(name) ?? [];
     hosts.set(name, same);
     same.push(point);
   }
-  return [...hosts.values()].flatMap((same) => stepsOnHost(same, figure));
+  return [...hosts.values()].flatMap((same) => stepsOnHost(same, metric));
 }
 
 /**
  * Describes the kind of host; each kind has its own series. Only Node's major version counts: CI runners pick up its
  * other updates every few weeks, and each would discard the baseline.
  */
-export function machineName({ cpu, cores, node, filesystem }: SuiteHost): string {
+export function hostKind({ cpu, cores, node, filesystem }: SuiteHost): string {
   return `${cpu}, ${cores} cores, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 
-function stepsOnHost(points: readonly TrendPoint[], { unit, better }: Trend["figure"]): readonly Step[] {
+function stepsOnHost(points: readonly TrendPoint[], { unit, better }: Trend["metric"]): readonly Step[] {
   const found = changePoints(points.map(({ value }) => Math.max(value, FLOORS[unit])));
   return found.map(({ index, before, after, chance }, i) => {
     const from = found[i - 1]?.index ?? 0;
     const to = found[i + 1]?.index ?? points.length;
-    const hostsOf = (some: readonly TrendPoint[]): SuiteHost[] => some.map(({ night }) => night.machine);
+    const hostsOf = (some: readonly TrendPoint[]): SuiteHost[] => some.map(({ suiteRun }) => suiteRun.machine);
     const slower = better === "lower" ? after / before : before / after;
     return {
       last: points[index - 1] as TrendPoint,
@@ -115,7 +115,7 @@ function stepsOnHost(points: readonly TrendPoint[], { unit, better }: Trend["fig
       after,
       chance,
       versions: versionChange(points, index),
-      machine: machineShare(hostsOf(points.slice(from, index)), hostsOf(points.slice(index, to)), slower),
+      host: hostChange(hostsOf(points.slice(from, index)), hostsOf(points.slice(index, to)), slower),
     };
   });
 }
@@ -125,9 +125,9 @@ function versionChange(points: readonly TrendPoint[], index: number): VersionCha
   const namings: readonly ((point: TrendPoint | undefined) => string | null)[] = [
     // Compare builds only with builds: older entries record just a version, and the new format is not a change of
     // build.
-    (point) => (point?.run.build === undefined ? null : testedBuild(point.run, point.night)),
+    (point) => (point?.run.build === undefined ? null : testedBuild(point.run, point.suiteRun)),
     (point) => point?.run.version ?? null,
-    (point) => (point === undefined ? null : `faultline ${point.night.faultlineVersion}`),
+    (point) => (point === undefined ? null : `faultline ${point.suiteRun.faultlineVersion}`),
   ];
   for (const nameOf of namings)
     for (let distance = 0; distance <= NEARBY_RUNS; distance++)

@@ -48,15 +48,15 @@ function changesOf(trends: readonly Trend[]): readonly (readonly [Place, ...Plac
 }
 
 function timeOf({ step }: Place): number {
-  return Date.parse(step.first.night.startedAt);
+  return Date.parse(step.first.suiteRun.startedAt);
 }
 
 /** Whose change it was, and where to look for its cause. */
 function titleOf({ target, step }: Place): string {
-  return step.machine?.isCause === true ? causeOf(step) : `${target}, ${causeOf(step)}`;
+  return step.host?.isCause === true ? causeOf(step) : `${target}, ${causeOf(step)}`;
 }
 
-export function causeOf({ versions, machine }: Step): string {
+export function causeOf({ versions, host: machine }: Step): string {
   if (machine?.isCause === true) return `the machine's own: its ${machine.probe} probe changed, too`;
   return versions === null ? "without a new version" : `between ${versions.before} and ${versions.after}`;
 }
@@ -66,7 +66,7 @@ function table(changes: readonly (readonly [Place, ...Place[]])[]): Html {
 ${changes.map((places) => {
   const largest = [...places].sort((a, b) => sizeOf(b) - sizeOf(a)).slice(0, FIGURES);
   const hidden = places.length - largest.length;
-  return html`<tbody><tr class="group"><th colspan="5" scope="rowgroup">${dayOf(places[0].step.first.night)}: ${titleOf(places[0])}</th></tr>
+  return html`<tbody><tr class="group"><th colspan="5" scope="rowgroup">${dayOf(places[0].step.first.suiteRun)}: ${titleOf(places[0])}</th></tr>
 ${largest.map(row)}${hidden === 0 ? null : html`<tr><td colspan="5" class="soft">and ${hidden} more figures</td></tr>`}</tbody>
 `;
 })}</table></div>`;
@@ -77,20 +77,23 @@ function sizeOf({ step }: Place): number {
 }
 
 function row({ trend, target, step }: Place): Html {
-  const { unit, name } = trend.figure;
+  const { unit, name } = trend.metric;
   const level = (value: number): string => formatFigure({ value, unit });
   return html`<tr><td><code>${name}</code></td><td class="name">${trend.plan} on ${target}</td><td>${level(step.before)}</td><td>${level(step.after)}</td><td><b class="${stepKind(trend, step)}">${formatChange(step.after / step.before)}</b>${machineNote(step)}</td></tr>
 `;
 }
 
 /** Whose change it is, and whether for the better. */
-export function stepKind({ figure }: Trend, { before, after, machine }: Step): "machine" | "worse" | "better" {
+export function stepKind(
+  { metric: figure }: Trend,
+  { before, after, host: machine }: Step,
+): "machine" | "worse" | "better" {
   if (machine?.isCause === true) return "machine";
   return after > before === (figure.better === "lower") ? "worse" : "better";
 }
 
 /** A machine that changed by less than half as much explains only a part. */
-function machineNote({ machine }: Step): Html | null {
+function machineNote({ host: machine }: Step): Html | null {
   if (machine === null || machine.isCause) return null;
   return html` <span class="soft">(machine's ${machine.probe} ${formatChange(machine.ratio)})</span>`;
 }

@@ -1,4 +1,4 @@
-import { machineName, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
+import { hostKind, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
 import { formatChange, formatFigure } from "../format.ts";
 import { type Html, html, raw } from "../html.ts";
 import { causeOf, stepKind } from "./change-points.ts";
@@ -34,7 +34,7 @@ ${hidden === 0 ? null : html`<p class="soft">${hidden} more are not drawn: the s
 type Colours = ReadonlyMap<string, string>;
 
 function chart(trend: Trend, colours: Colours): Html {
-  const { figure, plan, lines } = trend;
+  const { metric: figure, plan, lines } = trend;
   return html`<figure><h3><code>${figure.name}</code> <span class="soft">${plan}</span></h3>
 <figcaption>${lines.map(({ target, points }) => {
     const last = points.at(-1) as TrendPoint;
@@ -50,7 +50,7 @@ interface Scale {
 }
 
 function picture(trend: Trend, colours: Colours): Html {
-  const { figure, lines } = trend;
+  const { metric: figure, lines } = trend;
   const points = lines.flatMap((line) => line.points);
   const values = points.map(({ value }) => value).filter((value) => value > 0);
   if (values.length === 0) return html`<p class="soft">Nothing in every night.</p>`;
@@ -79,7 +79,7 @@ function path({ points }: TrendLine, { x, y }: Scale): string {
   let [lastX, lastY] = [0, 0];
   return points
     .map((point) => {
-      const name = machineName(point.night.machine);
+      const name = hostKind(point.suiteRun.machine);
       const [toX, toY] = [x(point), y(point.value)];
       const step = name === machine ? `l${toX - lastX} ${toY - lastY}` : `M${toX} ${toY}l0 0`;
       [machine, lastX, lastY] = [name, toX, toY];
@@ -101,13 +101,13 @@ function stepMarks(trend: Trend, { steps }: TrendLine, { x, y }: Scale): readonl
     const anchor =
       at > WIDTH - RIGHT - LABEL_WIDTH ? `x="${WIDTH - RIGHT}" text-anchor="end"` : `x="${at}" text-anchor="middle"`;
     const top = Math.max(TOP + 8, Math.min(y(step.before), y(step.after)) - 12);
-    return html`<g class="step ${kind}"><title>${dayOf(step.first.night)}: ${change}, ${causeOf(step)}</title><path d="M${from} ${y(step.before)}H${at}V${y(step.after)}H${to}"/>${
+    return html`<g class="step ${kind}"><title>${dayOf(step.first.suiteRun)}: ${change}, ${causeOf(step)}</title><path d="M${from} ${y(step.before)}H${at}V${y(step.after)}H${to}"/>${
       kind === "machine" ? null : html`<text ${raw(anchor)} y="${top}">${change}</text>`
     }</g>`;
   });
 }
 
-function timeOf({ night }: TrendPoint): number {
+function timeOf({ suiteRun: night }: TrendPoint): number {
   return Date.parse(night.startedAt);
 }
 

@@ -14,7 +14,7 @@ export function drawnTrends(trends: readonly Trend[], most: number): ReadonlySet
   const places = [...trends]
     .sort((a, b) => stepsIn(b) - stepsIn(a))
     .map((trend) => {
-      const key = JSON.stringify([trend.suite, trend.figure.name]);
+      const key = JSON.stringify([trend.suite, trend.metric.name]);
       const place = plansOfFigure.get(key) ?? 0;
       plansOfFigure.set(key, place + 1);
       return { trend, place: lastNight(trend) === newest.get(trend.suite) ? place : Number.POSITIVE_INFINITY };
@@ -25,7 +25,7 @@ export function drawnTrends(trends: readonly Trend[], most: number): ReadonlySet
 
 /** When the newest night with this figure began. */
 function lastNight({ lines }: Trend): string {
-  return lines.map(({ points }) => points.at(-1)?.night.startedAt ?? "").reduce((a, b) => (b > a ? b : a), "");
+  return lines.map(({ points }) => points.at(-1)?.suiteRun.startedAt ?? "").reduce((a, b) => (b > a ? b : a), "");
 }
 
 function stepsIn({ lines }: Trend): number {

@@ -1,6 +1,6 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { NIGHTS_FILE, readNights } from "../../history/suite-history.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../history/suite-history.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { indexPage } from "./page.ts";
@@ -11,17 +11,19 @@ const NIGHTS_MAX = 800;
 
 /** Writes index.html beside the history of nights, from that history alone, and returns its path. Throws the system's errors. */
 export function writeIndex(reportsDir: string): string {
-  const history = readNights(reportsDir);
-  const nights = history.nights.slice(-NIGHTS_MAX).map(withStandardNames);
+  const history = readSuiteHistory(reportsDir);
+  const nights = history.suiteRuns.slice(-NIGHTS_MAX).map(withStandardNames);
   const reports = nights.flatMap(({ runs }) => runs.flatMap(({ report }) => (report === null ? [] : [report])));
   const links = new Set(reports.filter((report) => existsSync(join(reportsDir, report))));
   const missing = [
-    ...(history.unread.length === 0
+    ...(history.unreadableLines.length === 0
       ? []
-      : [`Lines of ${NIGHTS_FILE} that are no night, or of a newer faultline: ${history.unread.join(", ")}.`]),
-    ...(history.nights.length === nights.length
+      : [
+          `Lines of ${SUITE_HISTORY_FILE} that are no night, or of a newer faultline: ${history.unreadableLines.join(", ")}.`,
+        ]),
+    ...(history.suiteRuns.length === nights.length
       ? []
-      : [`${history.nights.length - nights.length} older nights stand in ${NIGHTS_FILE} only.`]),
+      : [`${history.suiteRuns.length - nights.length} older nights stand in ${SUITE_HISTORY_FILE} only.`]),
   ];
   const path = join(reportsDir, INDEX_FILE);
   writeFileSync(path, indexPage({ folder: reportsDir, nights, missing }, links));

@@ -1,4 +1,4 @@
-import { figuresOf } from "../../metrics/metrics.ts";
+import { metricsOf } from "../../metrics/metrics.ts";
 import { type Metric, type MetricName, splitMetricName } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { changeKind, formatChange, formatFigure, WITHHELD } from "../format.ts";
@@ -44,7 +44,7 @@ ${rows.map(
 function rowsOf(pair: Pair): readonly Row[] {
   const rows = new Map<string, Row>();
   pair.forEach(({ samples, verdict }, side) => {
-    for (const figure of figuresOf(samples, verdict)) {
+    for (const figure of metricsOf(samples, verdict)) {
       const { what, where, measure } = splitMetricName(figure.name) as MetricName;
       const key = `${what}.${where}`;
       const row = rows.get(key) ?? { what, where, cells: new Map() };

@@ -7,8 +7,8 @@ import { Prng } from "../../../base/prng.ts";
 import { checkLiveness } from "../../checks/liveness/liveness.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
-import { measuredStretches } from "../../metrics/intervals.ts";
-import { figuresOf } from "../../metrics/metrics.ts";
+import { measuredIntervals } from "../../metrics/intervals.ts";
+import { metricsOf } from "../../metrics/metrics.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Metric } from "../../model/metric.ts";
@@ -28,7 +28,7 @@ import { headerOf } from "../../run/write.ts";
 
 /** Every figure of a run that nothing was checked in. */
 export function measuredIn(samples: Samples): readonly Metric[] {
-  return figuresOf(samples, { staleness: [] });
+  return metricsOf(samples, { staleness: [] });
 }
 
 export interface Loaded {
@@ -115,7 +115,7 @@ export class Bench {
     const options = livenessOptionsOf(
       plan,
       BUILT_IN,
-      measuredStretches(plan.phases, events, measured.durationNs),
+      measuredIntervals(plan.phases, events, measured.durationNs),
       load.starvation,
     );
     const liveness = checkLiveness(run, options).filter(({ kind }) => statusOf(kind) !== "PASS");

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
-import { judgeRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
+import { evaluateRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -156,7 +156,7 @@ class Comparing {
       a: this.#metrics(a.samples, a.capacityPerSecond),
       b: this.#metrics(b.samples, b.capacityPerSecond),
     });
-    this.#thresholdRuns.push(judgeRunThresholds(thresholds, b.samples, { staleness: [] }));
+    this.#thresholdRuns.push(evaluateRunThresholds(thresholds, b.samples, { staleness: [] }));
     return "measured";
   }
 

@@ -1,6 +1,6 @@
 /** Turns what a comparison has found into evidence, and that into its outcome. Pure. */
 
-import { judgeThresholds } from "../../metrics/thresholds.ts";
+import { evaluateThresholds } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
@@ -133,7 +133,7 @@ function othersOf({ pairs, units, limits }: Findings): readonly Change[] {
 function overRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
   const decided = runs.filter(({ verdict }) => verdict !== "inconclusive");
   const [first] = decided;
-  if (first === undefined) return runs[0] ?? (judgeThresholds([threshold], [])[0] as ThresholdResult);
+  if (first === undefined) return runs[0] ?? (evaluateThresholds([threshold], [])[0] as ThresholdResult);
   // A decided result without a value fell on a timeout.
   const values = decided.map(({ value }) => value ?? Number.POSITIVE_INFINITY);
   const value = /\.(outage|longest|max)$/.test(threshold.figure) ? Math.max(...values) : median(values);
@@ -145,5 +145,5 @@ function overRuns(threshold: Threshold, runs: readonly ThresholdResult[]): Thres
     samples: values.length,
     better: "lower",
   } as const;
-  return judgeThresholds([threshold], [figure])[0] as ThresholdResult;
+  return evaluateThresholds([threshold], [figure])[0] as ThresholdResult;
 }

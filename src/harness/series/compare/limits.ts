@@ -1,6 +1,6 @@
 /** How much worse B may be than A: the default limits, and those of `--limit`. */
 import { nearest } from "../../../base/nearest.ts";
-import { knownFigures, unitOf } from "../../metrics/known.ts";
+import { knownMetrics, unitOf } from "../../metrics/known.ts";
 import { type MetricUnit, standardName } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
@@ -27,7 +27,7 @@ export function capacityMetric(phase: Phase): string {
 export function comparedMetrics(
   plan: Plan,
   phase: Phase,
-  metricsOf: typeof knownFigures,
+  metricsOf: typeof knownMetrics,
 ): ReadonlyMap<string, MetricUnit> {
   return new Map(metricsOf(steadyPlan(plan, phase, 1, phase.durationMs))).set(capacityMetric(phase), "per-second");
 }
@@ -63,7 +63,7 @@ export function readLimits(
   readonly limits: readonly Limit[];
   readonly mistakes: readonly { readonly place: number; readonly message: string }[];
 } {
-  const known = comparedMetrics(plan, phase, knownFigures);
+  const known = comparedMetrics(plan, phase, knownMetrics);
   const seen = new Set<string>();
   const read = texts.map((text) => {
     const limit = parseLimit(text, known);

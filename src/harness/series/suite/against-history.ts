@@ -1,19 +1,19 @@
 /** Evidence from a suite's history: confirmed regressions, and thresholds that refer to the baseline. */
 import { BASELINE_MIN } from "../../metrics/trends/baseline.ts";
 import {
-  comparableNights,
-  figureNamed,
+  comparableSuiteRuns,
+  evaluateAgainstBaseline,
+  findMetric,
   inheritedRegression,
-  judgeAgainstBaseline,
-  nightsByHost,
   type Regression,
   type Series,
-  type SeriesNight,
   type SeriesPoint,
+  type SeriesRun,
   type Standing,
   standingOf,
+  suiteRunsByHost,
 } from "../../metrics/trends/standing.ts";
-import { FLOORS, machineName } from "../../metrics/trends/trends.ts";
+import { FLOORS, hostKind } from "../../metrics/trends/trends.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import {
   type BaselineThreshold,
@@ -28,11 +28,11 @@ import type { Attempt } from "./attempt.ts";
 
 /** Judges the measured plans of `night` against `history`, which is every suite run of the folder. */
 export function historyEvidence(
-  night: SeriesNight,
+  night: SeriesRun,
   gate: HistoryGate,
   history: readonly SuiteRun[],
 ): readonly Evidence[] {
-  const [earlier, hosts] = [comparableNights(night, history), nightsByHost(night, history)];
+  const [earlier, hosts] = [comparableSuiteRuns(night, history), suiteRunsByHost(night, history)];
   const tracked = night.runs
     // Each run of a search has other faults, so its metrics are no series.
     .filter(({ part }) => part !== "search")
@@ -71,16 +71,16 @@ export function historyEvidence(
 /** The thresholds on the baseline that one run missed, so that it is measured again like any other miss. */
 export function missedAgainstBaseline(
   { plan, target, figures }: Attempt,
-  night: SeriesNight,
+  night: SeriesRun,
   gate: HistoryGate,
   history: readonly SuiteRun[],
 ): readonly string[] {
   return gate.thresholds.flatMap((threshold) => {
-    const figure = threshold.plan === plan ? figureNamed(figures, threshold.metric) : undefined;
+    const figure = threshold.plan === plan ? findMetric(figures, threshold.metric) : undefined;
     if (figure === undefined) return [];
     const series = { plan, target, metric: threshold.metric };
-    const { baseline } = standingOf(series, night, comparableNights(night, history), gate.accepted);
-    return judgeAgainstBaseline(threshold, figure, baseline)?.isMet === false ? [threshold.text] : [];
+    const { baseline } = standingOf(series, night, comparableSuiteRuns(night, history), gate.accepted);
+    return evaluateAgainstBaseline(threshold, figure, baseline)?.isMet === false ? [threshold.text] : [];
   });
 }
 
@@ -92,11 +92,11 @@ function regressionEvidence(
   run: SuiteEntry,
   series: Series,
   regression: Regression,
-  night: SeriesNight,
+  night: SeriesRun,
   gate: HistoryGate,
 ): Evidence {
   const { last, first, before, after } = regression;
-  const { unit } = first.figure;
+  const { unit } = first.measured;
   // Values below the floor, such as no errors at all, count as the floor. The margin covers the logarithm's rounding.
   const level = (value: number): string =>
     `${value < FLOORS[unit] * 1.001 ? "at most " : ""}${formatFigure({ value, unit })}`;
@@ -104,32 +104,32 @@ function regressionEvidence(
   const [from, to] = [buildOf(last), buildOf(first)];
   const builds = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
   const doubt = doubtText(regression, night);
-  const [nodeBefore, nodeAfter] = [last.night.machine.node, first.night.machine.node];
+  const [nodeBefore, nodeAfter] = [last.suiteRun.machine.node, first.suiteRun.machine.node];
   const node = nodeBefore === nodeAfter ? "" : `; Node changed too, from ${nodeBefore} to ${nodeAfter}`;
-  const day = first.night.startedAt.slice(0, 10);
+  const day = first.suiteRun.startedAt.slice(0, 10);
   const failure = doubt === "" ? "regression" : "inconclusive";
   return {
     subject: `${series.metric} of ${runSubject(run)}`,
     kind: gate.failsOnRegression ? failure : "warning",
     summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${builds}${node}${doubt}`,
-    details: [acceptanceText(series, first.night), `repeat: ${run.command}`],
+    details: [acceptanceText(series, first.suiteRun), `repeat: ${run.command}`],
   };
 }
 
 /** Why a person has to decide whether the build under test has this regression; empty where it is certain. */
-function doubtText({ first, host }: Regression, night: SeriesNight): string {
-  const foundOn = machineName(first.night.machine);
-  if (foundOn !== machineName(night.machine))
+function doubtText({ first, host }: Regression, night: SeriesRun): string {
+  const foundOn = hostKind(first.suiteRun.machine);
+  if (foundOn !== hostKind(night.machine))
     return `; it is open on another kind of host (${foundOn}), and this one has no baseline from before it`;
   return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
 }
 
-function buildOf({ run, night }: SeriesPoint): string {
-  return testedBuild(run, night) ?? "an unknown build";
+function buildOf({ run, suiteRun }: SeriesPoint): string {
+  return testedBuild(run, suiteRun) ?? "an unknown build";
 }
 
 /** The entry of `accepted` that makes the level from `night` on the new baseline. */
-function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesNight): string {
+function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesRun): string {
   const fields = Object.entries({ plan, target, metric, since: startedAt.replace(/\.\d+Z$/, "Z") });
   const yaml = (text: string): string => (/^\w[\w./@=:-]*\w$/.test(text) ? text : JSON.stringify(text));
   return `to accept it, add to \`accepted\`: { ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
@@ -138,16 +138,16 @@ function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesN
 function thresholdEvidence(
   threshold: BaselineThreshold,
   run: SuiteEntry,
-  night: SeriesNight,
+  night: SeriesRun,
   earlier: Standing["baseline"],
 ): Evidence {
   const { text, metric } = threshold;
   const subject = `${runSubject(run)}: ${text}`;
-  const figure = figureNamed(run.figures, metric);
+  const figure = findMetric(run.figures, metric);
   const repeat = `repeat: ${run.command}`;
   if (figure === undefined)
     return { subject, kind: "inconclusive", summary: `${subject}: not measured`, details: [repeat] };
-  const result = judgeAgainstBaseline(threshold, figure, earlier);
+  const result = evaluateAgainstBaseline(threshold, figure, earlier);
   if (result === null) {
     const summary = `${subject}: no baseline yet on this kind of host; this run begins one`;
     return { subject, kind: "inconclusive", summary };

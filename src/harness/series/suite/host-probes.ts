@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { measureSyncs } from "../../host/environment.ts";
-import { machineName } from "../../metrics/trends/trends.ts";
+import { hostKind } from "../../metrics/trends/trends.ts";
 import type { MachineProbe, SuiteHost, SuiteRun } from "../../model/suite-run.ts";
 import { machineTrouble } from "../../report/dashboard/text.ts";
 import { formatChange, isLarge } from "../../report/format.ts";
@@ -48,8 +48,8 @@ export function probesOf(
   machine: Omit<SuiteHost, "probes">,
   nights: readonly SuiteRun[],
 ): readonly MachineProbe[] {
-  const name = machineName({ ...machine, probes: [] });
-  const earlier = nights.filter((night) => machineName(night.machine) === name).slice(-NIGHTS_MAX);
+  const name = hostKind({ ...machine, probes: [] });
+  const earlier = nights.filter((night) => hostKind(night.machine) === name).slice(-NIGHTS_MAX);
   return Object.entries(before).flatMap(([probe, beforeNs]) => {
     const afterNs = after[probe];
     if (afterNs === undefined) return [];

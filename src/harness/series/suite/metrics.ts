@@ -1,4 +1,4 @@
-import { knownFigures } from "../../metrics/known.ts";
+import { knownMetrics } from "../../metrics/known.ts";
 import { valueWithTimeouts } from "../../metrics/thresholds.ts";
 import type { SuiteMetric } from "../../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
@@ -8,7 +8,7 @@ import { trackedMetrics } from "./thresholds.ts";
 
 /** A plan that keeps those of the suite, too, as far as it has them. */
 export function withFigures(entry: SuitePlan, ofSuite: readonly string[]): SuitePlan {
-  const known = knownFigures(entry.plan);
+  const known = knownMetrics(entry.plan);
   return { ...entry, figures: [...new Set([...entry.figures, ...ofSuite.filter((name) => known.has(name))])] };
 }
 

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
-import { readNights } from "../../history/suite-history.ts";
+import { readSuiteHistory } from "../../history/suite-history.ts";
 import { filesystemOf, inspectMachine } from "../../host/environment.ts";
 import type { Shard } from "../../model/suite-run.ts";
 import { RunError } from "../../run/error.ts";
@@ -52,7 +52,7 @@ export function openNight(options: NightOptions): OpenNight {
       `${join(reportsDir, last.night)}: this suite is running already; name another folder with --out`,
       "usage",
     );
-  const isOver = last === undefined || readNights(reportsDir).nights.some(({ night }) => night === last.night);
+  const isOver = last === undefined || readSuiteHistory(reportsDir).suiteRuns.some(({ night }) => night === last.night);
   if (!isOver) {
     const { header, lastMs } = last;
     const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;

@@ -2,7 +2,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "../../history/run-files.ts";
-import { appendNight, readNights } from "../../history/suite-history.ts";
+import { appendSuiteRun, readSuiteHistory } from "../../history/suite-history.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { interruptEvidence, statusOf } from "../../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../../model/suite-run.ts";
@@ -32,7 +32,7 @@ export async function runNight(options: NightOptions): Promise<DecidedNight> {
   const lead = new Lead(options, openNight(options));
   const night = await lead.go();
   if (interruption.by !== null) return night;
-  appendNight(reportsDir, night);
+  appendSuiteRun(reportsDir, night);
   tidyNights(reportsDir, suite.name, suite.keep);
   writeIndex(reportsDir);
   return night;
@@ -68,7 +68,7 @@ class Lead {
     this.#share = shareOf(options.suite, options.shard);
     const { failsOnRegression, accepted, entries } = options.suite;
     this.#gate = { failsOnRegression, accepted, thresholds: entries.flatMap(baselineThresholds) };
-    this.#history = readNights(options.reportsDir).nights;
+    this.#history = readSuiteHistory(options.reportsDir).suiteRuns;
     this.#opened = opened;
     this.#attempts = [...opened.attempts];
     this.#probes = [...opened.probes];

@@ -1,6 +1,6 @@
 /** Hands a suite's thresholds to its plans. Those that refer to the baseline stay with the suite, which has the history. */
 import { nearest } from "../../../base/nearest.ts";
-import { knownFigures } from "../../metrics/known.ts";
+import { knownMetrics } from "../../metrics/known.ts";
 import { parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
 import type { BaselineThreshold } from "../../model/suite-run.ts";
 import type { Part, Suite, SuitePlan } from "./suite.ts";
@@ -36,7 +36,7 @@ export function withThresholds(
 
 /** Why none of `entries` can have this threshold; null where one can. */
 export function thresholdMistake(text: string, entries: readonly SuitePlan[]): string | null {
-  const metricsOf = (some: readonly SuitePlan[]) => new Map(some.flatMap(({ plan }) => [...knownFigures(plan)]));
+  const metricsOf = (some: readonly SuitePlan[]) => new Map(some.flatMap(({ plan }) => [...knownMetrics(plan)]));
   const read = parseThreshold(text, metricsOf(entries));
   if (typeof read !== "string") return null;
   if (!refersToBaseline(text)) return read;

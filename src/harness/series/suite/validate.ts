@@ -1,5 +1,5 @@
 import { nearest as nearestWord } from "../../../base/nearest.ts";
-import { knownFigures } from "../../metrics/known.ts";
+import { knownMetrics } from "../../metrics/known.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { readLimits } from "../compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../compare/load.ts";
@@ -66,7 +66,7 @@ function againstMistakes(
 }
 
 function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {
-  const known = plans.map(({ plan }) => [...knownFigures(plan).keys()]);
+  const known = plans.map(({ plan }) => [...knownMetrics(plan).keys()]);
   const count = plans.reduce((sum, { figures }) => sum + figures.length, 0);
   const isIdleGate = data.regressions === "fail" && plans.every((entry) => trackedMetrics(entry).length === 0);
   const tooMany = `${count} with those of each plan, and at most ${FIGURES_MAX} are kept: name some at their plan`;
@@ -121,7 +121,7 @@ function acceptedMistakes(
     const of = plan === undefined ? "of these plans" : "of that plan";
     const [targets, metrics] = [
       entries.flatMap((one) => one.targets),
-      entries.flatMap((one) => [...knownFigures(one.plan).keys()]),
+      entries.flatMap((one) => [...knownMetrics(one.plan).keys()]),
     ];
     return [
       ...(otherTargets ? [] : oneOf("target", `target ${of}`, target, targets)),

@@ -5,7 +5,7 @@ import { checkConverged } from "../../../../src/harness/checks/converged.ts";
 import { checkLiveness, type LivenessOptions } from "../../../../src/harness/checks/liveness/liveness.ts";
 import { runChecks } from "../../../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
-import { measuredStretches } from "../../../../src/harness/metrics/intervals.ts";
+import { measuredIntervals } from "../../../../src/harness/metrics/intervals.ts";
 import { readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../../../../src/harness/model/history.ts";
@@ -82,7 +82,7 @@ function runOf({ put = () => false, form, phase, events = [], end, thresholds = 
   all.sort((a, b) => a.atNs - b.atNs);
   const phases = [{ ...STEADY, ...phase }];
   const liveness: LivenessOptions = {
-    stretches: measuredStretches(phases, all, 62 * S),
+    stretches: measuredIntervals(phases, all, 62 * S),
     faults: [],
     thresholds: readThresholds({ phases, faults: [], thresholds }).thresholds,
     electionTimeoutMs: 1000,

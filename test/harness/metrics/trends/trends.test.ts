@@ -51,8 +51,8 @@ test("a change point names the suite runs around it, and a version change up to 
   for (const released of [19, 20, 22]) {
     const steps = stepsOf(values.map((value, i) => suiteRunOf(i, { value }, i < released ? "etcd-ts 1" : "etcd-ts 2")));
     assert.equal(steps.length, 1);
-    assert.equal(steps[0]?.last.night.night, "night-19");
-    assert.equal(steps[0]?.first.night.night, "night-20");
+    assert.equal(steps[0]?.last.suiteRun.night, "night-19");
+    assert.equal(steps[0]?.first.suiteRun.night, "night-20");
     assert.deepEqual(steps[0]?.versions, { before: "etcd-ts 1", after: "etcd-ts 2" });
   }
   const [same] = stepsOf(values.map((value, i) => suiteRunOf(i, { value })));
@@ -74,10 +74,10 @@ test("a change point is attributed to the host if its probes slowed by at least 
     });
     return stepsOf(suiteRuns)[0];
   };
-  assert.equal(withProbe(1.2)?.machine?.isCause, true);
-  assert.equal(withProbe(1.05)?.machine?.isCause, false);
-  assert.equal(withProbe(1)?.machine, null);
-  assert.equal(withProbe(0.8)?.machine, null);
+  assert.equal(withProbe(1.2)?.host?.isCause, true);
+  assert.equal(withProbe(1.05)?.host?.isCause, false);
+  assert.equal(withProbe(1)?.host, null);
+  assert.equal(withProbe(0.8)?.host, null);
 });
 
 test("each kind of host has its own series, which continues when the host returns", () => {
@@ -99,7 +99,7 @@ test("a metric that is often zero has change points too: an error rate going fro
   const errorRate = (i: number): number => (i < 10 ? (i % 4 === 0 ? 0.0004 : 0) : 0.3 + (i % 3) / 100);
   const suiteRuns = Array.from({ length: 20 }, (_, i) => suiteRunOf(i, { value: errorRate(i), unit: "share" }));
   assert.deepEqual(
-    stepsOf(suiteRuns).map(({ first }) => first.night.night),
+    stepsOf(suiteRuns).map(({ first }) => first.suiteRun.night),
     ["night-10"],
   );
 });

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
-import { NIGHTS_FILE } from "../../../../src/harness/history/suite-history.ts";
+import { SUITE_HISTORY_FILE } from "../../../../src/harness/history/suite-history.ts";
 import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
 import type { Page } from "../../../support/chromium.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER, type Window } from "../in-browser.ts";
@@ -16,7 +16,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 async function withIndex(window: Window, use: (page: Page) => Promise<void>): Promise<void> {
   const nights = generatedNights({ nights: 40, plans: 4, figures: 6, seed: 7, failures: 0.01 });
-  writeFileSync(join(folder, NIGHTS_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
+  writeFileSync(join(folder, SUITE_HISTORY_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
   // Of the first row every page is still there.
   for (const { runs } of nights) {
     const page = join(folder, runs[0]?.report ?? "");

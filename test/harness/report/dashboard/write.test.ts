@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFile
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
-import { appendNight, NIGHTS_FILE } from "../../../../src/harness/history/suite-history.ts";
+import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
 import { HOSTILE } from "../example.ts";
@@ -19,7 +19,7 @@ after(() => {
 function reportsWith(nights: readonly SuiteRun[]): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-nights-"));
   folders.push(folder);
-  writeFileSync(join(folder, NIGHTS_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
+  writeFileSync(join(folder, SUITE_HISTORY_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
   return folder;
 }
 
@@ -115,8 +115,8 @@ test("what stores and suites say stays text", () => {
 test("no history, a torn line and a single night make a page, too", () => {
   const folder = reportsWith([]);
   assert.match(readFileSync(writeIndex(folder), "utf8"), /No night yet/);
-  appendFileSync(join(folder, NIGHTS_FILE), '{"format":1,"nig');
-  appendNight(folder, MONTH[0] as SuiteRun);
+  appendFileSync(join(folder, SUITE_HISTORY_FILE), '{"format":1,"nig');
+  appendSuiteRun(folder, MONTH[0] as SuiteRun);
   const page = readFileSync(writeIndex(folder), "utf8");
   assert.match(page, /Lines of history.jsonl that are no night, or of a newer faultline: 1\./);
   assert.equal(page.split("<li>").length - 1, 1);

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { nightResult } from "../../../../src/commands/suite/text.ts";
-import { NIGHTS_FILE, readNights } from "../../../../src/harness/history/suite-history.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../../src/harness/history/suite-history.ts";
 import { parseThreshold } from "../../../../src/harness/metrics/thresholds.ts";
 import type { SuiteHost } from "../../../../src/harness/model/suite-run.ts";
 import { annotationsOf } from "../../../../src/harness/report/github.ts";
@@ -78,10 +78,10 @@ function moveHost(
   host: Partial<SuiteHost>,
   places: (i: number) => boolean = () => true,
 ): void {
-  const moved = readNights(reports).nights.map((one, i) =>
+  const moved = readSuiteHistory(reports).suiteRuns.map((one, i) =>
     places(i) ? { ...one, machine: { ...one.machine, ...host } } : one,
   );
-  writeFileSync(join(reports, NIGHTS_FILE), moved.map((one) => `${JSON.stringify(one)}\n`).join(""));
+  writeFileSync(join(reports, SUITE_HISTORY_FILE), moved.map((one) => `${JSON.stringify(one)}\n`).join(""));
 }
 
 test("an update of Node within its major version keeps the baseline, and is named where it coincides", async (t) => {

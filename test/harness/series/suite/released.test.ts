@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { cpSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { readNights } from "../../../../src/harness/history/suite-history.ts";
+import { readSuiteHistory } from "../../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
 import { historyEvidence } from "../../../../src/harness/series/suite/against-history.ts";
@@ -10,7 +10,7 @@ import { mergeNights } from "../../../../src/harness/series/suite/merge.ts";
 import { nights } from "./puppet.ts";
 
 const FOLDER = "test/harness/series/suite/released";
-const [old, newer] = readNights(FOLDER).nights as [SuiteRun, SuiteRun];
+const [old, newer] = readSuiteHistory(FOLDER).suiteRuns as [SuiteRun, SuiteRun];
 
 test("the dashboard shows every line", (t) => {
   const { reports } = nights(t);

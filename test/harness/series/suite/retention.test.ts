@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readNights } from "../../../../src/harness/history/suite-history.ts";
+import { readSuiteHistory } from "../../../../src/harness/history/suite-history.ts";
 import { tooMany } from "../../../../src/harness/series/suite/retention.ts";
 import { PuppetNights, suiteOf } from "./puppet.ts";
 
@@ -24,7 +24,7 @@ test("folders of old nights go, what was broken stays for a while, and the histo
   for (let i = 0; i < 5; i++)
     names.push((await place.night(suite, () => ({ exitCode: 2, headline: "Stale", broken: ["watch"] }))).night);
   assert.deepEqual(
-    readNights(place.reports).nights.map(({ night }) => night),
+    readSuiteHistory(place.reports).suiteRuns.map(({ night }) => night),
     names,
   );
   const folders = readdirSync(place.reports).filter((name) => names.includes(name));

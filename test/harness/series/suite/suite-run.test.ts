@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { readNights } from "../../../../src/harness/history/suite-history.ts";
+import { readSuiteHistory } from "../../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import fc from "../../../support/fast-check.ts";
 import { type Fate, type FateOf, nights, suiteOf } from "./puppet.ts";
@@ -26,7 +26,7 @@ test("one failed run ends no other, is packed at once, and decides what the nigh
   ]);
   assert.equal(night.exitCode, 2);
   assert.equal(night.headline, "steady on etcd: A read was stale; 3 of 4 passed, 1 failed");
-  assert.deepEqual(readNights(place.reports).nights, [night]);
+  assert.deepEqual(readSuiteHistory(place.reports).suiteRuns, [night]);
   const folder = join(place.reports, night.night);
   assert.equal(night.runs[1]?.report, join(night.night, "run-2", "report.html"));
   assert.equal(existsSync(join(folder, "run-2", "data", "wal")), false);
@@ -74,7 +74,7 @@ test("a night that was interrupted goes on where it was, and is remembered once 
     stop("SIGINT");
     return { exitCode: 130 };
   });
-  assert.deepEqual(readNights(place.reports).nights, []);
+  assert.deepEqual(readSuiteHistory(place.reports).suiteRuns, []);
   assert.equal(first.runs[2]?.headline, "Not run: the suite was interrupted");
   assert.equal(first.exitCode, 130);
   const second = await place.night(suite, () => ({}));
@@ -82,7 +82,7 @@ test("a night that was interrupted goes on where it was, and is remembered once 
   assert.equal(place.ran.length, 5);
   assert.equal(place.ran[3], place.ran[2], "the one that was interrupted is done once more, with its seed");
   assert.equal(second.headline, "4 of 4 passed");
-  assert.equal(readNights(place.reports).nights.length, 1);
+  assert.equal(readSuiteHistory(place.reports).suiteRuns.length, 1);
   assert.notEqual((await place.night(suite, () => ({}))).night, first.night, "a whole night is not gone on with");
 });
 
@@ -213,7 +213,7 @@ test("no later run and no resumption erases a violation, a crash, a hang or a li
       return { ...fates[count - 1], exitCode: 130 };
     };
     let night = await place.night(suite, fateOf);
-    if (readNights(place.reports).nights.length === 0) night = await place.night(suite, fateOf);
+    if (readSuiteHistory(place.reports).suiteRuns.length === 0) night = await place.night(suite, fateOf);
     fc.pre(place.ran.length >= fates.length);
     const kind = failure.evidence?.[0]?.kind ?? (failure.crashes === undefined ? "violation" : "crash");
     assert.notEqual(night.exitCode, 0);
