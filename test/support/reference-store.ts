@@ -1,28 +1,28 @@
 /**
- * The slow twin of the store: every change that ever was, and everything else looked for when it is asked. Encodes and hashes by itself,
- * bit by bit.
+ * A reference model of the MVCC store: it keeps every change ever made and searches them on each read. It has its own
+ * protobuf encoder and CRC, independent of the code under test.
  */
-export interface TwinChange {
+export interface ModelChange {
   readonly main: number;
   readonly sub: number;
   readonly key: string;
   readonly value: string;
   readonly created: number;
-  /** 0: a tombstone. */
+  /** Version 0 marks a tombstone. */
   readonly version: number;
   readonly lease: bigint;
 }
 
-export class StoreTwin {
+export class ReferenceStore {
   revision = 1;
   compacted = -1;
   #sub = 0;
-  /** By key, oldest first. */
-  readonly #changes = new Map<string, TwinChange[]>();
+  /** Each key's changes, oldest first. */
+  readonly #changes = new Map<string, ModelChange[]>();
 
-  /** As it is now, whatever becomes of this one. */
-  copy(): StoreTwin {
-    const copy = new StoreTwin();
+  /** Returns an independent copy of the current state. */
+  copy(): ReferenceStore {
+    const copy = new ReferenceStore();
     copy.revision = this.revision;
     copy.compacted = this.compacted;
     copy.#sub = this.#sub;
@@ -36,26 +36,26 @@ export class StoreTwin {
     this.#add({ key, value, created, version: (before?.version ?? 0) + 1, lease });
   }
 
-  /** Whether the key was there. */
+  /** Returns whether the key existed. */
   delete(key: string): boolean {
     if (this.get(key) === null) return false;
     this.#add({ key, value: "", created: 0, version: 0, lease: 0n });
     return true;
   }
 
-  #add({ key, value, created, version, lease }: Omit<TwinChange, "main" | "sub">): void {
+  #add({ key, value, created, version, lease }: Omit<ModelChange, "main" | "sub">): void {
     const changes = this.#changes.get(key) ?? [];
     changes.push({ main: this.revision + 1, sub: this.#sub++, key, value, created, version, lease });
     this.#changes.set(key, changes);
   }
 
-  /** What has changed since the last time is one revision. */
+  /** Closes the open revision, if it has any changes. */
   commit(): void {
     if (this.#sub > 0) this.revision++;
     this.#sub = 0;
   }
 
-  /** Null, or why not. */
+  /** Returns null on success, or the reason for the failure. */
   compact(revision: number): "compacted" | "future" | null {
     if (revision <= this.compacted) return "compacted";
     if (revision > this.revision) return "future";
@@ -63,20 +63,20 @@ export class StoreTwin {
     return null;
   }
 
-  get(key: string, at: number = Number.POSITIVE_INFINITY): TwinChange | null {
+  get(key: string, at: number = Number.POSITIVE_INFINITY): ModelChange | null {
     const last = this.#changes.get(key)?.findLast(({ main }) => main <= at);
     return last === undefined || last.version === 0 ? null : last;
   }
 
-  /** In order of key. */
-  range(from: string, to: string | null, at: number): readonly TwinChange[] {
+  /** Returns the live keys in [from, to) at revision `at`, in key order. */
+  range(from: string, to: string | null, at: number): readonly ModelChange[] {
     const inside = [...this.#changes.keys()].filter((key) => key >= from && (to === null || key < to));
     const found = inside.flatMap((key) => this.get(key, at) ?? []);
     return found.sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
-  /** What a finished compaction leaves, in the order of the storage. */
-  kept(): readonly TwinChange[] {
+  /** Returns the changes that a finished compaction keeps, in revision order. */
+  kept(): readonly ModelChange[] {
     const kept = [...this.#changes.values()].flatMap((changes) => {
       const newest = changes.findLastIndex(({ main }) => main <= this.compacted);
       return changes.filter(
@@ -86,8 +86,8 @@ export class StoreTwin {
     return kept.sort((a, b) => a.main - b.main || a.sub - b.sub);
   }
 
-  /** What is told of the time from a revision on, the compacted one or later. */
-  historyFrom(revision: number): readonly TwinChange[] {
+  /** Returns the changes that a watcher gets from `revision` on, which must not be below the compacted revision. */
+  historyFrom(revision: number): readonly ModelChange[] {
     return this.kept().filter(({ main }) => main >= revision);
   }
 
@@ -105,7 +105,7 @@ export class StoreTwin {
   }
 }
 
-export function nameOf({ main, sub, version }: TwinChange): Uint8Array {
+export function nameOf({ main, sub, version }: ModelChange): Uint8Array {
   const name = Buffer.alloc(version === 0 ? 18 : 17);
   name.writeBigUInt64BE(BigInt(main), 0);
   name.write("_", 8);
@@ -114,8 +114,8 @@ export function nameOf({ main, sub, version }: TwinChange): Uint8Array {
   return name;
 }
 
-/** mvccpb.KeyValue; a tombstone's has the key alone. */
-export function encoded({ key, created, main, version, value, lease }: TwinChange): Uint8Array {
+/** Encodes a change as mvccpb.KeyValue. A tombstone has only the key. */
+export function encoded({ key, created, main, version, value, lease }: ModelChange): Uint8Array {
   const bytes: number[] = [];
   const varint = (number: number): void => {
     for (let left = number; ; left = Math.floor(left / 128)) {

@@ -1,5 +1,7 @@
 /** The write buffer's sorted changes for one bucket, and the merge of such layers with the backend for range reads. */
+
 import { bytesAfter } from "../../base/bytes.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
 import type { Bucket, BucketReader, Change, KeyValue, Range } from "./backend.ts";
 import { textOf } from "./sorted.ts";
 
@@ -139,12 +141,5 @@ export function mergeRange(
 }
 
 function lowerBound(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] as string) < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(keys, (other) => other < key);
 }

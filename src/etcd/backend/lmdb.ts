@@ -47,7 +47,7 @@ export interface LmdbOptions {
 type Visit = Parameters<BucketReader["scan"]>[2];
 
 /**
- * LMDB leaves pages full only if told that the key is the last one. Otherwise a page split moves the last entry to the
+ * LMDB leaves pages full only in append mode, for a new last key. Otherwise a page split moves the last entry to the
  * new page, which wastes a third of each page with 1 kB values and half with larger ones.
  */
 const APPENDED = { append: true } as const;

@@ -349,7 +349,11 @@ export class MvccStore implements StoreView {
    * error if `revision` is already compacted or in the future.
    */
   compact(revision: number): EtcdError | null {
-    assert(this.#openEvents.length === 0 && !this.#isDetached, "a compaction is an entry of its own", { revision });
+    assert(
+      this.#openEvents.length === 0 && !this.#isDetached,
+      "a compaction needs a loaded store and no open revision",
+      { revision },
+    );
     return this.#compaction.schedule(revision as Revision, this.#revision);
   }
 

@@ -32,7 +32,7 @@ export interface RestoreOptions {
   readonly skipHashCheck: boolean;
   /**
    * Adds this amount to the revision and marks all older revisions as compacted, so that watchers of the old cluster
-   * cannot mistake new revisions for old ones. 0 keeps the revision.
+   * cannot confuse new revisions with old ones. 0 keeps the revision.
    */
   readonly bumpRevision: number;
 }

@@ -1,7 +1,7 @@
 /**
  * Gives each start of a member a number far above the previous one, even if the wall clock went back. Counters that
- * begin at it (forwarded proposals, read rounds, request ids) never repeat, so the leader never mistakes them for stale
- * ones.
+ * begin at it (forwarded proposals, read rounds, request ids) never repeat, so the leader never confuses them with
+ * stale ones.
  */
 import type { Disk } from "../../env/disk.ts";
 import { replaceFile } from "./replace-file.ts";

@@ -45,7 +45,7 @@ export interface WalOptions {
 
 export interface OpenedWal extends Replayed {
   readonly wal: Wal;
-  /** False when the log was created just now. */
+  /** False if this call created the log. */
   readonly existed: boolean;
   /** Where a torn batch was truncated; null if there was none. */
   readonly repaired: { readonly file: string; readonly offset: number; readonly droppedBytes: number } | null;

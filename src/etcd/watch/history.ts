@@ -2,8 +2,10 @@
  * Reads past revisions for watchers that are catching up. The last span read is cached, so watchers that read the same
  * revisions one after another, or in small slices, cost only one scan of the store.
  */
+
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
 import type { SpanLimit, StoreView } from "../mvcc/view.ts";
 import { SharedChange } from "./responses.ts";
 
@@ -53,12 +55,6 @@ export class History {
 }
 
 function cut({ next, changes }: Span, from: Revision): Span {
-  let low = 0;
-  let high = changes.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((changes[middle] as SharedChange).kv.modRevision < from) low = middle + 1;
-    else high = middle;
-  }
+  const low = partitionPoint(changes, ({ kv }) => kv.modRevision < from);
   return { from, next, changes: low === 0 ? changes : changes.slice(low) };
 }

@@ -4,7 +4,9 @@
  * maximum end. Items with equal ranges share a node. The maximum ends are recomputed on the first search after a
  * change.
  */
+
 import { assert } from "../../base/assert.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
 import type { KeyRange } from "../mvcc/key.ts";
 
 interface Node<Item> {
@@ -88,14 +90,7 @@ export class RangeIndex<Item> {
 
   /** Returns the index at which the range is, or would be inserted. */
   #position(range: KeyRange): number {
-    let low = 0;
-    let high = this.#nodes.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (compare((this.#nodes[middle] as Node<Item>).range, range) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#nodes, (node) => compare(node.range, range) < 0);
   }
 }
 

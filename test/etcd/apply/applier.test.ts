@@ -37,7 +37,7 @@ import {
   rangeRequest,
   txnRequest,
 } from "./arbitraries.ts";
-import { ApiTwin, type TwinEvent, text } from "./reference-model.ts";
+import { type ModelEvent, ReferenceApi, text } from "./reference-model.ts";
 
 /** The log index for all commands. Only logins depend on it. */
 const AT = 1 as LogIndex;
@@ -62,7 +62,7 @@ test("random commands produce the same responses, events and history as the refe
   fc.assert(
     fc.property(fc.array(command, { maxLength: 30 }), fc.array(rangeRequest, { maxLength: 12 }), (commands, ranges) => {
       const { store, leases, applier } = makeApplier();
-      const model = new ApiTwin();
+      const model = new ReferenceApi();
       for (const each of commands) {
         // Round-trip through the codec, as a command does on its way through the log.
         const received = InternalRaftRequest.decode(InternalRaftRequest.encode(each));
@@ -174,7 +174,7 @@ function putOf(name: string, value: string): InternalRaftRequest {
   return InternalRaftRequest.create({ put });
 }
 
-function runOnModel(model: ApiTwin, command: InternalRaftRequest): unknown {
+function runOnModel(model: ReferenceApi, command: InternalRaftRequest): unknown {
   const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke, leaseCheckpoint } = command;
   if (compaction !== null) return model.compact(compaction);
   if (put !== null) return model.put(put);
@@ -186,7 +186,7 @@ function runOnModel(model: ApiTwin, command: InternalRaftRequest): unknown {
   return model.txn(txn);
 }
 
-function checkHistory(store: MvccStore, model: ApiTwin): void {
+function checkHistory(store: MvccStore, model: ReferenceApi): void {
   // Skip the compacted revision itself: its previous values and superseded changes are no longer available.
   for (let revision = Math.max(2, model.compacted + 1); revision <= model.revision; revision++) {
     const changes = store.changesAt(revision as Revision);
@@ -259,7 +259,7 @@ function plainKeyValue(kv: KeyValue): unknown {
   return { key: text(kv.key), value: text(kv.value), create, mod, version, lease };
 }
 
-function plainEvent({ kind, kv, previous }: StoreEvent): TwinEvent {
+function plainEvent({ kind, kv, previous }: StoreEvent): ModelEvent {
   const event = { kind, key: text(kv.key), value: text(kv.value), mod: kv.modRevision };
-  return { ...event, previous: previous === null ? null : (plainKeyValue(previous) as TwinEvent["previous"]) };
+  return { ...event, previous: previous === null ? null : (plainKeyValue(previous) as ModelEvent["previous"]) };
 }

@@ -15,9 +15,9 @@ import {
   SortTarget,
   type TxnRequest,
 } from "../../../src/proto/gen/etcdserverpb.ts";
-import { StoreTwin, type TwinChange } from "../../support/reference-store.ts";
+import { type ModelChange, ReferenceStore } from "../../support/reference-store.ts";
 
-export interface TwinKeyValue {
+export interface ModelKeyValue {
   readonly key: string;
   readonly value: string;
   readonly create: number;
@@ -26,12 +26,12 @@ export interface TwinKeyValue {
   readonly lease: bigint;
 }
 
-export interface TwinEvent {
+export interface ModelEvent {
   readonly kind: "put" | "delete";
   readonly key: string;
   readonly value: string;
   readonly mod: number;
-  readonly previous: TwinKeyValue | null;
+  readonly previous: ModelKeyValue | null;
 }
 
 /** The revision that reads the newest state, including the current command's changes. */
@@ -42,13 +42,13 @@ export const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 const FUTURE = "etcdserver: mvcc: required revision is a future revision";
 
-export class ApiTwin {
-  readonly #store = new StoreTwin();
+export class ReferenceApi {
+  readonly #store = new ReferenceStore();
   /** `events[r]` holds the events of revision r. */
-  readonly events: TwinEvent[][] = [[], []];
+  readonly events: ModelEvent[][] = [[], []];
   /** By lease id: the granted TTL and the remaining TTL at the last checkpoint, in seconds. */
   readonly leases: Map<bigint, { readonly ttl: number; readonly left: number | null }> = new Map();
-  #openEvents: TwinEvent[] = [];
+  #openEvents: ModelEvent[] = [];
 
   get revision(): number {
     return this.#store.revision;
@@ -160,12 +160,12 @@ export class ApiTwin {
     return { revision: this.#writeRevision(), kvs: returned, more, count: found.length };
   }
 
-  #get(key: string, at: number): TwinKeyValue | null {
+  #get(key: string, at: number): ModelKeyValue | null {
     const found = this.#store.get(key, at);
     return found && keyValue(found);
   }
 
-  #select({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">, at: number): readonly TwinKeyValue[] {
+  #select({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">, at: number): readonly ModelKeyValue[] {
     const [from, end] = [text(key), text(rangeEnd)];
     const to = end === "" ? `${from}\0` : end === "\0" ? null : end;
     return this.#store.range(from, to, at).map(keyValue);
@@ -218,12 +218,12 @@ export class ApiTwin {
   }
 }
 
-function keyValue({ key, value, created, main, version, lease }: TwinChange): TwinKeyValue {
+function keyValue({ key, value, created, main, version, lease }: ModelChange): ModelKeyValue {
   return { key, value, create: created, mod: main, version, lease };
 }
 
-function sorted(kvs: readonly TwinKeyValue[], { sortOrder, sortTarget }: RangeRequest): readonly TwinKeyValue[] {
-  const field = (kv: TwinKeyValue): string | number => {
+function sorted(kvs: readonly ModelKeyValue[], { sortOrder, sortTarget }: RangeRequest): readonly ModelKeyValue[] {
+  const field = (kv: ModelKeyValue): string | number => {
     if (sortTarget === SortTarget.VERSION) return kv.version;
     if (sortTarget === SortTarget.CREATE) return kv.create;
     if (sortTarget === SortTarget.MOD) return kv.mod;
@@ -234,7 +234,7 @@ function sorted(kvs: readonly TwinKeyValue[], { sortOrder, sortTarget }: RangeRe
 }
 
 /** `found` holds the key-values in the compare's range. */
-function holds(compare: Compare, found: readonly TwinKeyValue[]): boolean {
+function holds(compare: Compare, found: readonly ModelKeyValue[]): boolean {
   if (found.length === 0 && compare.target === CompareTarget.VALUE) return false;
   const candidates = found.length === 0 ? [{ key: "", value: "", create: 0, mod: 0, version: 0, lease: 0n }] : found;
   return candidates.every((kv) => {

@@ -31,7 +31,7 @@ export function txnOf(success: readonly RequestOp[], compare: readonly Partial<C
   return TxnRequest.create({ success, compare: compare.map((each) => Compare.create(each)) });
 }
 
-/** Wraps `innermost` in `levels` nested transactions. */
+/** Nests `innermost` in `levels` transactions. */
 export function nested(levels: number, innermost: TxnRequest = txnOf([])): TxnRequest {
   let txn = innermost;
   for (let level = 0; level < levels; level++) txn = txnOf([txnOp(txn)]);

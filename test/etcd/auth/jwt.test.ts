@@ -1,4 +1,6 @@
-/** JSON Web Tokens: every signing method, the keys and tokens that jose alone would reject, the cache and its limits. */
+/**
+ * JSON Web Tokens: all signing methods, keys and tokens that jose alone would reject, and the cache with its limits.
+ */
 import assert from "node:assert/strict";
 import { createHmac, generateKeyPairSync, type KeyObject, type KeyPairKeyObjectResult } from "node:crypto";
 import { test } from "node:test";

@@ -66,11 +66,11 @@ test("invalid changes fail with etcd's errors and do not advance the auth revisi
     [users.addUser("", HASH), ETCD_ERRORS.userEmpty],
     [users.addUser("user", HASH), ETCD_ERRORS.userExists],
     [users.addUser("u".repeat(1001), HASH), ETCD_ERRORS.requestTooLarge],
-    [users.deleteUser("nobody"), ETCD_ERRORS.userNotFound],
-    [users.changePassword("nobody", HASH), ETCD_ERRORS.userNotFound],
-    [users.grantRole("nobody", "role"), ETCD_ERRORS.userNotFound],
+    [users.deleteUser("unknown"), ETCD_ERRORS.userNotFound],
+    [users.changePassword("unknown", HASH), ETCD_ERRORS.userNotFound],
+    [users.grantRole("unknown", "role"), ETCD_ERRORS.userNotFound],
     [users.grantRole("user", "none"), ETCD_ERRORS.roleNotFound],
-    [users.revokeRole("nobody", "role"), ETCD_ERRORS.userNotFound],
+    [users.revokeRole("unknown", "role"), ETCD_ERRORS.userNotFound],
     [users.revokeRole("user", "none"), ETCD_ERRORS.roleNotGranted],
     [users.addRole(""), ETCD_ERRORS.roleEmpty],
     [users.addRole("role"), ETCD_ERRORS.roleExists],
@@ -109,7 +109,7 @@ test("a user has exactly the union of its roles' permissions", () => {
   ] as const)
     assert.equal(checkAccess(users, "user", access, key, end), ETCD_ERRORS.permissionDenied, `${access} ${key} ${end}`);
   assert.equal(checkAccess(users, "root", "write", "\0", "\0"), null);
-  assert.equal(checkAccess(users, "nobody", "read", "a"), ETCD_ERRORS.permissionDenied);
+  assert.equal(checkAccess(users, "unknown", "read", "a"), ETCD_ERRORS.permissionDenied);
   // A grant for the same key range replaces the earlier permission.
   users.grantPermission("role", permission(PermissionType.WRITE, "a", "c"));
   assert.equal(checkAccess(users, "user", "read", "b"), ETCD_ERRORS.permissionDenied);
@@ -140,7 +140,7 @@ test("tokens are revoked on a password change, on user deletion, and when auth i
   users.watch({ loggedIn: (...login) => notifications.push(login), loggedOut: (name) => notifications.push(name) });
   users.addUser("certified", null);
   assert.equal(users.logIn("certified", "t"), ETCD_ERRORS.authFailed);
-  assert.equal(users.logIn("nobody", "t"), ETCD_ERRORS.authFailed);
+  assert.equal(users.logIn("unknown", "t"), ETCD_ERRORS.authFailed);
   users.logIn("user", "token.5");
   users.changePassword("user", HASH);
   users.deleteUser("user");

@@ -91,7 +91,7 @@ async function runScenario(scenario: Scenario, folder: string): Promise<void> {
   await backend.close();
   await copy?.base;
   backend = await openLmdbBackend(join(folder, name));
-  check(backend, state, "in the end");
+  check(backend, state, "after reopening");
   await backend.close();
   assert.deepEqual(
     readdirSync(folder).filter((left) => left.includes(".tmp") && !left.endsWith("-lock")),

@@ -20,7 +20,7 @@ import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { MemoryDisk } from "../../support/disk.ts";
 import fc from "../../support/fast-check.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
-import { encoded, nameOf, StoreTwin, type TwinChange } from "../../support/reference-store.ts";
+import { encoded, type ModelChange, nameOf, ReferenceStore } from "../../support/reference-store.ts";
 
 const folders: string[] = [];
 after(() => {
@@ -110,12 +110,12 @@ class StoreDriver {
   readonly #place: Location;
   readonly #store: MvccStore;
   #buffer: WriteBuffer;
-  #model: StoreTwin = new StoreTwin();
+  #model: ReferenceStore = new ReferenceStore();
   /** The model's state after each entry, by log index. */
-  #models: readonly StoreTwin[] = [this.#model.copy()];
+  #models: readonly ReferenceStore[] = [this.#model.copy()];
   #unpin: (() => void) | null = null;
   /** The model's state when the pin was taken. Null if there is no pin, or after a restart, which ends all readers. */
-  #pinned: StoreTwin | null = null;
+  #pinned: ReferenceStore | null = null;
   #restarts = 0;
   readonly #hashes: Promise<void>[] = [];
 
@@ -168,7 +168,7 @@ class StoreDriver {
   }
 
   /** Checks reads at every revision that is readable in `model`. */
-  #checkReads(model: StoreTwin): void {
+  #checkReads(model: ReferenceStore): void {
     const store = this.#store;
     for (let at = Math.max(1, model.compacted); at <= model.revision; at++) {
       const expected = model.range("", null, at).map(plainOfModel);
@@ -253,7 +253,7 @@ class StoreDriver {
     const isCrash = keeps.length > 0 && this.#place.crash(() => keeps[at++ % keeps.length] as boolean);
     if (!isCrash) await this.#buffer.close();
     this.#buffer = bufferAbove(await this.#place.open());
-    this.#model = (this.#models[this.#buffer.appliedIndex] as StoreTwin).copy();
+    this.#model = (this.#models[this.#buffer.appliedIndex] as ReferenceStore).copy();
     this.#models = this.#models.slice(0, this.#buffer.appliedIndex + 1);
     const leases: unknown[] = [];
     await this.#store.load(this.#buffer, { pause: turn, changed: (key, lease) => leases.push([keyName(key), lease]) });
@@ -280,7 +280,7 @@ function plain(kv: StoredKeyValue | null): unknown {
   return [keyName(key), keyName(value), createRevision, modRevision, version, Number(lease)];
 }
 
-function plainOfModel({ key, value, created, main, version, lease }: TwinChange): unknown {
+function plainOfModel({ key, value, created, main, version, lease }: ModelChange): unknown {
   return [key, value, created, main, version, Number(lease)];
 }
 

@@ -16,7 +16,7 @@ import { KEY_BUCKET } from "../../../src/etcd/mvcc/storage.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
-import { StoreTwin, type TwinChange } from "../../support/reference-store.ts";
+import { type ModelChange, ReferenceStore } from "../../support/reference-store.ts";
 
 const KEYS = 20_000;
 const CHANGES_A_REVISION = 50;
@@ -38,7 +38,7 @@ function turn(): Promise<void> {
 
 /** A store that can be restarted, together with its reference model. */
 class Restarted {
-  readonly model: StoreTwin = new StoreTwin();
+  readonly model: ReferenceStore = new ReferenceStore();
   readonly #prng = new Prng(SEED);
   store: MvccStore;
   #buffer: WriteBuffer;
@@ -150,10 +150,10 @@ class Restarted {
 }
 
 /** Compares field by field, because `deepEqual` on the whole lists takes seconds. */
-function assertSame(found: readonly StoredKeyValue[], expected: readonly TwinChange[]): void {
+function assertSame(found: readonly StoredKeyValue[], expected: readonly ModelChange[]): void {
   assert.equal(found.length, expected.length);
   for (const [i, kv] of found.entries()) {
-    const { key, main, created, version, value, lease } = expected[i] as TwinChange;
+    const { key, main, created, version, value, lease } = expected[i] as ModelChange;
     const isSame =
       keyName(kv.key) === key &&
       kv.modRevision === main &&
@@ -222,7 +222,7 @@ test("a restart preserves a large store's contents, also in the middle of a comp
   assert.ok(!restarted.store.compactStep(), "nothing is left to remove");
   assert.deepEqual(await restarted.contents([late]), removed, "after the compaction has finished");
 
-  for (let i = 0; i < KEYS / 10; i++) await restarted.put(keyAt(i), "goes on");
+  for (let i = 0; i < KEYS / 10; i++) await restarted.put(keyAt(i), "last round");
   await restarted.commit();
   const last = restarted.store.revision;
   restarted.compact(last);

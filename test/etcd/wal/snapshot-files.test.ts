@@ -86,9 +86,9 @@ test("a copy or snapshot that would fill the disk is rejected before any write",
   const { disk, files, copy } = await begin();
   const before = disk.calls.length;
   disk.free = 16 * MEBIBYTE;
-  const noRoom = { code: "ENOSPC", message: /^no space left on device: .* needs 17 MiB, but only 16 MiB are free$/ };
-  await assert.rejects(copy(), noRoom);
-  await assert.rejects(files.receive(BASE, 10), noRoom);
+  const noSpace = { code: "ENOSPC", message: /^no space left on device: .* needs 17 MiB, but only 16 MiB are free$/ };
+  await assert.rejects(copy(), noSpace);
+  await assert.rejects(files.receive(BASE, 10), noSpace);
   assert.equal(disk.calls.length, before);
   disk.free = 17 * MEBIBYTE;
   await (await copy()).close();

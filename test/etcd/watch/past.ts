@@ -1,6 +1,8 @@
 /** A fake store history for tests of the watch hub. */
+
 import assert from "node:assert/strict";
 import type { Revision } from "../../../src/base/ids.ts";
+import { partitionPoint } from "../../../src/base/partition-point.ts";
 import type { StoredKeyValue, StoreEvent } from "../../../src/etcd/model.ts";
 import type { ChangeSpan, SpanLimit } from "../../../src/etcd/mvcc/view.ts";
 import type { HistoryView } from "../../../src/etcd/watch/history.ts";
@@ -100,13 +102,6 @@ export class Past implements HistoryView {
   }
 
   #firstFrom(revision: number): number {
-    let low = 0;
-    let high = this.events.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.events[middle] as StoreEvent).kv.modRevision < revision) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.events, ({ kv }) => kv.modRevision < revision);
   }
 }

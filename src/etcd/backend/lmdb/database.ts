@@ -1,4 +1,4 @@
-/** Wraps the `lmdb` package: open options, key and value encoders, and types that the package does not declare. */
+/** Adapts the `lmdb` package: open options, key and value encoders, and types that the package does not declare. */
 import { open, type RootDatabase, type Transaction } from "lmdb";
 import { copyOf } from "../../../base/shared-bytes.ts";
 import { BackendError } from "../backend.ts";
