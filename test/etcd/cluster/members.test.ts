@@ -1,3 +1,4 @@
+/** Member and cluster ids, and the replicated member list. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
@@ -14,7 +15,7 @@ test("ids are those etcd computes from the same URLs and token", () => {
   assert.equal(hex(clusterIdOf([member])), "cdf818194e3a8c32");
 });
 
-test("neither the order of a member's URLs nor that of the founders changes an id", () => {
+test("ids do not depend on the order of URLs or of initial members", () => {
   const urls = ["http://10.0.0.1:2380", "http://10.0.0.2:2380", "http://10.0.0.3:2380"];
   assert.equal(memberIdOf(urls, "t"), memberIdOf(urls.toReversed(), "t"));
   assert.notEqual(memberIdOf(urls, "t"), memberIdOf(urls, "u"));
@@ -49,7 +50,7 @@ test("members are listed by id and nameless until they have published themselves
   assert.equal(members.list().length, 2);
 });
 
-/** The bucket alone. */
+/** An in-memory `members` bucket. */
 class Bucket implements MembersStorage {
   readonly values = new Map<string, KeyValue>();
 
@@ -66,7 +67,7 @@ const [A, B, C] = [1n as MemberId, 2n as MemberId, (2n ** 64n - 1n) as MemberId]
 const IDENTITY = { cluster: clusterIdOf([A]), member: A };
 const NONE = new Uint8Array(0);
 
-function founded(): { members: ClusterMembers; bucket: Bucket } {
+function bootstrapped(): { members: ClusterMembers; bucket: Bucket } {
   const members = new ClusterMembers(IDENTITY, [initialMember(A, ["http://a:1"])]);
   const bucket = new Bucket();
   bucket.put("members", Buffer.from("0000000000000001", "hex"), encodeMember(initialMember(A, ["http://a:1"])));
@@ -84,8 +85,8 @@ function configuration(voters: readonly MemberId[], learners: readonly MemberId[
   return { voters, learners };
 }
 
-test("a config entry adds, promotes and removes one member, and what came of it is there after a restart", () => {
-  const { members, bucket } = founded();
+test("config entries add, promote, update and remove members, and the result survives a restart", () => {
+  const { members, bucket } = bootstrapped();
   const b: ClusterMember = { ...initialMember(B, ["http://b:1", "http://b:2"]), isLearner: true };
   assert.deepEqual(members.applyConfigEntry(configuration([A], [B]), encodeMember(b)), {
     kind: "add-learner",
@@ -94,7 +95,7 @@ test("a config entry adds, promotes and removes one member, and what came of it 
   assert.deepEqual(members.get(B), b);
   const before = members.list();
   assert.deepEqual(members.applyConfigEntry(configuration([A, B]), NONE), { kind: "promote", member: B });
-  assert.notEqual(members.list(), before, "another list");
+  assert.notEqual(members.list(), before, "a change yields a new array");
   assert.equal(members.get(B)?.isLearner, false);
   const c = initialMember(C, ["http://c:1"]);
   assert.deepEqual(members.applyConfigEntry(configuration([A, B, C]), encodeMember(c)), {
@@ -102,7 +103,7 @@ test("a config entry adds, promotes and removes one member, and what came of it 
     member: C,
   });
   members.setAttributes(C, "c", ["http://c:9"]);
-  const moved = encodeMember({ ...c, peerUrls: ["http://c:2"], name: "nobody" });
+  const moved = encodeMember({ ...c, peerUrls: ["http://c:2"], name: "ignored" });
   assert.deepEqual(members.applyConfigEntry(configuration([A, B, C]), moved), { kind: "update", member: C });
   assert.deepEqual(members.applyConfigEntry(configuration([A, C]), NONE), { kind: "remove", member: B });
   assert.equal(members.applyConfigEntry(configuration([A, C]), NONE), null, "nothing changed");
@@ -115,25 +116,29 @@ test("a config entry adds, promotes and removes one member, and what came of it 
       ],
     );
     assert.deepEqual([...view.removed], [B]);
-    assert.equal(view.applyConfigEntry(configuration([A, C]), encodeMember(b)), null, "news of one who is gone");
+    assert.equal(
+      view.applyConfigEntry(configuration([A, C]), encodeMember(b)),
+      null,
+      "an update of a removed member is ignored",
+    );
     assert.throws(() => view.applyConfigEntry(configuration([A, B, C]), encodeMember(b)), /never reused/);
   }
 });
 
-test("who joins knows whom it was told of until the leader's snapshot is there", () => {
+test("a joining member uses its initial member list until the leader's snapshot arrives", () => {
   const bucket = new Bucket();
   const members = new ClusterMembers({ cluster: IDENTITY.cluster, member: B }, [initialMember(A, ["http://a:1"])]);
   members.load(bucket);
   assert.deepEqual(members.list(), [initialMember(A, ["http://a:1"])]);
-  assert.equal(bucket.values.size, 0, "what it was told is not what the log says");
-  members.load(founded().bucket);
+  assert.equal(bucket.values.size, 0, "the initial list is not persisted");
+  members.load(bootstrapped().bucket);
   assert.equal(members.setAttributes(A, "a", []), true);
   assert.equal(members.list().length, 1);
 });
 
-test("an entry that adds a member must say which, and no entry changes two", () => {
-  const { members } = founded();
+test("an entry that adds a member must carry that member, and no entry may change two", () => {
+  const { members } = bootstrapped();
   const b = encodeMember(initialMember(B, ["http://b:1"]));
   assert.throws(() => members.applyConfigEntry(configuration([A, C]), b), /carries that member/);
-  assert.throws(() => founded().members.applyConfigEntry(configuration([B]), b), /changes one member/);
+  assert.throws(() => bootstrapped().members.applyConfigEntry(configuration([B]), b), /changes one member/);
 });

@@ -1,4 +1,4 @@
-/** What administrators ask of the membership; the member behind it is a puppet. */
+/** The Cluster service's validation and queueing of membership changes, against a fake member. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId, MemberId } from "../../../src/base/ids.ts";
@@ -21,22 +21,22 @@ function voter(id: MemberId, name: string): ClusterMember {
   return { id, name, peerUrls: [`http://${id}:1`], clientUrls: [], isLearner: false };
 }
 
-interface Puppet {
+interface Fixture {
   readonly membership: ClusterService;
   readonly changes: [Change, Uint8Array][];
-  readonly member: LocalMember & { answers: (EtcdError | null | Promise<null>)[]; quorum: EtcdError | null };
+  readonly member: LocalMember & { results: (EtcdError | null | Promise<null>)[]; quorum: EtcdError | null };
 }
 
-function puppet(members: readonly ClusterMember[], isStrict = true, self = A): Puppet {
-  const changes: Puppet["changes"] = [];
-  const member: Puppet["member"] = {
+function setUp(members: readonly ClusterMember[], isStrict = true, self = A): Fixture {
+  const changes: Fixture["changes"] = [];
+  const member: Fixture["member"] = {
     members: new ClusterMembers({ cluster: 1n as ClusterId, member: self }, members),
-    answers: [],
+    results: [],
     quorum: null,
     read: async (_, run) => member.quorum ?? run,
     changeMembers: async (change, context) => {
       changes.push([change, context]);
-      return member.answers.shift() ?? null;
+      return member.results.shift() ?? null;
     },
   };
   const connectedSince = (): number | null => 0;
@@ -47,22 +47,25 @@ function puppet(members: readonly ClusterMember[], isStrict = true, self = A): P
   };
 }
 
-test("who is added has an id of its URLs, the second and the member that was asked, and is told to everybody in the entry", async () => {
-  const { membership, changes } = puppet([voter(A, "a")]);
-  const answer = await membership.add(["http://c:2", "http://c:1"], true);
-  assert.ok(!isEtcdError(answer));
-  assert.deepEqual(answer.member.peerUrls, ["http://c:1", "http://c:2"]);
+test("an added member's id derives from its URLs, the time and the proposer, and the entry carries the member", async () => {
+  const { membership, changes } = setUp([voter(A, "a")]);
+  const result = await membership.add(["http://c:2", "http://c:1"], true);
+  assert.ok(!isEtcdError(result));
+  assert.deepEqual(result.member.peerUrls, ["http://c:1", "http://c:2"]);
   const [[change, context]] = changes as [[Change, Uint8Array]];
-  assert.deepEqual(change, { kind: "add-learner", member: answer.member.id });
-  assert.deepEqual(decodeMember(context), answer.member);
-  const again = await puppet([voter(A, "a")]).membership.add(["http://c:1", "http://c:2"], false);
-  assert.ok(!isEtcdError(again) && again.member.id === answer.member.id, "the same URLs in the same second");
-  const elsewhere = await puppet([voter(B, "b")], true, B).membership.add(["http://c:1", "http://c:2"], false);
-  assert.ok(!isEtcdError(elsewhere) && elsewhere.member.id !== answer.member.id, "asked for through another member");
+  assert.deepEqual(change, { kind: "add-learner", member: result.member.id });
+  assert.deepEqual(decodeMember(context), result.member);
+  const again = await setUp([voter(A, "a")]).membership.add(["http://c:1", "http://c:2"], false);
+  assert.ok(!isEtcdError(again) && again.member.id === result.member.id, "the same URLs in the same second");
+  const elsewhere = await setUp([voter(B, "b")], true, B).membership.add(["http://c:1", "http://c:2"], false);
+  assert.ok(
+    !isEtcdError(elsewhere) && elsewhere.member.id !== result.member.id,
+    "a different proposer gives a different id",
+  );
 });
 
-test("what cannot be is refused before the log hears of it, what raft refuses after", async () => {
-  const { membership, changes, member } = puppet([voter(A, "a"), voter(B, "b")]);
+test("invalid changes are rejected before they are proposed, and Raft's rejections are passed on", async () => {
+  const { membership, changes, member } = setUp([voter(A, "a"), voter(B, "b")]);
   assert.equal(await membership.add(["nonsense"], false), ETCD_ERRORS.invalidMemberUrls);
   assert.equal(await membership.add(["http://2:1"], true), ETCD_ERRORS.peerUrlExists);
   assert.equal(await membership.update(9n as MemberId, ["http://9:1"]), ETCD_ERRORS.memberNotFound);
@@ -70,23 +73,23 @@ test("what cannot be is refused before the log hears of it, what raft refuses af
   assert.equal(await membership.promote(B), ETCD_ERRORS.memberNotLearner);
   assert.equal(await membership.remove(9n as MemberId), ETCD_ERRORS.memberNotFound);
   member.quorum = ETCD_ERRORS.timeout;
-  assert.equal(await membership.remove(B), ETCD_ERRORS.timeout, "it may not be up to date");
+  assert.equal(await membership.remove(B), ETCD_ERRORS.timeout, "the read barrier failed");
   assert.equal(changes.length, 0);
   member.quorum = null;
-  member.answers = [ETCD_ERRORS.learnerNotReady];
+  member.results = [ETCD_ERRORS.learnerNotReady];
   assert.equal(await membership.remove(B), ETCD_ERRORS.learnerNotReady);
 });
 
 test("the strict check comes first, and can be switched off", async () => {
   const members = [voter(A, "a"), voter(B, ""), voter(3n as MemberId, "")];
-  assert.equal(await puppet(members).membership.add(["http://4:1"], false), ETCD_ERRORS.notEnoughStarted);
-  assert.ok(!isEtcdError(await puppet(members, false).membership.add(["http://4:1"], false)));
+  assert.equal(await setUp(members).membership.add(["http://4:1"], false), ETCD_ERRORS.notEnoughStarted);
+  assert.ok(!isEtcdError(await setUp(members, false).membership.add(["http://4:1"], false)));
 });
 
-test("changes go one after the other, and only so many wait", async () => {
-  const { membership, changes, member } = puppet([voter(A, "a"), voter(B, "b")], false);
+test("changes run one at a time, and at most 100 are queued", async () => {
+  const { membership, changes, member } = setUp([voter(A, "a"), voter(B, "b")], false);
   let open: (value: null) => void = () => {};
-  member.answers = [new Promise<null>((resolve) => (open = resolve))];
+  member.results = [new Promise<null>((resolve) => (open = resolve))];
   const waiting = Array.from({ length: 100 }, () => membership.remove(B));
   assert.equal(await membership.remove(B), ETCD_ERRORS.tooManyRequests);
   assert.ok(changes.length <= 1);

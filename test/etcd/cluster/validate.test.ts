@@ -1,3 +1,4 @@
+/** Validation of membership changes, including etcd's strict reconfiguration check. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId, MemberId } from "../../../src/base/ids.ts";
@@ -17,7 +18,9 @@ import {
 import type { Change, ClusterMember } from "../../../src/etcd/model.ts";
 import fc from "../../support/fast-check.ts";
 
-/** "v" a voter that has started, "u" one that has not, "l" a learner; ids from 1. */
+/**
+ * Builds a cluster with ids from 1, one member per letter: "v" a started voter, "u" an unstarted voter, "l" a learner.
+ */
 function clusterOf(kinds: string): ClusterMembers {
   const members = [...kinds].map(
     (kind, i): ClusterMember => ({
@@ -37,7 +40,7 @@ function joining(number: number, peerUrls: readonly string[], isLearner = false)
   return { id: id(number), name: "", peerUrls, clientUrls: [], isLearner };
 }
 
-test("what clashes with the members that are there is refused in etcd's words", () => {
+test("changes that conflict with existing members are rejected with etcd's errors", () => {
   const three = clusterOf("vvl");
   const cases: readonly (readonly [{ message: string } | null, string | undefined])[] = [
     [validateAdd(three, joining(9, ["http://h9:1"]), 1), undefined],
@@ -53,29 +56,29 @@ test("what clashes with the members that are there is refused in etcd's words", 
     [validateUpdate(three, id(2), ["http://h1:1"]), "etcdserver: Peer URLs already exists"],
     [validateUpdate(three, id(9), ["http://h9:1"]), "etcdserver: member not found"],
   ];
-  for (const [refusal, expected] of cases) assert.equal(refusal?.message, expected);
+  for (const [error, expected] of cases) assert.equal(error?.message, expected);
 });
 
-test("what has come meanwhile is looked at once more before a change is appended", () => {
+test("the leader checks for conflicts again before appending a change", () => {
   const three = clusterOf("vvl");
-  const look = (kind: Change["kind"], number: number, url: string, learnersMax = 2): string | null =>
+  const conflict = (kind: Change["kind"], number: number, url: string, learnersMax = 2): string | null =>
     findConflict(
       three,
       { kind, member: id(number) },
       encodeMember(joining(number, [url], kind === "add-learner")),
       learnersMax,
     );
-  assert.equal(look("add-voter", 9, "http://h9:1"), null);
-  assert.equal(look("add-voter", 9, "http://h3:1"), "peer-url-exists");
-  assert.equal(look("update", 2, "http://h2:1"), null);
-  assert.equal(look("update", 2, "http://h1:1"), "peer-url-exists");
-  assert.equal(look("add-learner", 9, "http://h9:1"), null);
-  assert.equal(look("add-learner", 9, "http://h9:1", 1), "too-many-learners");
-  assert.equal(look("add-voter", 9, "http://h9:1", 1), null);
+  assert.equal(conflict("add-voter", 9, "http://h9:1"), null);
+  assert.equal(conflict("add-voter", 9, "http://h3:1"), "peer-url-exists");
+  assert.equal(conflict("update", 2, "http://h2:1"), null);
+  assert.equal(conflict("update", 2, "http://h1:1"), "peer-url-exists");
+  assert.equal(conflict("add-learner", 9, "http://h9:1"), null);
+  assert.equal(conflict("add-learner", 9, "http://h9:1", 1), "too-many-learners");
+  assert.equal(conflict("add-voter", 9, "http://h9:1", 1), null);
   assert.equal(findConflict(three, { kind: "promote", member: id(3) }, new Uint8Array(0), 1), null);
 });
 
-test("peer URLs are what etcd takes for such, sorted", () => {
+test("peer URLs are validated as in etcd, and sorted", () => {
   assert.deepEqual(parsePeerUrls(["http://b:1", " https://a:2", "http://[::1]:3"]), [
     "http://[::1]:3",
     "http://b:1",
@@ -86,12 +89,12 @@ test("peer URLs are what etcd takes for such, sorted", () => {
   assert.equal(parsePeerUrls([]), null);
 });
 
-/** Everybody has been connected for long, but those named, who are down. */
+/** Connection times for a cluster in which the given members are down and all others have long been connected. */
 function without(...down: readonly number[]): (member: MemberId) => number | null {
   return (member) => (down.includes(Number(member)) ? null : 0);
 }
 
-test("the strict check keeps the quorum that works", () => {
+test("the strict check protects the active quorum", () => {
   const now = 100_000;
   const notEnough = "etcdserver: re-configuration failed due to not enough started members";
   const unhealthy = "etcdserver: unhealthy cluster";
@@ -101,28 +104,28 @@ test("the strict check keeps the quorum that works", () => {
     strictCheckRemove(clusterOf(kinds), id(number), now, without(...down))?.message;
   assert.equal(add("v"), undefined, "from one to two");
   assert.equal(add("vu"), notEnough);
-  assert.equal(add("vu", [], true), undefined, "a learner votes nowhere");
+  assert.equal(add("vu", [], true), undefined, "a learner does not affect the quorum");
   assert.equal(add("vvv"), undefined);
   assert.equal(add("vvv", [3]), unhealthy);
   assert.equal(add("vvv", [3], true), unhealthy);
   assert.equal(remove("v", 1), notEnough, "the last one");
   assert.equal(remove("vvv", 2), undefined);
-  assert.equal(remove("vvv", 2, [3]), unhealthy, "the one that works of two");
+  assert.equal(remove("vvv", 2, [3]), unhealthy, "it would leave one of two voters connected");
   assert.equal(remove("vvv", 3, [3]), undefined, "the one that is down");
   assert.equal(remove("vuu", 2, [2, 3]), notEnough);
   assert.equal(remove("vvl", 3), undefined, "a learner");
-  assert.equal(remove("vvv", 9), undefined, "nobody: refused later, in other words");
+  assert.equal(remove("vvv", 9), undefined, "an unknown member is rejected later, with another error");
   assert.equal(strictCheckPromote(clusterOf("vl")), null);
   assert.equal(strictCheckPromote(clusterOf("vuul"))?.message, notEnough);
 });
 
-test("who has just come back does not count as connected", () => {
-  const justNow = (member: MemberId): number => (member === id(1) ? 0 : 99_000);
-  assert.equal(strictCheckAdd(clusterOf("vvv"), false, 100_000, justNow)?.message, "etcdserver: unhealthy cluster");
-  assert.equal(strictCheckAdd(clusterOf("vvv"), false, 105_000, justNow), null);
+test("a member that has just reconnected does not count as healthy", () => {
+  const recently = (member: MemberId): number => (member === id(1) ? 0 : 99_000);
+  assert.equal(strictCheckAdd(clusterOf("vvv"), false, 100_000, recently)?.message, "etcdserver: unhealthy cluster");
+  assert.equal(strictCheckAdd(clusterOf("vvv"), false, 105_000, recently), null);
 });
 
-test("whatever is removed or added under the strict check, a majority of the started ones works afterwards", () => {
+test("a majority of voters is still up after any change that passes the strict check", () => {
   fc.assert(
     fc.property(
       fc.stringMatching(/^[vu]{1,7}$/),
@@ -137,7 +140,7 @@ test("whatever is removed or added under the strict check, a majority of the sta
         if (strictCheckAdd(view, false, 10_000, connected) === null && voters.length > 1)
           assert.ok(2 * voters.filter(isUp).length > voters.length + 1);
         const leaving = view.get(id(number));
-        // Without a quorum before, nothing is promised; nothing could be committed either.
+        // The check guarantees nothing without a quorum, but then no change could be committed either.
         if (leaving === null || 2 * voters.filter(isUp).length <= voters.length) return;
         if (strictCheckRemove(view, leaving.id, 10_000, connected) !== null) return;
         const rest = voters.filter((member) => member !== leaving);
@@ -148,7 +151,7 @@ test("whatever is removed or added under the strict check, a majority of the sta
 });
 
 test("peer URLs are compared in linear time", () => {
-  // Compared pair by pair, these were 40 billion comparisons.
+  // A pairwise comparison would take 40 billion steps.
   const urlsOf = (host: string): string[] => Array.from({ length: 200_000 }, (_, i) => `http://${host}${i}:1`);
   const view = new ClusterMembers({ cluster: 1n as ClusterId, member: id(1) }, [joining(1, urlsOf("a"))]);
   assert.equal(validateAdd(view, joining(2, urlsOf("b")), 1), null);

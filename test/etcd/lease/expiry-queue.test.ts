@@ -1,4 +1,4 @@
-/** The heap against a list that is sorted for every look. */
+/** Checks the expiry queue against a reference model: a map that is sorted on every query. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ExpiryQueue } from "../../../src/etcd/lease/expiry-queue.ts";
@@ -23,29 +23,29 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-test("ids come out when they are due, the earliest first, however often their moment changed", () => {
+test("ids are returned when due, earliest first, however often their time was updated", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const queue = new ExpiryQueue();
-      const twin = new Map<bigint, number>();
+      const model = new Map<bigint, number>();
       for (const each of steps) {
         if (each.kind === "set") {
           queue.set(each.id, each.atMs);
-          twin.set(each.id, each.atMs);
+          model.set(each.id, each.atMs);
         } else if (each.kind === "delete") {
           queue.delete(each.id);
-          twin.delete(each.id);
+          model.delete(each.id);
         } else {
           const taken = queue.take(each.nowMs, each.limit);
-          const due = [...twin.values()].filter((atMs) => atMs <= each.nowMs).sort((a, b) => a - b);
-          // Which of those due at one moment comes first is nobody's business.
+          const due = [...model.values()].filter((atMs) => atMs <= each.nowMs).sort((a, b) => a - b);
+          // The order of ids with equal due times is unspecified, so compare the times.
           assert.deepEqual(
-            taken.map((one) => twin.get(one)),
+            taken.map((one) => model.get(one)),
             due.slice(0, Math.max(0, each.limit)),
           );
-          for (const one of taken) twin.delete(one);
+          for (const one of taken) model.delete(one);
         }
-        assert.equal(queue.size, twin.size);
+        assert.equal(queue.size, model.size);
       }
     }),
     { numRuns: 500 },

@@ -1,4 +1,4 @@
-/** What one leader counts, against a list of all leases that is gone through for every look. */
+/** Checks a leader's lease deadlines and checkpoints against a reference model that scans all leases on every query. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Term } from "../../../src/base/ids.ts";
@@ -14,7 +14,7 @@ type Step =
   | { readonly kind: "grant"; readonly id: bigint; readonly ttl: number }
   | { readonly kind: "renew" | "revoke"; readonly id: bigint }
   | { readonly kind: "pass"; readonly ms: number }
-  | { readonly kind: "look" };
+  | { readonly kind: "scan" };
 
 const id = fc.bigInt({ min: 1n, max: 5n });
 const step: fc.Arbitrary<Step> = fc.oneof(
@@ -28,21 +28,21 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     weight: 4,
     arbitrary: fc.record({ kind: fc.constant("pass" as const), ms: fc.constantFrom(1, 700, 2_999, 3_000, 150_000) }),
   },
-  { weight: 5, arbitrary: fc.constant({ kind: "look" as const }) },
+  { weight: 5, arbitrary: fc.constant({ kind: "scan" as const }) },
 );
 
-/** One lease as the twin counts it. */
-interface Counted {
+/** One lease in the reference model. */
+interface ModelLease {
   deadlineMs: number;
-  /** When it is looked at next after its end was noticed. */
+  /** When the lease is next reported as expired. */
   againMs: number;
-  /** When what is left of it was recorded, or could have been, the last time. */
+  /** The time at which the lease had `left` seconds remaining: its last checkpoint, grant or renewal. */
   recordedMs: number;
   left: number;
 }
 
-class Twin {
-  readonly counted = new Map<bigint, Counted>();
+class Model {
+  readonly counted = new Map<bigint, ModelLease>();
 
   set(id: bigint, deadlineMs: number, left: number): void {
     this.counted.set(id, { deadlineMs, againMs: deadlineMs, recordedMs: deadlineMs - left * 1_000, left });
@@ -54,7 +54,7 @@ class Twin {
     return due.map(([each]) => each).sort();
   }
 
-  /** Those of which 300 s have passed unrecorded, and which have more than 300 s by what is recorded. */
+  /** Leases due for a checkpoint: more than 300 s left at their last one, and 300 s elapsed since. */
   checkpoints(nowMs: number): readonly (readonly [bigint, number])[] {
     const due = [...this.counted].filter(
       ([, { left, recordedMs, deadlineMs }]) => left > 300 && recordedMs + 300_000 <= nowMs && deadlineMs > nowMs,
@@ -63,64 +63,64 @@ class Twin {
   }
 }
 
-test("leases are noticed when they have run out and again every three seconds, and recorded every five minutes", () => {
+test("leases are reported on expiry and every three seconds after, and checkpointed every five minutes", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const leases = new Leases(new MemoryBuckets());
-      const tenure = new LeaseExpiry(5 as Term, leases, ELECTION_MS);
-      const twin = new Twin();
+      const expiry = new LeaseExpiry(5 as Term, leases, ELECTION_MS);
+      const model = new Model();
       let nowMs = BEGAN_MS;
       leases.watch({
-        granted: (lease) => tenure.granted(lease, nowMs),
-        checkpointed: (lease) => tenure.checkpointed(lease),
-        revoked: (gone) => tenure.revoked(gone),
+        granted: (lease) => expiry.granted(lease, nowMs),
+        checkpointed: (lease) => expiry.checkpointed(lease),
+        revoked: (gone) => expiry.revoked(gone),
       });
-      // Two from before, one of them with what the leader before has recorded.
+      // Two leases from an earlier term, one with a checkpoint by the previous leader.
       leases.grant(100n, 600);
       leases.grant(101n, 1_000);
       leases.checkpoint(101n, 400);
-      tenure.begin(nowMs);
-      twin.set(100n, nowMs + 600_000 + ELECTION_MS, 600);
-      twin.set(101n, nowMs + 400_000 + ELECTION_MS, 400);
+      expiry.begin(nowMs);
+      model.set(100n, nowMs + 600_000 + ELECTION_MS, 600);
+      model.set(101n, nowMs + 400_000 + ELECTION_MS, 400);
       const renew = (lease: Lease): void => {
-        tenure.renew(lease, nowMs);
-        if (tenure.isCheckpointed(lease)) {
-          const { checkpointsProposed } = tenure;
+        expiry.renew(lease, nowMs);
+        if (expiry.isCheckpointed(lease)) {
+          const { checkpointsProposed } = expiry;
           leases.checkpoint(lease.id, 0);
-          tenure.checkpointCleared(lease.id, checkpointsProposed);
+          expiry.checkpointCleared(lease.id, checkpointsProposed);
         }
-        // The leader before may acknowledge renewals for one election time-out more, but of no lease with a checkpoint.
+        // The previous leader may acknowledge renewals for one more election timeout, except for checkpointed leases.
         const fromMs = lease.id === 100n ? Math.max(nowMs, BEGAN_MS + ELECTION_MS) : nowMs;
-        twin.set(lease.id, fromMs + lease.ttlSeconds * 1_000, lease.ttlSeconds);
+        model.set(lease.id, fromMs + lease.ttlSeconds * 1_000, lease.ttlSeconds);
       };
       for (const each of steps) {
         if (each.kind === "pass") nowMs += each.ms;
-        else if (each.kind === "look") {
-          assert.deepEqual([...tenure.takeExpired(nowMs, 100)].sort(), twin.expired(nowMs));
-          const recorded = tenure.takeCheckpoints(nowMs, 100).map((due) => [due.id, due.remainingSeconds] as const);
-          assert.deepEqual([...recorded].sort(), twin.checkpoints(nowMs));
+        else if (each.kind === "scan") {
+          assert.deepEqual([...expiry.takeExpired(nowMs, 100)].sort(), model.expired(nowMs));
+          const recorded = expiry.takeCheckpoints(nowMs, 100).map((due) => [due.id, due.remainingSeconds] as const);
+          assert.deepEqual([...recorded].sort(), model.checkpoints(nowMs));
           for (const [due, left] of recorded) {
             leases.checkpoint(due, left);
-            const counted = twin.counted.get(due) as Counted;
+            const counted = model.counted.get(due) as ModelLease;
             Object.assign(counted, { left, recordedMs: counted.deadlineMs - left * 1_000 });
           }
         } else if (each.kind === "grant") {
-          if (leases.grant(each.id, each.ttl) === null) twin.set(each.id, nowMs + each.ttl * 1_000, each.ttl);
+          if (leases.grant(each.id, each.ttl) === null) model.set(each.id, nowMs + each.ttl * 1_000, each.ttl);
         } else {
           const lease = leases.get(each.id);
           if (lease === null) continue;
           if (each.kind === "renew") renew(lease);
           else {
             leases.revoke(each.id);
-            twin.counted.delete(each.id);
+            model.counted.delete(each.id);
           }
         }
-        for (const [known, { deadlineMs }] of twin.counted)
-          assert.equal(tenure.remainingMs(known, nowMs), deadlineMs - nowMs);
+        for (const [known, { deadlineMs }] of model.counted)
+          assert.equal(expiry.remainingMs(known, nowMs), deadlineMs - nowMs);
       }
-      const order = [...twin.counted].sort(([, a], [, b]) => a.deadlineMs - b.deadlineMs);
+      const order = [...model.counted].sort(([, a], [, b]) => a.deadlineMs - b.deadlineMs);
       assert.deepEqual(
-        tenure.byDeadline().map((each) => twin.counted.get(each)?.deadlineMs),
+        expiry.byDeadline().map((each) => model.counted.get(each)?.deadlineMs),
         order.map(([, { deadlineMs }]) => deadlineMs),
       );
     }),

@@ -1,4 +1,4 @@
-/** Questions on their way to the leader: how many at a time, and what becomes of answers that are none. */
+/** Forwarding of lease requests to the leader: batching, retries, limits, and malformed responses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
@@ -12,16 +12,16 @@ interface Sent {
   readonly reply: (bytes: Uint8Array | null) => void;
 }
 
-/** A follower (2) of the leader 1, whose replies the test makes. */
+/** Member 2, a follower of member 1. The test supplies the leader's replies. */
 class Follower {
   nowMs = 0;
   leader = 1n as MemberId;
   readonly sent: Sent[] = [];
-  readonly decided: (readonly Question[])[] = [];
-  readonly asks: LeaseForwarder = new LeaseForwarder(
+  readonly handled: (readonly Question[])[] = [];
+  readonly forwarder: LeaseForwarder = new LeaseForwarder(
     {
       handle: async (questions: readonly Question[]) => {
-        this.decided.push(questions);
+        this.handled.push(questions);
         return questions.map(() => alive(9));
       },
     } as unknown as Lessor,
@@ -37,7 +37,7 @@ class Follower {
 
   renew(id: bigint): { answer: number | EtcdError | undefined } {
     const holder: { answer: number | EtcdError | undefined } = { answer: undefined };
-    void this.asks.renew(id).then((answer) => {
+    void this.forwarder.renew(id).then((answer) => {
       holder.answer = answer;
     });
     return holder;
@@ -50,7 +50,7 @@ class Follower {
 
   async tick(): Promise<void> {
     this.nowMs += 100;
-    this.asks.tick(this.nowMs);
+    this.forwarder.tick(this.nowMs);
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
@@ -59,35 +59,35 @@ const alive = (ttl: number): Answer => ({ kind: AnswerKind.ALIVE, ttl, grantedTt
 const answers = (count: number, answer: Answer = alive(60)): Uint8Array =>
   Answers.encode({ answers: Array.from({ length: count }, () => answer) });
 
-test("one batch is under way at a time; what gathers meanwhile goes with the next, at most a thousand", async () => {
+test("one batch is in flight at a time, and later requests go in the next, up to 1,000 each", async () => {
   const follower = new Follower();
-  const asked = Array.from({ length: 2_500 }, (_, i) => follower.renew(BigInt(i + 1)));
+  const pending = Array.from({ length: 2_500 }, (_, i) => follower.renew(BigInt(i + 1)));
   for (const count of [1, 1_000, 1_000, 499]) {
     assert.equal(follower.sent.at(-1)?.questions.length, count);
     await follower.reply(answers(count));
   }
   assert.equal(follower.sent.length, 4);
-  assert.ok(asked.every(({ answer }) => answer === 60));
+  assert.ok(pending.every(({ answer }) => answer === 60));
   assert.equal(follower.sent[3]?.questions.at(-1)?.id, 2_500n);
 });
 
-test("no answer, one of another length, nonsense and 'ask again' are asked again with the next tick", async () => {
+test("a missing, wrong-length, malformed or AGAIN response is retried at the next tick", async () => {
   const follower = new Follower();
-  const { asks, sent } = follower;
-  const asked = follower.renew(5n);
+  const { forwarder, sent } = follower;
+  const pending = follower.renew(5n);
   const replies = [null, answers(2), Uint8Array.of(255), answers(1, { ...alive(0), kind: AnswerKind.AGAIN })];
   for (const [i, reply] of replies.entries()) {
     assert.equal(sent.length, i + 1);
     await follower.reply(reply);
-    assert.equal(sent.length, i + 1, "not in a circle");
+    assert.equal(sent.length, i + 1, "no retry before the next tick");
     await follower.tick();
   }
   await follower.reply(answers(1, { ...alive(0), kind: AnswerKind.UNKNOWN }));
-  assert.equal(asked.answer, 0);
-  asks.stop();
+  assert.equal(pending.answer, 0);
+  forwarder.stop();
 });
 
-test("when another member leads it is asked at once, and the first answer counts, whoever gives it", async () => {
+test("requests are resent to a new leader, and the first response from either leader counts", async () => {
   const follower = new Follower();
   const early = follower.renew(5n);
   follower.leader = 3n as MemberId;
@@ -101,38 +101,38 @@ test("when another member leads it is asked at once, and the first answer counts
   await follower.tick();
   assert.equal(own.answer, 9);
   assert.deepEqual(
-    follower.decided.flat().map(({ id }) => id),
+    follower.handled.flat().map(({ id }) => id),
     [6n],
   );
 });
 
-test("a peer's batch is answered in its order; what is none, or too much, is not answered", async () => {
-  const { asks, decided } = new Follower();
+test("a peer's batch is answered in order, and a malformed or oversized one is not answered", async () => {
+  const { forwarder, handled } = new Follower();
   const questions = [3n, 1n].map((id) => Question.create({ id, renew: true }));
-  const reply = await asks.handlePeerRequest(Questions.encode({ questions }));
+  const reply = await forwarder.handlePeerRequest(Questions.encode({ questions }));
   assert.deepEqual(reply === null ? null : Answers.decode(reply).answers, [alive(9), alive(9)]);
   assert.deepEqual(
-    decided[0]?.map(({ id }) => id),
+    handled[0]?.map(({ id }) => id),
     [3n, 1n],
   );
-  assert.equal(await asks.handlePeerRequest(Uint8Array.of(255)), null);
+  assert.equal(await forwarder.handlePeerRequest(Uint8Array.of(255)), null);
   const many = Array.from({ length: 1_001 }, () => Question.create({ id: 1n }));
-  assert.equal(await asks.handlePeerRequest(Questions.encode({ questions: many })), null);
+  assert.equal(await forwarder.handlePeerRequest(Questions.encode({ questions: many })), null);
 });
 
-test("fifty thousand questions wait, more are refused", async () => {
+test("50,000 requests may be pending, and more are rejected", async () => {
   const follower = new Follower();
   follower.leader = 0n as MemberId;
-  for (let i = 0; i < 50_000; i++) void follower.asks.renew(1n);
-  const refused = (await follower.asks.renew(1n)) as EtcdError;
+  for (let i = 0; i < 50_000; i++) void follower.forwarder.renew(1n);
+  const refused = (await follower.forwarder.renew(1n)) as EtcdError;
   assert.equal(refused.message, "etcdserver: too many requests");
   follower.nowMs += 7_000;
   await follower.tick();
   follower.leader = 2n as MemberId;
-  assert.equal(await follower.asks.renew(1n), 9, "their time is up, and there is room again");
+  assert.equal(await follower.forwarder.renew(1n), 9, "requests are accepted again once the others have timed out");
 });
 
-test("a question whose time was up while there was no leader is not asked when there is one", async () => {
+test("a request that timed out without a leader is not sent to the next one", async () => {
   const follower = new Follower();
   follower.leader = 0n as MemberId;
   const late = follower.renew(1n);
@@ -147,10 +147,10 @@ test("a question whose time was up while there was no leader is not asked when t
   );
 });
 
-test("requests for one lease's keys share a question and its answer", async () => {
+test("requests for the same lease's keys are merged and share the response", async () => {
   const follower = new Follower();
-  const first = follower.asks.timeLeft(9n, true);
-  const asked = Array.from({ length: 1_000 }, (_, i) => follower.asks.timeLeft(BigInt(1 + (i % 2)), true));
+  const first = follower.forwarder.timeLeft(9n, true);
+  const pending = Array.from({ length: 1_000 }, (_, i) => follower.forwarder.timeLeft(BigInt(1 + (i % 2)), true));
   await follower.reply(answers(1));
   await first;
   assert.deepEqual(
@@ -158,16 +158,16 @@ test("requests for one lease's keys share a question and its answer", async () =
     [1n, 2n],
   );
   await follower.reply(Answers.encode({ answers: [alive(10), alive(20)] }));
-  const left = await Promise.all(asked);
+  const left = await Promise.all(pending);
   assert.deepEqual(left.slice(0, 2), [alive(10), alive(20)]);
   assert.ok(left.every((answer, i) => answer === left[i % 2]));
 });
 
 test("a renewal does not wait for a lease's keys", async () => {
   const follower = new Follower();
-  void follower.asks.timeLeft(1n, true);
+  void follower.forwarder.timeLeft(1n, true);
   const renewal = follower.renew(2n);
   await follower.reply(answers(1));
   assert.equal(renewal.answer, 60);
-  follower.asks.stop();
+  follower.forwarder.stop();
 });

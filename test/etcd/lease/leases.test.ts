@@ -1,4 +1,4 @@
-/** What the log made of leases is what a restart finds, and what they can be asked and told. */
+/** The replicated lease state: grants, checkpoints, attached keys, and their recovery after a restart. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
@@ -28,12 +28,12 @@ const contents = (leases: Leases): unknown =>
     .map((lease) => ({ ...lease, keys: leases.keysOf(lease.id) }))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 
-test("a restart finds the leases as they were, and the keys' versions told again put the attachments back", async () => {
+test("a restart restores the leases, and replaying the keys' versions restores the attachments", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
       const buckets = new MemoryBuckets();
       const leases = new Leases(buckets);
-      /** Every version of every key, also those whose lease ended since. */
+      /** Every version of every key, including those whose lease was later revoked. */
       const versions: (readonly [string, bigint])[] = [];
       for (const each of steps) {
         if (each.kind === "grant") leases.grant(each.id, each.seconds);
@@ -47,7 +47,7 @@ test("a restart finds the leases as they were, and the keys' versions told again
           leases.attach(each.key, each.id);
         }
       }
-      // What it held before is forgotten.
+      // Loading must discard the state that the instance already had.
       const again = new Leases(new MemoryBuckets());
       again.grant(77n, 5);
       again.attach("a", 77n);
@@ -85,18 +85,18 @@ test("the bucket has etcd's layout: the id's 8 bytes big-endian, and leasepb.Lea
   assert.equal([...buckets.range("lease", {})].length, 0);
 });
 
-test("an id is granted once, and not for longer than etcd grants", () => {
+test("an id is granted only once, and for at most etcd's maximum TTL", () => {
   const leases = new Leases(new MemoryBuckets());
   assert.equal(leases.grant(5n, 9_000_000_000), null);
   assert.equal(leases.grant(5n, 10), ETCD_ERRORS.leaseExists);
-  // The length is looked at first.
+  // The TTL is checked before the id.
   assert.equal(leases.grant(5n, 9_000_000_001), ETCD_ERRORS.leaseTtlTooLarge);
   assert.equal(leases.grant(0n, 10), ETCD_ERRORS.leaseNotFound);
   leases.revoke(5n);
   assert.equal(leases.grant(5n, 10), null);
 });
 
-test("a key hangs on the lease of its newest version alone", () => {
+test("a key is attached only to the lease of its latest version", () => {
   const leases = new Leases(new MemoryBuckets());
   leases.grant(1n, 60);
   leases.grant(2n, 60);
@@ -107,7 +107,7 @@ test("a key hangs on the lease of its newest version alone", () => {
   leases.attach("k", 0n);
   leases.revoke(1n);
   assert.deepEqual([leases.keysOf(1n), leases.keysOf(2n)], [[], []]);
-  // Its lease is gone, so the key that hung on it is free.
+  // A key whose lease was revoked can be attached to another.
   leases.attach("z", 2n);
   assert.deepEqual(leases.keysOf(2n), ["z"]);
 });

@@ -1,4 +1,4 @@
-/** Leases on real members of one cluster, in logical time: log, quorum rounds, forwarding and restarts included. */
+/** Leases on real members in logical time, including the log, quorum rounds, forwarding and restarts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isEtcdError } from "../../../src/etcd/errors.ts";
@@ -37,7 +37,7 @@ class LeaseCluster extends MemberCluster {
     return this.leases.get(node) as LeaseService;
   }
 
-  /** Time passes until there is an answer; a refusal is its text. */
+  /** Advances time until the result is available. Returns an error as its message. */
   async answer<Response extends object>(
     soon: Response | Promise<Response>,
   ): Promise<Exclude<Response, { code: number }> | string> {
@@ -80,7 +80,7 @@ class LeaseCluster extends MemberCluster {
   }
 }
 
-test("a lease granted anywhere lives while it is renewed anywhere, and takes its keys along when it ends", async () => {
+test("a lease can be granted and renewed through any member, and its keys are deleted when it expires", async () => {
   const cluster = new LeaseCluster(3);
   await cluster.serving();
   const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
@@ -113,7 +113,7 @@ test("a lease granted anywhere lives while it is renewed anywhere, and takes its
   await cluster.stop();
 });
 
-test("the time is raised to the least, chosen ids differ, taken ones are refused", async () => {
+test("a TTL is raised to the minimum, generated ids are unique, and ids in use are rejected", async () => {
   const cluster = new LeaseCluster(1);
   const node = await cluster.serving();
   const requests = cluster.of(node);
@@ -123,7 +123,7 @@ test("the time is raised to the least, chosen ids differ, taken ones are refused
   assert.equal(await cluster.grant(node, 9, -5n), -5n);
   const again = LeaseGrantRequest.create({ ttl: 9, id: -5n });
   assert.equal(await cluster.answer(requests.grant(again)), "etcdserver: lease already exists");
-  // The next id that is chosen here: another is chosen then.
+  // Take the id that the member would generate next, so that it has to retry with another.
   const chosen = await cluster.grant(node, 9);
   await cluster.grant(node, 9, chosen + 3n);
   assert.equal(await cluster.grant(node, 9), chosen + 5n);
@@ -133,7 +133,7 @@ test("the time is raised to the least, chosen ids differ, taken ones are refused
   await cluster.stop();
 });
 
-test("a leader that is cut off ends no lease that the others keep alive, and hears nothing of renewals", async () => {
+test("a partitioned leader revokes no lease that the majority keeps alive", async () => {
   const cluster = new LeaseCluster(3);
   const old = await cluster.serving();
   const others = cluster.nodes.filter((node) => node !== old) as [TestNode, TestNode];
@@ -148,7 +148,10 @@ test("a leader that is cut off ends no lease that the others keep alive, and hea
   }
   cluster.heal();
   assert.notDeepEqual(await cluster.answer(stale), 4);
-  await cluster.until(() => old.member.status.leader !== 0n && old.member.status.role !== "leader", "it follows");
+  await cluster.until(
+    () => old.member.status.leader !== 0n && old.member.status.role !== "leader",
+    "the old leader follows",
+  );
   for (const node of cluster.nodes) assert.deepEqual(await cluster.keys(node), ["k"]);
   assert.equal(await cluster.renew(old, id), 4);
   await cluster.stop();
@@ -159,7 +162,7 @@ test("a leader that has not applied a revocation yet acknowledges no renewal aft
   const leader = await cluster.serving();
   const other = cluster.nodes.find((node) => node !== leader) as TestNode;
   const id = await cluster.grant(leader, 60);
-  // The others commit; the leader's own log is not synced, so it applies nothing.
+  // The followers commit the revocation. The leader's WAL is not synced, so it does not apply it.
   leader.log.held = true;
   const revoked = await cluster.answer(cluster.of(other).revoke({ id }));
   assert.equal(typeof revoked, "object");
@@ -171,7 +174,7 @@ test("a leader that has not applied a revocation yet acknowledges no renewal aft
   await cluster.stop();
 });
 
-test("leases, what hangs on them and what was recorded of their time survive restarts", async () => {
+test("leases, their keys and their checkpoints survive a restart", async () => {
   const cluster = new LeaseCluster(1);
   const node = await cluster.serving();
   const id = await cluster.grant(node, 1_000);
@@ -191,7 +194,7 @@ test("leases, what hangs on them and what was recorded of their time survive res
   cluster.restart(node);
   await cluster.serving();
   const left = await cluster.timeLeft(node, id);
-  assert.ok(left.ttl >= 699 && left.ttl <= 701, `${left.ttl}: its recorded time and one election time-out`);
+  assert.ok(left.ttl >= 699 && left.ttl <= 701, `${left.ttl}: the checkpointed TTL plus one election timeout`);
   assert.deepEqual(left.keys.map(text), ["b"]);
   assert.deepEqual((await cluster.timeLeft(node, brief)).keys.map(text), ["a", "c"]);
   await cluster.advance(33_000);
@@ -199,7 +202,7 @@ test("leases, what hangs on them and what was recorded of their time survive res
   await cluster.stop();
 });
 
-test("questions that wait when a member stops are answered with its word for it", async () => {
+test("pending lease requests fail with 'server stopped' when the member stops", async () => {
   const cluster = new LeaseCluster(3);
   await cluster.serving();
   const node = cluster.nodes.find(({ member }) => member.status.role !== "leader") as TestNode;

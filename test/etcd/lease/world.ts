@@ -1,7 +1,7 @@
 /**
- * Members that hold the same leases and log, with as little raft as can be told the truth about: one of them leads, as a quorum would
- * say, whatever the others believe. What members say to each other goes out with `exchange` and comes in when they `run`; one that is
- * paused does neither, and finds all of it when it wakes up.
+ * A minimal model of a cluster for testing lessors. It has one shared log and one true leader, whatever each node
+ * believes. Messages are sent in `exchange` and received in `run`. A paused node does not run, and finds its messages
+ * when it resumes.
  */
 import assert from "node:assert/strict";
 import { type MemberId, NO_MEMBER, type Term } from "../../../src/base/ids.ts";
@@ -19,7 +19,10 @@ export interface Entry {
   readonly committedMs: number;
 }
 
-/** Something on its way: what becomes of it out there, and what its sender then does. Null: it has no answer yet. */
+/**
+ * A message in flight. `exchange` resolves it against the world and returns the sender's continuation, or null if it
+ * must wait.
+ */
 interface Pending {
   readonly exchange: () => (() => void) | null;
 }
@@ -28,9 +31,9 @@ export class Node {
   readonly id: MemberId;
   readonly leases: Leases = new Leases(new MemoryBuckets());
   readonly lessor: Lessor;
-  readonly asks: LeaseForwarder;
+  readonly forwarder: LeaseForwarder;
   isPaused = false;
-  /** What it believes. */
+  /** The leader and term that this node believes in, which may be stale. */
   leader: MemberId = NO_MEMBER;
   term = 0 as Term;
   readonly #world: World;
@@ -47,28 +50,31 @@ export class Node {
       confirmLeadership: () => this.#confirm(),
       proposeAsLeader: (command, term) => this.#propose(command, term),
     };
-    const asksHost: ForwarderHost = {
+    const forwarderHost: ForwarderHost = {
       self: id,
       nowMs,
       leader: () => this.leader,
       request: (to, request, timeoutMs) => this.#request(to, request, timeoutMs),
     };
     this.lessor = new Lessor(this.leases, lessorHost, ELECTION_MS);
-    this.asks = new LeaseForwarder(this.lessor, asksHost, { timeoutMs: TIMEOUT_MS, peerTimeoutMs: ELECTION_MS });
+    this.forwarder = new LeaseForwarder(this.lessor, forwarderHost, {
+      timeoutMs: TIMEOUT_MS,
+      peerTimeoutMs: ELECTION_MS,
+    });
   }
 
-  /** Applies what is committed, takes in what has come, and looks at the clock. */
+  /** Applies committed entries, handles received messages, and ticks. */
   run(): void {
     if (this.isPaused) return;
     for (; this.#applied < this.#world.log.length; this.#applied++)
       this.#apply(this.#world.log[this.#applied] as Entry);
     for (const take of this.inbox.splice(0)) take();
     this.lessor.tick(this.#world.nowMs);
-    this.asks.tick(this.#world.nowMs);
+    this.forwarder.tick(this.#world.nowMs);
   }
 
-  /** Learns who leads. */
-  hear(): void {
+  /** Updates this node's view to the true leader and term. */
+  learnLeader(): void {
     if (this.isPaused) return;
     this.term = this.#world.term;
     this.leader = this.#world.leader;
@@ -90,7 +96,7 @@ export class Node {
         this.leases.checkpoint(id, remainingTtl);
   }
 
-  /** A quorum answers while this member leads and more than half run; one that leads no more hears so. */
+  /** Succeeds if this node is the true leader and a majority is running. Fails if it was replaced; otherwise waits. */
   #confirm(): Promise<Term | null> {
     const { term } = this;
     return new Promise((resolve) => {
@@ -122,7 +128,7 @@ export class Node {
       const ask = (): void => {
         void this.#world
           .node(to)
-          .asks.handlePeerRequest(request)
+          .forwarder.handlePeerRequest(request)
           .then((bytes) => {
             reply = bytes;
           });
@@ -148,7 +154,7 @@ export class World {
   constructor(size: number) {
     this.nodes = Array.from({ length: size }, (_, i) => new Node(this, BigInt(i + 1) as MemberId));
     this.commit(null);
-    for (const node of this.nodes) node.hear();
+    for (const node of this.nodes) node.learnLeader();
   }
 
   node(id: MemberId | number): Node {
@@ -173,14 +179,14 @@ export class World {
     this.commit({ leaseGrant: { id, ttl } });
   }
 
-  /** A quorum has another leader; who hears of it, and when, is another matter. */
+  /** Makes `id` the true leader of a new term. Nodes find out only through `learnLeader`. */
   elect(id: MemberId | number): void {
     this.term = (this.term + 1) as Term;
     this.leader = BigInt(id) as MemberId;
     this.commit(null);
   }
 
-  /** What was sent meets the world as it is now. */
+  /** Resolves the messages in flight against the current state of the world. */
   async exchange(): Promise<void> {
     for (const node of this.nodes) {
       for (const pending of node.outbox.splice(0)) {
@@ -197,7 +203,7 @@ export class World {
     await new Promise((resolve) => setImmediate(resolve));
   }
 
-  /** Everything that can happen without time passing, or nearly: what is asked again waits for a later turn. */
+  /** Runs a few message rounds without advancing time. Retries may still be pending afterwards. */
   async settle(): Promise<void> {
     for (let i = 0; i < 4; i++) {
       await this.run();
@@ -206,16 +212,16 @@ export class World {
     await this.run();
   }
 
-  /** Time passes as it does when all is well: everybody who is not paused hears and says everything at once. */
-  async pass(ms: number, stepMs = 100): Promise<void> {
+  /** Advances time in steps. In each, all running nodes learn the leader and exchange their messages. */
+  async advance(ms: number, stepMs = 100): Promise<void> {
     for (const endMs = this.nowMs + ms; ; this.nowMs = Math.min(endMs, this.nowMs + stepMs)) {
-      for (const node of this.nodes) node.hear();
+      for (const node of this.nodes) node.learnLeader();
       await this.settle();
       if (this.nowMs >= endMs) return;
     }
   }
 
-  /** When the lease was gone for everybody, or null. */
+  /** When the lease's revocation was committed, or null. */
   revokedMs(id: bigint): number | null {
     const entry = this.log.find(
       ({ command }) => command !== null && "leaseRevoke" in command && command.leaseRevoke?.id === id,

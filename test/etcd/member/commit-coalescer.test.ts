@@ -1,4 +1,4 @@
-/** What a leader says of its commit index alone waits a moment, and never longer than that. */
+/** A leader's commit-only appends are delayed by at most a millisecond, and dropped when superseded. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
@@ -9,10 +9,10 @@ import { ManualClock } from "../../support/manual-clock.ts";
 const [leader, peer, other] = [1n, 2n, 3n] as MemberId[] as [MemberId, MemberId, MemberId];
 const three: Configuration = { voters: [leader, peer, other], learners: [] };
 
-test("a notice goes by itself when no append has taken its place, and only the last one", () => {
-  const { clock, notices, sent } = makeNotices();
-  assert.deepEqual(notices.hold([append(peer, 0, 5)], three), []);
-  assert.deepEqual(notices.hold([append(peer, 0, 6), append(other, 0, 6)], three), []);
+test("a commit update that no append supersedes is sent after the delay, and only the latest one", () => {
+  const { clock, coalescer, sent } = makeCoalescer();
+  assert.deepEqual(coalescer.hold([append(peer, 0, 5)], three), []);
+  assert.deepEqual(coalescer.hold([append(peer, 0, 6), append(other, 0, 6)], three), []);
   clock.advance(0.5);
   assert.deepEqual(sent, []);
   clock.advance(0.5);
@@ -21,39 +21,39 @@ test("a notice goes by itself when no append has taken its place, and only the l
   assert.equal(sent.length, 2);
 });
 
-test("an append with entries goes at once and says what the notice would have said, to that peer alone", () => {
-  const { clock, notices, sent } = makeNotices();
-  notices.hold([append(peer, 0, 5), append(other, 0, 5)], three);
-  assert.deepEqual(notices.hold([append(peer, 3, 5)], three), [append(peer, 3, 5)]);
+test("an append with entries is sent at once and supersedes the commit update for that peer only", () => {
+  const { clock, coalescer, sent } = makeCoalescer();
+  coalescer.hold([append(peer, 0, 5), append(other, 0, 5)], three);
+  assert.deepEqual(coalescer.hold([append(peer, 3, 5)], three), [append(peer, 3, 5)]);
   clock.advance(1);
   assert.deepEqual(sent, [append(other, 0, 5)]);
 });
 
-test("who has forwarded something is told at once, and so is who is a member no more", () => {
-  const { clock, notices, sent } = makeNotices();
-  notices.forwarded(peer);
-  assert.deepEqual(notices.hold([append(peer, 0, 5)], three), [append(peer, 0, 5)]);
-  assert.deepEqual(notices.hold([append(peer, 0, 6)], three), [], "for what it had forwarded, not for ever");
-  assert.deepEqual(notices.hold([append(other, 0, 6)], { voters: [leader, peer], learners: [] }), [
+test("commit updates are not delayed for a peer that forwarded a proposal, or for a removed member", () => {
+  const { clock, coalescer, sent } = makeCoalescer();
+  coalescer.forwarded(peer);
+  assert.deepEqual(coalescer.hold([append(peer, 0, 5)], three), [append(peer, 0, 5)]);
+  assert.deepEqual(coalescer.hold([append(peer, 0, 6)], three), [], "only the next update is urgent");
+  assert.deepEqual(coalescer.hold([append(other, 0, 6)], { voters: [leader, peer], learners: [] }), [
     append(other, 0, 6),
   ]);
   clock.advance(1);
   assert.deepEqual(sent, [append(peer, 0, 6)]);
 });
 
-test("whatever else is in a turn goes at once, in order, and nothing goes after the end", () => {
-  const { clock, notices, sent } = makeNotices();
+test("other messages are sent at once and in order, and nothing is sent after stop", () => {
+  const { clock, coalescer, sent } = makeCoalescer();
   const beat: ImmediateMessage = { kind: "heartbeat", ...address(peer), commit: 5 as LogIndex, readRound: 1 };
-  assert.deepEqual(notices.hold([beat, append(peer, 0, 5), append(other, 1, 5)], three), [beat, append(other, 1, 5)]);
-  notices.stop();
+  assert.deepEqual(coalescer.hold([beat, append(peer, 0, 5), append(other, 1, 5)], three), [beat, append(other, 1, 5)]);
+  coalescer.stop();
   clock.advance(10);
   assert.deepEqual(sent, []);
 });
 
-function makeNotices(): { clock: ManualClock; notices: CommitCoalescer; sent: ImmediateMessage[] } {
+function makeCoalescer(): { clock: ManualClock; coalescer: CommitCoalescer; sent: ImmediateMessage[] } {
   const clock = new ManualClock();
   const sent: ImmediateMessage[] = [];
-  return { clock, notices: new CommitCoalescer(clock, (messages) => sent.push(...messages)), sent };
+  return { clock, coalescer: new CommitCoalescer(clock, (messages) => sent.push(...messages)), sent };
 }
 
 function address(to: MemberId): { from: MemberId; to: MemberId; term: Term } {

@@ -1,4 +1,4 @@
-/** A member on its real storage, cut everywhere: from whatever a crash leaves it starts again, and comes to the leader's state. */
+/** Crashes a member on the production storage at every disk operation. From each image it must restart and catch up. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId, MemberId } from "../../../src/base/ids.ts";
@@ -11,7 +11,7 @@ import { MemoryDisk } from "../../support/disk.ts";
 import { MemberCluster, memberOf, type TestNode } from "../../support/members.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const CUT_OFTEN = { member: { snapshotCount: 8, catchUpEntries: 2 } };
+const COMPACT_OFTEN = { member: { snapshotCount: 8, catchUpEntries: 2 } };
 const JOINER = 2n as MemberId;
 
 function open(cluster: MemberCluster, disk: MemoryDisk): Promise<Storage> {
@@ -46,8 +46,8 @@ const keys = ({ log }: { readonly log: { readonly buffer: Storage["buffer"] } })
     [...log.buffer.range(bucket, {})].map(({ key, value }) => Buffer.from([...key, ...value]).toString("hex")),
   );
 
-/** The joiner's life: a first snapshot into nothing, entries, a cut log, and a second snapshot over a store that it has. */
-async function live(cluster: MemberCluster, disk: MemoryDisk): Promise<TestNode> {
+/** Takes a joining member through a first snapshot, appends, log compaction, and a snapshot that replaces its store. */
+async function runJoiner(cluster: MemberCluster, disk: MemoryDisk): Promise<TestNode> {
   const leader = await cluster.serving();
   await putMany(cluster, leader, 10);
   const context = encodeMember({ ...memberOf(JOINER), isLearner: true });
@@ -65,8 +65,8 @@ async function live(cluster: MemberCluster, disk: MemoryDisk): Promise<TestNode>
   return joiner;
 }
 
-test("from whatever a crash leaves a member starts again, has what it acknowledged, and comes to the leader's state", async () => {
-  const cluster = new MemberCluster(1, CUT_OFTEN);
+test("after a crash at any point a member restarts, has all that it acknowledged, and catches up", async () => {
+  const cluster = new MemberCluster(1, COMPACT_OFTEN);
   const disk = new MemoryDisk();
   const images: { readonly disk: MemoryDisk; readonly acknowledged: number }[] = [];
   disk.before = () => {
@@ -76,7 +76,7 @@ test("from whatever a crash leaves a member starts again, has what it acknowledg
     const keeps = images.length % 2 === 0;
     images.push({ disk: disk.crash(() => keeps), acknowledged: Math.max(0, ...accepted) });
   };
-  const joiner = await live(cluster, disk);
+  const joiner = await runJoiner(cluster, disk);
   disk.before = () => {};
   cluster.drop(joiner);
   assert.equal(cluster.snapshotsTaken, 2);
@@ -84,14 +84,14 @@ test("from whatever a crash leaves a member starts again, has what it acknowledg
   assert.equal(installs.length, 2, "snapshots were installed");
   assert.ok(
     disk.calls.some((call) => /^remove wal/.test(call)),
-    "the log was cut",
+    "the log was compacted",
   );
   assert.ok(images.length > 100, `${images.length} images`);
   for (const { disk: image, acknowledged } of images) {
     const storage = await open(cluster, image);
     const lastIndex = (storage.base?.index ?? 0) + storage.entries.length;
     assert.ok(lastIndex >= acknowledged, `${lastIndex} entries, ${acknowledged} acknowledged`);
-    // A leader of a later term, which does not know how far the member once was.
+    // Restart the leader, so that it has forgotten what the member had acknowledged.
     const leader = cluster.node(0);
     cluster.restart(leader);
     const again = cluster.join(Number(JOINER), storage);

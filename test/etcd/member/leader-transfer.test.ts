@@ -1,3 +1,4 @@
+/** Leadership transfer between members, on request and before a shutdown. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
@@ -7,7 +8,7 @@ import { ELECTION_MS, HEARTBEAT_MS, MemberCluster, REQUEST_TIMEOUT_MS, type Test
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** A promise one can look at. */
+/** Exposes a promise's value for synchronous inspection. */
 function watched<Value>(promise: Promise<Value>): { value: Value | undefined } {
   const holder: { value: Value | undefined } = { value: undefined };
   void promise.then((value) => {
@@ -22,7 +23,7 @@ function other(cluster: MemberCluster, node: TestNode): TestNode {
   return found;
 }
 
-test("the leader hands over to the member that it is told to, before a heartbeat is missed, and no write is lost", async () => {
+test("leadership moves to the target within a heartbeat interval, and no write is lost", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const target = other(cluster, leader);
@@ -40,7 +41,7 @@ test("the leader hands over to the member that it is told to, before a heartbeat
   await cluster.stop();
 });
 
-test("only the leader hands over, and only to a voter that there is; to itself it need not", async () => {
+test("only the leader can transfer, only to an existing voter, and a transfer to itself is a no-op", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   assert.equal(await other(cluster, leader).member.moveLeader(leader.id), ETCD_ERRORS.notLeader);
@@ -49,18 +50,18 @@ test("only the leader hands over, and only to a voter that there is; to itself i
   await cluster.stop();
 });
 
-test("a target that cannot be reached is given up: writes go on, and whoever asked is told in the end", async () => {
+test("a transfer to an unreachable target is aborted: writes resume, and the request times out", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const target = other(cluster, leader);
   cluster.isolate(target);
-  // The target lacks this, so it is not asked before it is back.
+  // The target misses this write, so the leader cannot send it TimeoutNow.
   const first = watched(Promise.resolve(leader.requests.put(PutRequest.create({ key: bytes("a") }))));
   await cluster.until(() => first.value !== undefined, "a write is answered");
   const moved = watched(leader.member.moveLeader(target.id));
   const write = watched(Promise.resolve(leader.requests.put(PutRequest.create({ key: bytes("b") }))));
   await cluster.advance(ELECTION_MS / 2);
-  assert.equal(write.value, undefined, "it waits for the next leader, or for this one to stay");
+  assert.equal(write.value, undefined, "the write waits until the transfer completes or is aborted");
   await cluster.until(() => write.value !== undefined, "the write is answered");
   assert.ok(write.value !== undefined && !isEtcdError(write.value));
   assert.equal(cluster.leader(), leader);
@@ -69,7 +70,7 @@ test("a target that cannot be reached is given up: writes go on, and whoever ask
   await cluster.stop();
 });
 
-test("a leader that is about to stop leaves first: the others have a leader at once", async () => {
+test("a leader transfers leadership before it shuts down", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const rest = cluster.nodes.filter((node) => node !== leader);
@@ -80,7 +81,7 @@ test("a leader that is about to stop leaves first: the others have a leader at o
   await cluster.stop();
 });
 
-test("a leader that nobody can follow, and a follower, stop without waiting for long", async () => {
+test("shutdown is not held up on a follower, or on a leader without a reachable successor", async () => {
   const alone = new MemberCluster(1);
   await (await alone.serving()).member.prepareShutdown();
   await alone.stop();

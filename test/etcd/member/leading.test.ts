@@ -1,3 +1,4 @@
+/** The member's leader-only interface: confirming leadership, proposing in a given term, and leader hooks. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Term } from "../../../src/base/ids.ts";
@@ -15,7 +16,7 @@ function watched<Value>(promise: Promise<Value>): { value: Value | undefined } {
   return holder;
 }
 
-test("a leader knows by a quorum's word that it leads; a follower, and a leader that is cut off, never do", async () => {
+test("only a leader that reaches a quorum can confirm its leadership", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const follower = cluster.nodes.find((node) => node !== leader) as TestNode;
@@ -24,18 +25,18 @@ test("a leader knows by a quorum's word that it leads; a follower, and a leader 
   await cluster.settle();
   assert.equal(confirmed.value, leader.member.status.term);
   cluster.isolate(leader);
-  const doubtful = watched(leader.member.confirmLeadership());
+  const partitioned = watched(leader.member.confirmLeadership());
   await cluster.advance(ELECTION_MS / 2);
-  assert.equal(doubtful.value, undefined);
+  assert.equal(partitioned.value, undefined);
   const rest = cluster.nodes.filter((node) => node !== leader);
-  await cluster.until(() => cluster.leader(rest) !== null, "another leads");
+  await cluster.until(() => cluster.leader(rest) !== null, "another member leads");
   cluster.heal();
   await cluster.advance(REQUEST_TIMEOUT_MS);
-  assert.equal(doubtful.value, null);
+  assert.equal(partitioned.value, null);
   await cluster.stop();
 });
 
-test("what is proposed for one term goes into its leader's own log, or nowhere", async () => {
+test("a proposal bound to a term is appended only by that term's leader, and never forwarded", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const follower = cluster.nodes.find((node) => node !== leader) as TestNode;
@@ -51,34 +52,36 @@ test("what is proposed for one term goes into its leader's own log, or nowhere",
   cluster.isolate(leader);
   const lost = watched(leader.member.proposeAsLeader(command("d"), term));
   const rest = cluster.nodes.filter((node) => node !== leader);
-  await cluster.until(() => cluster.leader(rest) !== null, "another leads");
+  await cluster.until(() => cluster.leader(rest) !== null, "another member leads");
   cluster.heal();
-  await cluster.until(() => lost.value !== undefined, "it is answered in the end");
+  await cluster.until(() => lost.value !== undefined, "the proposal completes");
   assert.equal(lost.value?.kind, "refused");
-  assert.equal(leader.member.status.revision, 2, "and was never appended by another");
+  assert.equal(leader.member.status.revision, 2, "no other leader appended it");
   await cluster.stop();
 });
 
-test("whoever has a leader's duties is told when its office begins and ends, and may ask other members", async () => {
+test("leader hooks are called on promotion and demotion, and handle peers' requests", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
-  const told: string[] = [];
+  const calls: string[] = [];
   for (const node of cluster.nodes) {
-    const duties = {
-      promote: (term: Term) => void told.push(`${node.id} leads in ${term}`),
-      demote: () => void told.push(`${node.id} follows`),
+    const listener = {
+      promote: (term: Term) => void calls.push(`${node.id} leads in ${term}`),
+      demote: () => void calls.push(`${node.id} follows`),
       tick: () => {},
       stop: () => {},
     };
-    node.member.registerLeaderHooks(duties, async (from, request) => bytes(`${node.id} to ${from}: ${request.length}`));
+    node.member.registerLeaderHooks(listener, async (from, request) =>
+      bytes(`${node.id} to ${from}: ${request.length}`),
+    );
   }
   const target = cluster.nodes.find((node) => node !== leader) as TestNode;
   const answer = await leader.member.requestPeer(target.id, bytes("abc"), 1000);
   assert.equal(Buffer.from(answer ?? []).toString(), `${target.id} to ${leader.id}: 3`);
   void leader.member.moveLeader(target.id);
-  await cluster.until(() => cluster.leader([target]) !== null, "leadership is handed over");
+  await cluster.until(() => cluster.leader([target]) !== null, "leadership is transferred");
   await cluster.settle();
   const expected = [`${leader.id} follows`, `${target.id} leads in ${target.member.status.term}`];
-  assert.deepEqual([...told].sort(), expected.sort());
+  assert.deepEqual([...calls].sort(), expected.sort());
   await cluster.stop();
 });

@@ -1,4 +1,4 @@
-/** Whatever a member accepts is applied alike by all members and on replay, at each limit and one either side. */
+/** Every request that a member accepts applies identically on all members and on replay, at and around each limit. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { CodecError } from "../../../src/base/codec.ts";
@@ -36,7 +36,7 @@ async function start(member: Partial<MemberOptions> = {}) {
     const hash = await cluster.answerTo(store.hashByRevision(0, async () => {}));
     return [hash, store.revision, users.userNames, users.roleNames, [...leases.list()], alarms.raised];
   };
-  /** All members agree, before and after replaying. */
+  /** Asserts that all members have the same state, before and after replaying the log. */
   const checkReplay = async (): Promise<void> => {
     await cluster.advance(200);
     const expected = await stateOf(leader);
@@ -58,7 +58,7 @@ async function started(context: TestContext, member: Partial<MemberOptions> = {}
   return all;
 }
 
-/** As it reaches the server, and as its response reaches the client. */
+/** Sends a transaction, passing the request and the response through their wire encoding. */
 async function sendTxn(cluster: MemberCluster, requests: KvService, txn: TxnRequest) {
   const late = await cluster.answerTo(requests.txn(TxnRequest.decode(TxnRequest.encode(txn))));
   const answer = typeof late === "function" ? late() : late;
@@ -89,7 +89,7 @@ const ordinal = fc.constantFrom(
   Number.MAX_SAFE_INTEGER,
 );
 const id = fc.constantFrom(0n, 1n, -1n, 2n ** 63n - 1n, -(2n ** 63n));
-/** The entry's envelope takes some 25 bytes. */
+/** Byte strings close to the request limit. The entry's envelope takes about 25 bytes. */
 const nearlyAll = fc
   .integer({ min: REQUEST_BYTES - 30, max: REQUEST_BYTES - 10 })
   .map((length) => new Uint8Array(length));
@@ -157,7 +157,7 @@ test("transactions nest as deeply as in Go etcd 3.7, through a follower too", as
   await checkReplay();
 });
 
-test("beside an older member, exactly the entries that it decodes are proposed", async (context) => {
+test("with an older member in the cluster, only entries that it can decode are proposed", async (context) => {
   const { cluster, follower } = await started(context);
   const requests = new KvService(follower.member, null, { allDecode: (nesting) => nesting <= 100 });
   const answers = [];
@@ -197,7 +197,7 @@ test("over the read limit, a response is lost but not its write; costly compares
   assert.equal(follower.member.store.counts.keys, 2);
 });
 
-/** A follower forwards these bytes as a proposal. */
+/** Delivers these bytes to the leader as a proposal forwarded by the follower. */
 function forward(leader: TestNode, follower: TestNode, data: Uint8Array): void {
   const { term } = leader.member.status;
   const sequence = Number.MAX_SAFE_INTEGER;
@@ -222,7 +222,7 @@ test("an entry that cannot be decoded is skipped and logged by every member, on 
   assert.deepEqual(errors, Array(6).fill("skipped a committed entry that cannot be decoded"));
 });
 
-test("a stored value that cannot be decoded is not mistaken for such an entry", async (context) => {
+test("a decoding error in the store is not swallowed like an undecodable entry", async (context) => {
   const cluster = new MemberCluster(1);
   const { member } = await cluster.serving();
   context.mock.method(member.store, "put", () => {

@@ -1,3 +1,4 @@
+/** Batching of linearizable reads into ReadIndex rounds, with retries and timeouts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex } from "../../../src/base/ids.ts";
@@ -6,79 +7,79 @@ import { CORRECT_MEMBER } from "../../../src/etcd/member/mutation-points.ts";
 
 const TIMEOUT_MS = 100;
 
-/** Reads by name, with what became of them: "a" was answered, "a: why" refused. */
-class Scene {
+/** Records the result of each named read: "a" if it ran, "a: message" if it failed. */
+class Fixture {
   readonly reads = new LinearizableReads(TIMEOUT_MS, CORRECT_MEMBER);
-  #told: string[] = [];
+  #results: string[] = [];
 
   add(nowMs: number, ...names: readonly string[]): void {
     for (const name of names)
-      this.reads.add(nowMs, (refusal) => this.#told.push(refusal === null ? name : `${name}: ${refusal.message}`));
+      this.reads.add(nowMs, (error) => this.#results.push(error === null ? name : `${name}: ${error.message}`));
   }
 
-  told(): readonly string[] {
-    return this.#told.splice(0);
+  takeResults(): readonly string[] {
+    return this.#results.splice(0);
   }
 }
 
-test("each turn's reads have a round of their own, and are answered when its index is applied", () => {
-  const scene = new Scene();
-  scene.add(0, "a", "b");
-  const first = scene.reads.begin() as number;
-  assert.equal(scene.reads.begin(), null, "nobody waits");
-  scene.add(1, "c");
-  const second = scene.reads.begin() as number;
-  scene.reads.confirmed(first, 5 as LogIndex);
-  scene.reads.confirmed(second, 7 as LogIndex);
-  scene.reads.applied(6 as LogIndex);
-  assert.deepEqual(scene.told(), ["a", "b"]);
-  scene.reads.applied(7 as LogIndex);
-  assert.deepEqual([scene.told(), scene.reads.size], [["c"], 0]);
+test("each turn's reads get their own round, and run when its index is applied", () => {
+  const fixture = new Fixture();
+  fixture.add(0, "a", "b");
+  const first = fixture.reads.begin() as number;
+  assert.equal(fixture.reads.begin(), null, "no read is queued");
+  fixture.add(1, "c");
+  const second = fixture.reads.begin() as number;
+  fixture.reads.confirmed(first, 5 as LogIndex);
+  fixture.reads.confirmed(second, 7 as LogIndex);
+  fixture.reads.applied(6 as LogIndex);
+  assert.deepEqual(fixture.takeResults(), ["a", "b"]);
+  fixture.reads.applied(7 as LogIndex);
+  assert.deepEqual([fixture.takeResults(), fixture.reads.size], [["c"], 0]);
 });
 
-test("with 16 rounds under way reads gather until one is over", () => {
-  const scene = new Scene();
+test("with 16 rounds in flight, reads queue until one completes", () => {
+  const fixture = new Fixture();
   const begin = (name: string): number | null => {
-    scene.add(0, name);
-    return scene.reads.begin();
+    fixture.add(0, name);
+    return fixture.reads.begin();
   };
   const rounds = Array.from({ length: 16 }, (_, i) => begin(`r${i}`));
   assert.ok(!rounds.includes(null));
   assert.equal(begin("late"), null);
-  scene.reads.confirmed(rounds[3] as number, 1 as LogIndex);
-  const next = scene.reads.begin() as number;
-  scene.reads.confirmed(next, 1 as LogIndex);
-  scene.reads.applied(1 as LogIndex);
-  assert.deepEqual(scene.told(), ["r3", "late"]);
+  fixture.reads.confirmed(rounds[3] as number, 1 as LogIndex);
+  const next = fixture.reads.begin() as number;
+  fixture.reads.confirmed(next, 1 as LogIndex);
+  fixture.reads.applied(1 as LogIndex);
+  assert.deepEqual(fixture.takeResults(), ["r3", "late"]);
 });
 
-test("rounds that are dropped together are asked for again as one, after a rest, and still time out in their order", () => {
-  const scene = new Scene();
+test("dropped rounds are retried as one after the next tick, and their reads still time out in order", () => {
+  const fixture = new Fixture();
   const rounds = ["a", "b", "c"].map((name, i) => {
-    scene.add(10 * i, name);
-    return scene.reads.begin() as number;
+    fixture.add(10 * i, name);
+    return fixture.reads.begin() as number;
   });
-  scene.add(30, "d");
-  for (const round of rounds) scene.reads.dropped(round);
-  assert.equal(scene.reads.begin(), null, "not in a circle");
-  scene.reads.expire(TIMEOUT_MS + 10);
+  fixture.add(30, "d");
+  for (const round of rounds) fixture.reads.dropped(round);
+  assert.equal(fixture.reads.begin(), null, "no retry before the next tick");
+  fixture.reads.expire(TIMEOUT_MS + 10);
   assert.deepEqual(
-    scene.told().map((text) => text.split(":")[0]),
+    fixture.takeResults().map((text) => text.split(":")[0]),
     ["a", "b"],
   );
-  scene.reads.retry();
-  scene.reads.confirmed(scene.reads.begin() as number, 1 as LogIndex);
-  scene.reads.applied(1 as LogIndex);
-  assert.deepEqual(scene.told(), ["c", "d"]);
+  fixture.reads.retry();
+  fixture.reads.confirmed(fixture.reads.begin() as number, 1 as LogIndex);
+  fixture.reads.applied(1 as LogIndex);
+  assert.deepEqual(fixture.takeResults(), ["c", "d"]);
 });
 
-test("whatever waits is told when the member stops: in a round, confirmed or not yet asked for", () => {
-  const scene = new Scene();
-  scene.add(0, "confirmed");
-  scene.reads.confirmed(scene.reads.begin() as number, 9 as LogIndex);
-  scene.add(0, "asked for");
-  scene.reads.begin();
-  scene.add(0, "new");
-  scene.reads.stop();
-  assert.deepEqual([scene.told().length, scene.reads.size], [3, 0]);
+test("stopping fails all reads, whether queued, in flight or confirmed", () => {
+  const fixture = new Fixture();
+  fixture.add(0, "confirmed");
+  fixture.reads.confirmed(fixture.reads.begin() as number, 9 as LogIndex);
+  fixture.add(0, "in flight");
+  fixture.reads.begin();
+  fixture.add(0, "new");
+  fixture.reads.stop();
+  assert.deepEqual([fixture.takeResults().length, fixture.reads.size], [3, 0]);
 });

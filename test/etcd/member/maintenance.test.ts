@@ -1,4 +1,4 @@
-/** What a member does for its own keeping: compactions that wait for the disk, hashes, alarms, room for leases. */
+/** Maintenance on a member: physical compaction, defragmentation, hashes, alarms, and the quota check for leases. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NO_MEMBER } from "../../../src/base/ids.ts";
@@ -9,7 +9,7 @@ import { ELECTION_MS, HEARTBEAT_MS, MemberCluster, type TestNode } from "../../s
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** What a promise has come to, looked at without waiting. */
+/** Exposes a promise's value for synchronous inspection. */
 function watched<Answer>(promise: Promise<Answer> | Answer): { answer: Answer | undefined } {
   const seen: { answer: Answer | undefined } = { answer: undefined };
   void Promise.resolve(promise).then((answer) => {
@@ -31,16 +31,16 @@ async function putAll(cluster: MemberCluster, requests: KvService, count: number
 
 const compaction = (revision: number): CompactionRequest => CompactionRequest.create({ revision, physical: true });
 
-test("a physical compaction is answered when a crash would not bring back what it removes", async () => {
+test("a physical compaction responds only once the removal is durable", async () => {
   const cluster = new MemberCluster(1);
   const { requests, log, member } = await cluster.serving();
   await putAll(cluster, requests, 10);
   const release = log.holdCommits();
   const compacted = watched(requests.compact(compaction(8)));
-  // Whoever only repeats it waits for the same.
+  // A repeated request waits for the same removal.
   const again = watched(requests.compact(compaction(8)));
   await cluster.settle();
-  assert.equal(member.status.compactedRevision, 8, "it has taken effect");
+  assert.equal(member.status.compactedRevision, 8, "the compaction is applied");
   assert.deepEqual([compacted.answer, again.answer], [undefined, undefined]);
   release();
   await cluster.settle();
@@ -52,7 +52,7 @@ test("a physical compaction is answered when a crash would not bring back what i
   await cluster.stop();
 });
 
-test("a physical compaction that waits ends when the member leaves, and when its disk has failed", async () => {
+test("a waiting physical compaction fails when the member prepares to shut down or stops", async () => {
   for (const end of ["prepareShutdown", "stop"] as const) {
     const cluster = new MemberCluster(1);
     const { requests, log, member } = await cluster.serving();
@@ -69,7 +69,7 @@ test("a physical compaction that waits ends when the member leaves, and when its
   }
 });
 
-test("what was compacted before a defragmentation is gone when it begins, also where the compaction has not arrived", async () => {
+test("defragmentation first completes earlier compactions, also on a follower that has not seen them", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   await putAll(cluster, leader.requests, 10);
@@ -85,22 +85,22 @@ test("what was compacted before a defragmentation is gone when it begins, also w
   await cluster.stop();
 });
 
-test("a member without the others is defragmented all the same", async () => {
+test("a member without a quorum can still be defragmented", async () => {
   const cluster = new MemberCluster(3);
   const node = await cluster.serving();
   cluster.isolate(node);
-  // First it believes to lead, then it knows of nobody who does.
+  // In the first pass the member still believes that it leads. In the second it knows of no leader.
   for (const waitsMs of [ELECTION_MS, 0]) {
     assert.equal(node.member.status.leader === NO_MEMBER, waitsMs === 0);
-    const askedMs = cluster.clock.nowMs;
+    const startedMs = cluster.clock.nowMs;
     assert.deepEqual(await answerOf(cluster, node.requests.defragment()), { header: null });
-    assert.equal(cluster.clock.nowMs - askedMs, waitsMs);
-    await cluster.until(() => node.member.status.leader === NO_MEMBER, "it gives up leading");
+    assert.equal(cluster.clock.nowMs - startedMs, waitsMs);
+    await cluster.until(() => node.member.status.leader === NO_MEMBER, "the leader steps down");
   }
   await cluster.stop();
 });
 
-test("members that have applied the same have the same hash, until one of them has more", async () => {
+test("members at the same index have the same hash, and a lagging one differs", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   await putAll(cluster, leader.requests, 20);
@@ -124,13 +124,13 @@ test("members that have applied the same have the same hash, until one of them h
   await cluster.stop();
 });
 
-test("alarms are there again after a restart, and heeded", async () => {
+test("alarms survive a restart and are still enforced", async () => {
   const cluster = new MemberCluster(1);
   const node = await cluster.serving();
   const raise = (alarm: number): AlarmRequest =>
     AlarmRequest.create({ action: 1, memberId: 7n, alarm } as AlarmRequest);
   for (const alarm of [1, 2]) await answerOf(cluster, node.requests.alarm(raise(alarm)));
-  // One that is in the store and not in the log any more, and one that is only in the log.
+  // Let the store commit, so that the alarms are in the store while the deactivation is only in the log.
   await cluster.advance(1000);
   await answerOf(cluster, node.requests.alarm(AlarmRequest.create({ action: 2, memberId: 7n, alarm: 2 })));
   cluster.restart(node);
@@ -141,14 +141,14 @@ test("alarms are there again after a restart, and heeded", async () => {
   await cluster.stop();
 });
 
-test("a lease needs room for 64 bytes, as etcd estimates it; without it the alarm is raised", async () => {
+test("a lease counts as 64 bytes against the quota, as in etcd, and raises the alarm if it does not fit", async () => {
   const cluster = new MemberCluster(1);
   const { member } = await cluster.serving();
   const size = member.store.sizeBytes;
   assert.equal(new KvService(member, size + 65).checkLeaseQuota(), null);
-  const refusal = new KvService(member, size + 64).checkLeaseQuota();
-  assert.ok(refusal !== null);
-  assert.equal(await answerOf(cluster, refusal), ETCD_ERRORS.noSpace);
+  const error = new KvService(member, size + 64).checkLeaseQuota();
+  assert.ok(error !== null);
+  assert.equal(await answerOf(cluster, error), ETCD_ERRORS.noSpace);
   assert.deepEqual(
     member.alarms.raised.map(({ alarm }) => alarm),
     [1],

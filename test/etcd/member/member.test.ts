@@ -1,3 +1,4 @@
+/** Reads and writes on members in logical time: durability, partitions, restarts, limits and shutdown. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
@@ -23,7 +24,7 @@ function get(requests: KvService, key: string, serializable = false): Settled<Ra
   return settled(requests.range(RangeRequest.create({ key: bytes(key), serializable })));
 }
 
-/** An answer one can look at without waiting for it. */
+/** A result that can be inspected synchronously. It is undefined while pending. */
 interface Settled<Response> {
   answer: Response | { code: number; message: string } | undefined;
 }
@@ -53,7 +54,7 @@ function others(cluster: MemberCluster, node: TestNode): TestNode[] {
   return cluster.nodes.filter((other) => other !== node);
 }
 
-test("a single member answers what was written, with the revision it was written at", async () => {
+test("a single member returns what was written, with its revision", async () => {
   const cluster = new MemberCluster(1);
   const { requests } = await cluster.serving();
   await value(cluster, put(requests, "a", "1"));
@@ -65,7 +66,7 @@ test("a single member answers what was written, with the revision it was written
   await cluster.stop();
 });
 
-test("every member takes writes and linearizable reads, and each sees what was acknowledged anywhere", async () => {
+test("every member accepts writes, and its linearizable reads see all acknowledged writes", async () => {
   const cluster = new MemberCluster(3);
   await cluster.serving();
   for (const [i, writer] of cluster.nodes.entries()) {
@@ -102,7 +103,7 @@ test("a write is acknowledged only after it was synced on a quorum", async () =>
   await cluster.stop();
 });
 
-test("reads are served while a sync is under way", async () => {
+test("reads are served while a WAL sync is in flight", async () => {
   const cluster = new MemberCluster(1);
   const { requests, log } = await cluster.serving();
   await value(cluster, put(requests, "a", "1"));
@@ -113,7 +114,7 @@ test("reads are served while a sync is under way", async () => {
   await cluster.stop();
 });
 
-test("a leader cut off from its peers answers serializable reads and no linearizable ones", async () => {
+test("a partitioned leader serves serializable reads but no linearizable ones", async () => {
   const cluster = new MemberCluster(3);
   const old = await cluster.serving();
   await value(cluster, put(old.requests, "a", "old"));
@@ -135,7 +136,7 @@ test("a leader cut off from its peers answers serializable reads and no lineariz
   assert.deepEqual(
     write.answer,
     ETCD_ERRORS.timeoutLeaderFailed,
-    "the write's outcome is unknown, and the text says why",
+    "the write's outcome is unknown, and the error names the likely cause",
   );
   cluster.heal();
   const healed = get(old.requests, "a");
@@ -143,7 +144,7 @@ test("a leader cut off from its peers answers serializable reads and no lineariz
   await cluster.stop();
 });
 
-test("reads asked for during an election are answered after it", async () => {
+test("reads sent during an election are served after it", async () => {
   const cluster = new MemberCluster(3);
   const old = await cluster.serving();
   const rest = others(cluster, old);
@@ -153,11 +154,11 @@ test("reads asked for during an election are answered after it", async () => {
   await cluster.stop();
 });
 
-test("without a leader a write waits, and is certainly not done when its time is up", async () => {
+test("without a leader a write waits, and fails with a definite error on timeout", async () => {
   const cluster = new MemberCluster(3);
   const old = await cluster.serving();
   cluster.isolate(old);
-  await cluster.until(() => old.member.status.leader === 0n, "the cut leader steps down");
+  await cluster.until(() => old.member.status.leader === 0n, "the partitioned leader steps down");
   const write = put(old.requests, "a", "never");
   await cluster.advance(REQUEST_TIMEOUT_MS + 200);
   assert.deepEqual(write.answer, ETCD_ERRORS.noLeader);
@@ -168,7 +169,7 @@ test("without a leader a write waits, and is certainly not done when its time is
   await cluster.stop();
 });
 
-test("a failed log ends the member: no write is acknowledged, nothing is served", async () => {
+test("a WAL failure stops the member: no write is acknowledged and nothing is served", async () => {
   const cluster = new MemberCluster(1);
   const node = await cluster.serving();
   node.log.held = true;
@@ -184,7 +185,7 @@ test("a failed log ends the member: no write is acknowledged, nothing is served"
   assert.deepEqual(after.answer, ETCD_ERRORS.stopped);
 });
 
-test("after a crash everything acknowledged is there, and nothing is served before it is", async () => {
+test("acknowledged writes survive a crash, and nothing is served before they are applied", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   for (let i = 0; i < 20; i++) await value(cluster, put(leader.requests, `k${i}`, String(i)));
@@ -192,7 +193,7 @@ test("after a crash everything acknowledged is there, and nothing is served befo
   for (const node of cluster.nodes) cluster.isolate(node);
   const early = get(cluster.node(0).requests, "k0", true);
   await cluster.advance(3000);
-  assert.equal(early.answer, undefined, "alone it cannot know how old its state is");
+  assert.equal(early.answer, undefined, "an isolated member cannot know how stale its state is");
   await cluster.advance(REQUEST_TIMEOUT_MS);
   assert.deepEqual(early.answer, ETCD_ERRORS.noLeader);
   cluster.heal();
@@ -202,7 +203,7 @@ test("after a crash everything acknowledged is there, and nothing is served befo
   await cluster.stop();
 });
 
-test("however many linearizable reads wait, they share a round", async () => {
+test("concurrent linearizable reads share a ReadIndex round", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const before = cluster.sent.length;
@@ -214,7 +215,7 @@ test("however many linearizable reads wait, they share a round", async () => {
   await cluster.stop();
 });
 
-test("a linearizable read is run by whoever asked, when there is room for the answer, and never sees less than it must", async () => {
+test("a linearizable read runs when the caller invokes it, on the state at that time", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   await value(cluster, put(leader.requests, "a", "1"));
@@ -241,7 +242,7 @@ test("a read-only transaction never enters the log", async () => {
   await cluster.stop();
 });
 
-test("what is too large is refused at the door", async () => {
+test("an oversized request is rejected before it is proposed", async () => {
   const cluster = new MemberCluster(1);
   const { requests } = await cluster.serving();
   const large = put(requests, "a", "x".repeat(1.5 * 1024 ** 2));
@@ -250,7 +251,7 @@ test("what is too large is refused at the door", async () => {
   await cluster.stop();
 });
 
-test("who is over quota tells the cluster: then nothing that takes space is written anywhere until the alarm is disarmed", async () => {
+test("a member over quota raises NOSPACE, and all members reject writes that take space until it is disarmed", async () => {
   const cluster = new MemberCluster(3, { quotaBytes: 5_000 });
   const leader = await cluster.serving();
   const { requests } = leader;
@@ -267,7 +268,7 @@ test("who is over quota tells the cluster: then nothing that takes space is writ
   const small = put(other.requests, "b", "y");
   await cluster.until(() => small.answer !== undefined, "the put is refused");
   assert.deepEqual(small.answer, ETCD_ERRORS.noSpace);
-  assert.equal(text(await value(cluster, get(requests, "a")))?.length, 3000, "reads go on");
+  assert.equal(text(await value(cluster, get(requests, "a")))?.length, 3000, "reads still work");
   const deletion = DeleteRangeRequest.create({ key: bytes("zz") });
   await value(cluster, settled(requests.deleteRange(deletion)));
   const disarm = AlarmRequest.create({ action: 2, memberId, alarm: 1 });
@@ -276,7 +277,7 @@ test("who is over quota tells the cluster: then nothing that takes space is writ
   await cluster.stop();
 });
 
-test("while the store's disk does not keep up applying waits, and what is too far ahead of it is refused", async () => {
+test("applying waits for a slow store, and proposals are rejected once it lags too far", async () => {
   const cluster = new MemberCluster(1);
   const { requests, member, log } = await cluster.serving();
   const release = log.holdCommits();
@@ -287,17 +288,17 @@ test("while the store's disk does not keep up applying waits, and what is too fa
   const late = put(requests, "late", "v");
   await cluster.settle();
   assert.deepEqual(late.answer, ETCD_ERRORS.tooManyRequests);
-  assert.equal(text(await value(cluster, get(requests, "k0", true))), "v", "what is applied can be read");
+  assert.equal(text(await value(cluster, get(requests, "k0", true))), "v", "applied writes can be read");
   const read = get(requests, "k5999");
   await cluster.settle();
-  assert.equal(read.answer, undefined, "what is not yet applied has to be waited for");
+  assert.equal(read.answer, undefined, "a linearizable read waits for the backlog");
   release();
   for (const each of puts) await value(cluster, each);
   assert.equal(text(await value(cluster, read)), "v");
   await cluster.stop();
 });
 
-test("stopping answers everything that waits", async () => {
+test("stopping fails all pending requests", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   for (const node of others(cluster, leader)) cluster.isolate(node);

@@ -1,3 +1,4 @@
+/** Matching of applied entries to pending proposals. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
@@ -8,13 +9,13 @@ import { InternalRaftRequest, PutRequest } from "../../../src/proto/gen/etcdserv
 const LIMITS = { requestMaxBytes: 1_000, timeoutMs: 5_000 };
 const put = (key: string) => ({ put: PutRequest.create({ key: Buffer.from(key) }) });
 
-test("a member that shares sixteen bits of its id, and so the request ids, is not answered for another's entry", () => {
+test("a proposal is not completed by another member's entry with a colliding request id", () => {
   const [ours, theirs] = [0x1111_0000_0000_abcdn, 0x2222_0000_0000_abcdn].map(
     (id) => new Proposals(id as MemberId, 1_700_000_000_000, LIMITS),
   ) as [Proposals, Proposals];
   const answers: Outcome[] = [];
   const mine = ours.add(put("mine"), 0, (outcome) => answers.push(outcome));
-  const other = theirs.add(put("other"), 0, () => assert.fail("nobody applied it there"));
+  const other = theirs.add(put("other"), 0, () => assert.fail("the other member applied nothing"));
   assert.ok(mine !== null && other !== null);
   const idOf = (data: Uint8Array): bigint => InternalRaftRequest.decode(data).header?.id ?? 0n;
   assert.equal(idOf(mine.data), idOf(other.data), "the ids collide");

@@ -1,16 +1,16 @@
-/** Who shares a copy of the store, and when it is gone. */
+/** Sharing and reference counting of the store copies that are sent as snapshots. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, Term } from "../../../src/base/ids.ts";
 import { type CopyReader, SnapshotCopies } from "../../../src/etcd/member/snapshot-copies.ts";
 import type { StoreCopy } from "../../../src/etcd/wal/snapshot-files.ts";
 
-class Bench {
+class Fixture {
   readonly copies: SnapshotCopies;
-  /** How many readers' copies are there, by the number of the copy. */
+  /** The numbers of the copies that have not been closed. */
   readonly open = new Set<number>();
   made = 0;
-  /** Copies end when the test says so. */
+  /** Copies in progress. Each completes when the test calls `finish`. */
   readonly #waiting: ((error: Error | null) => void)[] = [];
 
   constructor() {
@@ -48,49 +48,49 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 const indexes = async (readers: readonly Promise<CopyReader>[]): Promise<number[]> =>
   (await Promise.all(readers)).map(({ base }) => base.index);
 
-test("who asks at the same time shares a copy, who asks while one is made shares the next; each is gone with its last reader", async () => {
-  const bench = new Bench();
-  const first = [bench.copies.fresh(), bench.copies.fresh()];
+test("simultaneous requests share a copy, later ones share the next, and each is deleted with its last reader", async () => {
+  const fixture = new Fixture();
+  const first = [fixture.copies.fresh(), fixture.copies.fresh()];
   await turn();
-  const second = [bench.copies.fresh(), bench.copies.fresh(), bench.copies.fresh()];
-  await bench.finish();
+  const second = [fixture.copies.fresh(), fixture.copies.fresh(), fixture.copies.fresh()];
+  await fixture.finish();
   assert.deepEqual(await indexes(first), [1, 1]);
-  await bench.finish();
+  await fixture.finish();
   assert.deepEqual(await indexes(second), [2, 2, 2]);
   await (await first[0])?.close();
-  assert.deepEqual([...bench.open], [1, 2]);
+  assert.deepEqual([...fixture.open], [1, 2]);
   await (await first[1])?.close();
-  assert.deepEqual([...bench.open], [2]);
+  assert.deepEqual([...fixture.open], [2]);
   for (const reader of second) await (await reader).close();
-  assert.deepEqual([...bench.open], []);
+  assert.deepEqual([...fixture.open], []);
 });
 
-test("an older copy is shared with whom it suits as long as somebody reads it", async () => {
-  const bench = new Bench();
-  const wants = (index: number): Promise<CopyReader> => bench.copies.reuseOrFresh((base) => base.index >= index);
+test("a suitable older copy is reused while it has readers", async () => {
+  const fixture = new Fixture();
+  const wants = (index: number): Promise<CopyReader> => fixture.copies.reuseOrFresh((base) => base.index >= index);
   const [first, second] = [wants(1), wants(1)];
-  await bench.finish();
+  await fixture.finish();
   assert.deepEqual(await indexes([first, second, wants(1)]), [1, 1, 1]);
   const newer = wants(2);
-  await bench.finish();
+  await fixture.finish();
   assert.deepEqual(await indexes([newer]), [2]);
   await (await newer).close();
   const again = wants(2);
-  await bench.finish();
-  assert.deepEqual(await indexes([again]), [3], "nobody reads the second any more");
+  await fixture.finish();
+  assert.deepEqual(await indexes([again]), [3], "copy 2 has no readers left");
 });
 
-test("a copy that cannot be made is told to all who asked for it, and the next is made", async () => {
-  const bench = new Bench();
-  const ends = Promise.allSettled([bench.copies.fresh(), bench.copies.fresh()]);
+test("a failed copy rejects all its requests, and the next copy is still made", async () => {
+  const fixture = new Fixture();
+  const ends = Promise.allSettled([fixture.copies.fresh(), fixture.copies.fresh()]);
   await turn();
-  const next = [bench.copies.fresh(), bench.copies.reuseOrFresh(() => true)];
-  await bench.finish(new Error("no space"));
+  const next = [fixture.copies.fresh(), fixture.copies.reuseOrFresh(() => true)];
+  await fixture.finish(new Error("no space"));
   assert.deepEqual(
     (await ends).map(({ status }) => status),
     ["rejected", "rejected"],
   );
-  await bench.finish();
+  await fixture.finish();
   assert.deepEqual(await indexes(next), [2, 2]);
-  await bench.copies.whenIdle();
+  await fixture.copies.whenIdle();
 });

@@ -1,3 +1,4 @@
+/** Log compaction and catching up by snapshot, on members in logical time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
@@ -14,9 +15,9 @@ import { holdInstall, MemberCluster, type TestNode } from "../../support/members
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (value: Uint8Array): string => new TextDecoder().decode(value);
 
-/** Logs that are cut often. */
-const CUT_OFTEN = { member: { snapshotCount: 10, catchUpEntries: 3 } };
-/** Longer than a commit of the store is put off. */
+/** Options that compact the log often. */
+const COMPACT_OFTEN = { member: { snapshotCount: 10, catchUpEntries: 3 } };
+/** Longer than the store's commit interval. */
 const COMMIT_MS = 150;
 
 async function put(cluster: MemberCluster, node: TestNode, key: string, value: string): Promise<void> {
@@ -28,7 +29,7 @@ async function put(cluster: MemberCluster, node: TestNode, key: string, value: s
   assert.ok(answer !== null && !isEtcdError(answer), inspect(answer));
 }
 
-/** Writes so much that the leader's log begins behind what the others had before. */
+/** Writes `count` keys, slowly enough for the store to commit and the log to be compacted. */
 async function putMany(cluster: MemberCluster, node: TestNode, count: number): Promise<void> {
   for (let i = 0; i < count; i++) {
     await put(cluster, node, `k${i % 7}`, String(i));
@@ -43,7 +44,7 @@ function follower(cluster: MemberCluster, leader: TestNode): TestNode {
   return found;
 }
 
-/** How many copies of its store the member makes from now on. */
+/** Returns a counter of the store copies that the member makes from now on. */
 function countCopies({ log }: TestNode): () => number {
   let copies = 0;
   const copyStore = log.copyStore.bind(log);
@@ -54,7 +55,7 @@ function countCopies({ log }: TestNode): () => number {
   return () => copies;
 }
 
-/** Every key with its newest value and revision, as this member has it. */
+/** The member's keys, each with its latest value and revision. */
 function contents(node: TestNode): readonly string[] {
   const answer = node.requests.range(
     RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), serializable: true }),
@@ -74,8 +75,8 @@ async function agree(cluster: MemberCluster): Promise<void> {
   for (const each of rest) assert.deepEqual(each, first);
 }
 
-test("a follower whose entries the log no longer has gets a snapshot; whoever watches it misses nothing and sees nothing twice", async () => {
-  const cluster = new MemberCluster(3, CUT_OFTEN);
+test("a follower that needs compacted entries gets a snapshot, and its watchers see each event exactly once", async () => {
+  const cluster = new MemberCluster(3, COMPACT_OFTEN);
   const leader = await cluster.serving();
   const lagging = follower(cluster, leader);
   await put(cluster, leader, "k0", "first");
@@ -99,7 +100,7 @@ test("a follower whose entries the log no longer has gets a snapshot; whoever wa
     lowest = Math.min(lowest, lagging.member.status.revision);
     return lagging.member.status.revision === leader.member.status.revision;
   }, "the follower has caught up");
-  assert.equal(lowest, before, "nothing went back on the way");
+  assert.equal(lowest, before, "the revision never decreased");
   assert.equal(cluster.snapshotsTaken, 1);
   await agree(cluster);
   await cluster.settle();
@@ -114,7 +115,7 @@ test("a follower whose entries the log no longer has gets a snapshot; whoever wa
   await cluster.stop();
 });
 
-test("a few long entries fill the log as many short ones do: it is cut, and no more is kept for who lags", async () => {
+test("the byte limit also triggers log compaction, and caps the entries kept for lagging followers", async () => {
   const cluster = new MemberCluster(3, { member: { logBytes: 8_000 } });
   const leader = await cluster.serving();
   const lagging = follower(cluster, leader);
@@ -138,8 +139,8 @@ test("a few long entries fill the log as many short ones do: it is cut, and no m
   await cluster.stop();
 });
 
-test("a snapshot that breaks on its way is sent again, until one arrives", async () => {
-  const cluster = new MemberCluster(3, CUT_OFTEN);
+test("a failed snapshot transfer is retried until one succeeds", async () => {
+  const cluster = new MemberCluster(3, COMPACT_OFTEN);
   const leader = await cluster.serving();
   const lagging = follower(cluster, leader);
   cluster.isolate(lagging);
@@ -159,9 +160,9 @@ test("a snapshot that breaks on its way is sent again, until one arrives", async
   await cluster.stop();
 });
 
-test("a copy does not wait for a follower that is gone, nor outlive its member", async () => {
+test("a store copy is deleted when its follower disappears or the leader stops", async () => {
   for (const end of ["follower", "leader"] as const) {
-    const cluster = new MemberCluster(3, CUT_OFTEN);
+    const cluster = new MemberCluster(3, COMPACT_OFTEN);
     const leader = await cluster.serving();
     const lagging = follower(cluster, leader);
     cluster.isolate(lagging);
@@ -179,8 +180,8 @@ test("a copy does not wait for a follower that is gone, nor outlive its member",
   }
 });
 
-test("a snapshot that brings nothing new is not taken, and its sender is told how far this member is", async () => {
-  const cluster = new MemberCluster(3, CUT_OFTEN);
+test("a snapshot with nothing new is declined, and the follower reports its commit index", async () => {
+  const cluster = new MemberCluster(3, COMPACT_OFTEN);
   const leader = await cluster.serving();
   await putMany(cluster, leader, 12);
   const other = follower(cluster, leader);
@@ -196,8 +197,8 @@ test("a snapshot that brings nothing new is not taken, and its sender is told ho
   await cluster.stop();
 });
 
-test("several followers that lag are sent one copy", async () => {
-  const cluster = new MemberCluster(5, CUT_OFTEN);
+test("several lagging followers share one store copy", async () => {
+  const cluster = new MemberCluster(5, COMPACT_OFTEN);
   const leader = await cluster.serving();
   const lagging = cluster.nodes.filter((node) => node !== leader).slice(0, 2);
   for (const node of lagging) cluster.isolate(node);
@@ -212,7 +213,7 @@ test("several followers that lag are sent one copy", async () => {
 
 test("a crash at any step of catching up by a snapshot loses nothing, and the follower catches up after it", async () => {
   for (let steps = 0; steps < 60; steps += 3) {
-    const cluster = new MemberCluster(3, CUT_OFTEN);
+    const cluster = new MemberCluster(3, COMPACT_OFTEN);
     const leader = await cluster.serving();
     const lagging = follower(cluster, leader);
     cluster.isolate(lagging);
@@ -226,15 +227,15 @@ test("a crash at any step of catching up by a snapshot loses nothing, and the fo
   }
 });
 
-test("after a restart a member goes on from what its store holds, its log cut: nothing is lost, nothing applied twice", async () => {
-  const cluster = new MemberCluster(3, CUT_OFTEN);
+test("a member with a compacted log restarts from its store, with nothing lost or applied twice", async () => {
+  const cluster = new MemberCluster(3, COMPACT_OFTEN);
   const leader = await cluster.serving();
   await putMany(cluster, leader, 33);
   const expected = contents(leader);
   const { revision } = leader.member.status;
   for (const node of cluster.nodes) cluster.restart(node);
   for (const node of cluster.nodes) {
-    assert.ok((node.log.base?.index ?? 0) > 10, "its log begins behind the cut");
+    assert.ok((node.log.base?.index ?? 0) > 10, "the log was compacted");
     assert.ok(node.log.entries.length < 30, `${node.log.entries.length} entries`);
   }
   const next = await cluster.serving();
@@ -246,8 +247,8 @@ test("after a restart a member goes on from what its store holds, its log cut: n
   await cluster.stop();
 });
 
-test("entries that come while a snapshot takes the place of the state are applied, and published, after watchers heard of it", async () => {
-  const cluster = new MemberCluster(3, CUT_OFTEN);
+test("entries that arrive during a snapshot's installation are applied and published after it", async () => {
+  const cluster = new MemberCluster(3, COMPACT_OFTEN);
   const leader = await cluster.serving();
   const lagging = follower(cluster, leader);
   const seen: number[] = [];
@@ -279,8 +280,8 @@ test("entries that come while a snapshot takes the place of the state are applie
   await cluster.stop();
 });
 
-test("while a snapshot takes the place of the state, reads wait, and see the new one", async () => {
-  const cluster = new MemberCluster(3, CUT_OFTEN);
+test("reads wait during a snapshot's installation, and then see the new state", async () => {
+  const cluster = new MemberCluster(3, COMPACT_OFTEN);
   const leader = await cluster.serving();
   const lagging = follower(cluster, leader);
   cluster.isolate(lagging);

@@ -1,4 +1,4 @@
-/** Who watches or reads a stream on a running member: progress by the flag, and what a snapshot that becomes the state does to them. */
+/** Watches and streamed ranges on a running member: progress notifications, and the effect of installing a snapshot. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
@@ -23,12 +23,12 @@ import { holdInstall, MemberCluster, type TestNode } from "../../support/members
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (value: Uint8Array): string => new TextDecoder().decode(value);
 
-/** Logs that are cut often. */
-const CUT_OFTEN = { member: { snapshotCount: 10, catchUpEntries: 3 } };
-/** Longer than a commit of the store is put off. */
+/** Options that compact the log often. */
+const COMPACT_OFTEN = { member: { snapshotCount: 10, catchUpEntries: 3 } };
+/** Longer than the store's commit interval. */
 const COMMIT_MS = 150;
 
-/** Its revision. */
+/** Writes a key and returns the new revision. */
 async function put(cluster: MemberCluster, node: TestNode, key: string, value: string): Promise<number> {
   const answer = await cluster.answerTo(node.requests.put(PutRequest.create({ key: bytes(key), value: bytes(value) })));
   assert.ok(typeof answer === "object" && "header" in answer, inspect(answer));
@@ -41,53 +41,53 @@ function followerOf(cluster: MemberCluster, leader: TestNode): TestNode {
   return found;
 }
 
-/** What a watch of all keys from "k" up to "l" was told, a word for each event, progress or end. */
-class Audience {
-  readonly told: string[] = [];
+/** Watches the keys from "k" up to "l", and records one line per event, progress notification or cancellation. */
+class Recorder {
+  readonly received: string[] = [];
 
   constructor(node: TestNode, request: Partial<WatchCreateRequest>) {
     const stream = node.member.watches.openStream({
       send: (response) => {
-        this.#hear(response as WatchResponse);
+        this.#record(response as WatchResponse);
         return true;
       },
     });
     stream.create(WatchCreateRequest.create({ key: bytes("k"), rangeEnd: bytes("l"), ...request }));
   }
 
-  #hear({ header, events, created, canceled, compactRevision }: WatchResponse): void {
+  #record({ header, events, created, canceled, compactRevision }: WatchResponse): void {
     if (created) return;
-    if (canceled) this.told.push(`compacted ${compactRevision}`);
-    else if (events.length === 0) this.told.push(`progress ${header?.revision}`);
-    for (const { kv } of events) this.told.push(`event ${kv?.modRevision}`);
+    if (canceled) this.received.push(`compacted ${compactRevision}`);
+    else if (events.length === 0) this.received.push(`progress ${header?.revision}`);
+    for (const { kv } of events) this.received.push(`event ${kv?.modRevision}`);
   }
 }
 
 const eventsOf = (from: number, to: number): readonly string[] =>
   Array.from({ length: to - from + 1 }, (_, i) => `event ${from + i}`);
 
-test("an idle watcher that asked for it is told its progress once in the member's interval, and not in one that had an event", async () => {
+test("a watcher with progressNotify gets one notification per idle interval, and none after an event", async () => {
   const cluster = new MemberCluster(1, { member: { watchProgressMs: 1000 } });
   const leader = await cluster.serving();
-  const other = new Audience(leader, {});
-  const { told } = new Audience(leader, { progressNotify: true });
+  const other = new Recorder(leader, {});
+  const { received } = new Recorder(leader, { progressNotify: true });
   const next = async (): Promise<number> => {
-    const { length } = told;
-    await cluster.until(() => told.length > length, "it is told something");
+    const { length } = received;
+    await cluster.until(() => received.length > length, "the watcher receives a response");
     return cluster.clock.nowMs;
   };
   const first = await next();
   assert.equal((await next()) - first, 1000);
-  assert.deepEqual(told, ["progress 1", "progress 1"]);
+  assert.deepEqual(received, ["progress 1", "progress 1"]);
   assert.equal(await put(cluster, leader, "k", "1"), 2);
   const third = await next();
-  assert.equal(third - first, 3000, "the interval in which it was told an event passes");
-  assert.deepEqual(told.slice(2), ["event 2", "progress 2"]);
-  assert.deepEqual(other.told, ["event 2"], "who did not ask is told no progress");
+  assert.equal(third - first, 3000, "the interval with an event has no notification");
+  assert.deepEqual(received.slice(2), ["event 2", "progress 2"]);
+  assert.deepEqual(other.received, ["event 2"], "a watcher without progressNotify gets no notifications");
   await cluster.stop();
 });
 
-test("etcd-ts tells idle watchers their progress as often as --watch-progress-notify-interval says", async (context) => {
+test("etcd-ts notifies idle watchers at the --watch-progress-notify-interval", async (context) => {
   const [clientPort = 0] = await freePorts(context, 1);
   const server = new ServerProcess(context, { clientPort, flags: ["--watch-progress-notify-interval=100ms"] });
   server.start();
@@ -95,15 +95,15 @@ test("etcd-ts tells idle watchers their progress as often as --watch-progress-no
   const options = { network: nodeStreams, clock: nodeClock, prng: new Prng(1), timeoutMs: 20_000 };
   const client = new EtcdClient({ ...options, endpoints: [server.endpoint], pinned: true });
   context.after(() => client.close());
-  const told: number[] = [];
-  const handler = { events: () => {}, closed: () => {}, progress: (revision: number) => void told.push(revision) };
+  const received: number[] = [];
+  const handler = { events: () => {}, closed: () => {}, progress: (revision: number) => void received.push(revision) };
   client.watch.watch({ key: bytes("k"), progressNotify: true }, handler);
-  // Without the flag it would be ten minutes to the first.
-  await eventually(() => told.length >= 3, "it is told its progress again and again");
-  assert.deepEqual(new Set(told), new Set([1]));
+  // Without the flag, the first notification would take ten minutes.
+  await eventually(() => received.length >= 3, "three progress notifications arrive");
+  assert.deepEqual(new Set(received), new Set([1]));
 });
 
-/** Cuts the follower off until the leader's log no longer has what it misses: `count` puts. */
+/** Isolates the follower and writes `count` keys, so that the leader compacts the entries that it misses. */
 async function leaveBehind(cluster: MemberCluster, leader: TestNode, lagging: TestNode, count: number): Promise<void> {
   cluster.isolate(lagging);
   for (let i = 0; i < count; i++) {
@@ -113,19 +113,19 @@ async function leaveBehind(cluster: MemberCluster, leader: TestNode, lagging: Te
   await cluster.advance(COMMIT_MS);
 }
 
-function same(cluster: MemberCluster, one: TestNode, other: TestNode): Promise<void> {
+function caughtUp(cluster: MemberCluster, one: TestNode, other: TestNode): Promise<void> {
   return cluster.until(() => one.member.status.revision === other.member.status.revision, "it has caught up");
 }
 
-test("watchers of a follower that gets a snapshot are told what is left of what they lack, or that it is compacted; whoever comes meanwhile is served after it", async () => {
-  const cluster = new MemberCluster(3, CUT_OFTEN);
+test("after a snapshot, old and new watchers get the events they missed, or are cancelled as compacted", async () => {
+  const cluster = new MemberCluster(3, COMPACT_OFTEN);
   const leader = await cluster.serving();
   const lagging = followerOf(cluster, leader);
   for (const value of ["1", "2", "3"]) await put(cluster, leader, "k10", value);
-  await same(cluster, lagging, leader);
-  const live = new Audience(lagging, {});
-  const later = new Audience(lagging, { startRevision: 30 });
-  const elsewhere = new Audience(lagging, { key: bytes("z"), rangeEnd: bytes("") });
+  await caughtUp(cluster, lagging, leader);
+  const live = new Recorder(lagging, {});
+  const later = new Recorder(lagging, { startRevision: 30 });
+  const elsewhere = new Recorder(lagging, { key: bytes("z"), rangeEnd: bytes("") });
   await leaveBehind(cluster, leader, lagging, 40);
   assert.equal(leader.member.status.revision, 44);
   const compacted = await cluster.answerTo(leader.requests.compact(CompactionRequest.create({ revision: 20 })));
@@ -135,29 +135,29 @@ test("watchers of a follower that gets a snapshot are told what is left of what 
   cluster.heal();
   await cluster.until(() => !lagging.member.isServing, "the snapshot is about to be installed");
   await cluster.settle();
-  const fresh = new Audience(lagging, { startRevision: 25 });
-  const old = new Audience(lagging, { startRevision: 3 });
+  const fresh = new Recorder(lagging, { startRevision: 25 });
+  const old = new Recorder(lagging, { startRevision: 3 });
   await cluster.settle();
   assert.deepEqual(
-    [live, later, elsewhere, fresh, old].flatMap(({ told }) => told),
+    [live, later, elsewhere, fresh, old].flatMap(({ received }) => received),
     [],
   );
   release();
-  await same(cluster, lagging, leader);
+  await caughtUp(cluster, lagging, leader);
   await put(cluster, leader, "k10", "last");
-  await same(cluster, lagging, leader);
+  await caughtUp(cluster, lagging, leader);
   await cluster.settle();
-  assert.deepEqual(live.told, ["compacted 20"]);
-  assert.deepEqual(elsewhere.told, ["compacted 20"], "it cannot know that it missed nothing");
-  assert.deepEqual(later.told, eventsOf(30, 55));
-  assert.deepEqual(fresh.told, eventsOf(25, 55));
-  assert.deepEqual(old.told, ["compacted 20"]);
+  assert.deepEqual(live.received, ["compacted 20"]);
+  assert.deepEqual(elsewhere.received, ["compacted 20"], "the member cannot know that this watcher missed nothing");
+  assert.deepEqual(later.received, eventsOf(30, 55));
+  assert.deepEqual(fresh.received, eventsOf(25, 55));
+  assert.deepEqual(old.received, ["compacted 20"]);
   assert.equal(lagging.failure, null);
   assert.equal(cluster.snapshotsTaken, 1);
   await cluster.stop();
 });
 
-/** Keys and values of what is left of the stream. */
+/** Reads the rest of the stream as `key=value` strings. */
 function rest(stream: RangeChunks): readonly string[] {
   const found: string[] = [];
   for (;;) {
@@ -168,13 +168,13 @@ function rest(stream: RangeChunks): readonly string[] {
   }
 }
 
-test("a streamed range is refused while a snapshot takes the place of the state, and goes on at its own revision after it", async () => {
-  const cluster = new MemberCluster(3, CUT_OFTEN);
+test("a streamed range fails during a snapshot's installation, and continues at its revision after it", async () => {
+  const cluster = new MemberCluster(3, COMPACT_OFTEN);
   const leader = await cluster.serving();
   const lagging = followerOf(cluster, leader);
   const keys = Array.from({ length: 40 }, (_, i) => `k${10 + i}`);
   for (const key of keys) await put(cluster, leader, key, "old");
-  await same(cluster, lagging, leader);
+  await caughtUp(cluster, lagging, leader);
   const request = RangeRequest.create({ key: bytes("k"), rangeEnd: bytes("l"), serializable: true });
   const open = async (): Promise<RangeChunks> => {
     const stream = await cluster.answerTo(lagging.requests.rangeStream(request));
@@ -182,8 +182,8 @@ test("a streamed range is refused while a snapshot takes the place of the state,
     return stream;
   };
   const refused = await open();
-  const patient = await open();
-  const begun = patient.next();
+  const resumed = await open();
+  const begun = resumed.next();
   assert.ok(begun !== null && "response" in begun && !begun.isLast && begun.response.kvs.length < keys.length);
   await leaveBehind(cluster, leader, lagging, keys.length);
   const release = holdInstall(lagging);
@@ -192,11 +192,11 @@ test("a streamed range is refused while a snapshot takes the place of the state,
   await cluster.settle();
   assert.equal(refused.next(), ETCD_ERRORS.timeout);
   release();
-  await same(cluster, lagging, leader);
+  await caughtUp(cluster, lagging, leader);
   assert.equal(cluster.snapshotsTaken, 1);
   const left = keys.slice(begun.response.kvs.length);
   assert.deepEqual(
-    rest(patient),
+    rest(resumed),
     left.map((key) => `${key}=old`),
   );
   assert.deepEqual(
@@ -207,7 +207,7 @@ test("a streamed range is refused while a snapshot takes the place of the state,
   await cluster.stop();
 });
 
-test("a streamed range that asks for another order than the keys' is what a range would be, its limit included", async () => {
+test("a streamed range with a custom sort order equals the plain range, including its limit", async () => {
   const cluster = new MemberCluster(1);
   const leader = await cluster.serving();
   const keys = 600;

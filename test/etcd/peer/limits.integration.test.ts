@@ -1,4 +1,4 @@
-/** Peer messages at and beyond their limits, and fuzzed: a member takes them or refuses them, and never crashes. */
+/** Peer messages at and beyond their limits, and fuzzed ones: a member accepts or rejects them, and never crashes. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { CodecError } from "../../../src/base/codec.ts";
@@ -41,7 +41,9 @@ function appendOf(...contents: readonly Pick<Entry, "kind" | "data">[]): Message
   };
 }
 
-/** Member B, and a way to open a stream to it that resolves to its refusal, or to null once it is welcomed. */
+/**
+ * Starts member B. `open` sends it a first frame, and resolves with B's error, or with null if B accepts the stream.
+ */
 async function receiver(context: TestContext) {
   const [portA, port] = (await freePorts(context, 2)) as [number, number];
   const b = await startPeer(context, { id: B, port, peers: [[A, portA]] });
@@ -57,7 +59,7 @@ async function receiver(context: TestContext) {
 test("a batch larger than a frame arrives, with an entry of the largest size in it", async (context) => {
   const [portA, portB] = (await freePorts(context, 2)) as [number, number];
   const b = await startPeer(context, { id: B, port: portB, peers: [[A, portA]] });
-  // Its clock stands still: however long the copying takes, it does not give the connection up.
+  // A's clock is frozen, so that it does not time out the connection however long the copying takes.
   const a = await startPeer(context, { id: A, port: portA, peers: [[B, portB]], clock: new ManualClock() });
   await arrives(a, b, A, B, 1);
   const sizes = [1_500_000, ENTRY_MAX_BYTES, 1];
@@ -71,7 +73,7 @@ test("a batch larger than a frame arrives, with an entry of the largest size in 
   assert.deepEqual(arrived(), sizes);
 });
 
-test("deep entries wait until every peer has said that it decodes them", async (context) => {
+test("deeply nested entries are allowed only once every peer has announced that it decodes them", async (context) => {
   const { b, open } = await receiver(context);
   const allowed = () => [100, 101, 259].map((nesting) => b.transport.allDecode(nesting));
   const hello = (nestingMax: number) => open(Frame.encode(Frame.create({ hello: { ...HELLO, nestingMax } })));
@@ -79,13 +81,13 @@ test("deep entries wait until every peer has said that it decodes them", async (
   await hello(HELLO.nestingMax);
   assert.deepEqual(allowed(), [true, true, true]);
   await hello(0);
-  assert.deepEqual(allowed(), [true, false, false], "rolled back to a release that does not say");
+  assert.deepEqual(allowed(), [true, false, false], "the peer was rolled back to a release that announces no limit");
 });
 
-test("a frame is refused above two million fields, before it has become that many objects", async (context) => {
+test("a frame with more than two million fields is rejected while it is decoded", async (context) => {
   const { open } = await receiver(context);
   const hello = Frame.encode(Frame.create({ hello: HELLO }));
-  // The hello is one field and has five; the others are unknown ones.
+  // The hello accounts for six fields. The rest are unknown fields.
   const frameOf = (fields: number) => Buffer.concat([hello, Buffer.alloc(2 * (fields - 6), Uint8Array.of(0x78, 0))]);
   assert.equal(await open(frameOf(2_000_000)), null);
   assert.match((await open(frameOf(2_000_001)))?.message ?? "", /too many fields/);

@@ -1,3 +1,4 @@
+/** The peer transport under membership changes, and peer-to-peer requests, over real sockets. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
@@ -6,45 +7,45 @@ import { eventually, freePorts } from "../../support/etcd-server.ts";
 import { A, arrives, B, startPeer, urlOf } from "./peers.ts";
 
 const C = 3n as MemberId;
-const NOBODY: ReadonlySet<MemberId> = new Set();
+const NONE_REMOVED: ReadonlySet<MemberId> = new Set();
 
-test("a member of which this one was not told yet is heard, and answered where it says it is, until it is removed", async (context) => {
+test("an unlisted member is accepted and dialled back at its announced URLs, until it is removed", async (context) => {
   const [portA, portB] = (await freePorts(context, 2)) as [number, number];
   const a = await startPeer(context, { id: A, port: portA, peers: [], request: async () => Buffer.from("answer") });
   const b = await startPeer(context, { id: B, port: portB, peers: [[A, portA]] });
   await arrives(b, a, B, A, 1);
   await arrives(a, b, A, B, 2);
   assert.equal(Buffer.from((await b.transport.request(A, new Uint8Array(1), 10_000)) ?? []).toString(), "answer");
-  a.transport.setPeers(new Map([[C, [urlOf(1)]]]), NOBODY);
+  a.transport.setPeers(new Map([[C, [urlOf(1)]]]), NONE_REMOVED);
   await arrives(a, b, A, B, 3);
-  assert.deepEqual([...a.transport.peers.keys()], [C], "it is no peer by its own word alone");
-  a.transport.setPeers(new Map([[B, [urlOf(portB)]]]), NOBODY);
+  assert.deepEqual([...a.transport.peers.keys()], [C], "a hello alone does not make it a listed peer");
+  a.transport.setPeers(new Map([[B, [urlOf(portB)]]]), NONE_REMOVED);
   await arrives(a, b, A, B, 4);
   await arrives(b, a, B, A, 5);
   a.transport.setPeers(new Map(), new Set([B]));
-  await eventually(() => b.removals() > 0, "told that it was removed");
+  await eventually(() => b.removals() > 0, "B learns of its removal");
 });
 
-test("who is not known and says not where it can be dialled is refused until it is known", async (context) => {
+test("an unlisted member that announces no URLs is rejected until it is listed", async (context) => {
   const [portA, portB] = (await freePorts(context, 2)) as [number, number];
   const a = await startPeer(context, { id: A, port: portA, peers: [] });
   const b = await startPeer(context, { id: B, port: portB, peers: [[A, portA]], peerUrls: [] });
   await eventually(() => b.unreachable.length > 1, "refused");
   assert.deepEqual(a.received, []);
-  assert.equal(b.removals(), 0, "a stranger is not told that it was removed");
-  a.transport.setPeers(new Map([[B, [urlOf(portB)]]]), NOBODY);
+  assert.equal(b.removals(), 0, "an unknown member is not reported as removed");
+  a.transport.setPeers(new Map([[B, [urlOf(portB)]]]), NONE_REMOVED);
   await arrives(a, b, A, B, 1);
   await arrives(b, a, B, A, 2);
 });
 
-test("a member that was removed is told so once on each connection, and what it says is not heard", async (context) => {
+test("a removed member learns of its removal once, and its messages are dropped", async (context) => {
   const [portA, portB] = (await freePorts(context, 2)) as [number, number];
   const a = await startPeer(context, { id: A, port: portA, peers: [[B, portB]] });
   const b = await startPeer(context, { id: B, port: portB, peers: [[A, portA]] });
   await arrives(b, a, B, A, 1);
   a.transport.setPeers(new Map(), new Set([B]));
   a.received.length = 0;
-  await eventually(() => b.removals() > 0, "told that it was removed");
+  await eventually(() => b.removals() > 0, "B learns of its removal");
   b.unreachable.length = 0;
   await eventually(() => b.unreachable.length > 2, "dialled and refused again");
   assert.equal(b.removals(), 1);
@@ -81,16 +82,16 @@ test("a peer whose URLs changed is dialled at the new ones; peers that stay keep
       [B, [urlOf(portB), urlOf(moved)]],
       [C, [urlOf(portC)]],
     ]),
-    NOBODY,
+    NONE_REMOVED,
   );
   await arrives(a, again, A, B, 2);
   await arrives(a, c, A, C, 2);
   assert.equal(established.filter((address) => address.endsWith(`:${portC}`)).length, 1);
 });
 
-test("a question is answered by the peer that it goes to, once; without an answer in time there is none", async (context) => {
+test("a request reaches its peer once, and resolves with null if there is no response in time", async (context) => {
   const [portA, portB] = (await freePorts(context, 2)) as [number, number];
-  const asked: string[] = [];
+  const requests: string[] = [];
   const a = await startPeer(context, {
     id: A,
     port: portA,
@@ -105,19 +106,19 @@ test("a question is answered by the peer that it goes to, once; without an answe
     peers: [[A, portA]],
     request: async (from, request) => {
       const text = Buffer.from(request).toString();
-      asked.push(`${from} ${text}`);
+      requests.push(`${from} ${text}`);
       if (text === "never") return new Promise(() => {});
       return text === "nothing" ? null : Buffer.from(`${text}!`);
     },
   });
   await arrives(a, b, A, B, 1);
-  const ask = (to: MemberId, text: string, timeoutMs: number): Promise<Uint8Array | null> =>
+  const send = (to: MemberId, text: string, timeoutMs: number): Promise<Uint8Array | null> =>
     a.transport.request(to, Buffer.from(text), timeoutMs);
-  assert.equal(Buffer.from((await ask(B, "who", 10_000)) ?? []).toString(), "who!");
-  assert.equal(Buffer.from((await ask(B, "", 10_000)) ?? []).toString(), "!");
-  assert.equal(await ask(B, "nothing", 10_000), null);
-  assert.equal(await ask(B, "never", 30), null);
-  assert.equal(await ask(C, "down", 30), null);
-  assert.equal(await ask(4n as MemberId, "unknown", 10_000), null);
-  assert.deepEqual(asked, ["1 who", "1 ", "1 nothing", "1 never"]);
+  assert.equal(Buffer.from((await send(B, "who", 10_000)) ?? []).toString(), "who!");
+  assert.equal(Buffer.from((await send(B, "", 10_000)) ?? []).toString(), "!");
+  assert.equal(await send(B, "nothing", 10_000), null);
+  assert.equal(await send(B, "never", 30), null);
+  assert.equal(await send(C, "down", 30), null);
+  assert.equal(await send(4n as MemberId, "unknown", 10_000), null);
+  assert.deepEqual(requests, ["1 who", "1 ", "1 nothing", "1 never"]);
 });

@@ -1,4 +1,4 @@
-/** Transports of one member each, on real sockets of 127.0.0.1 by default, and what arrives there. */
+/** Test helpers: one peer transport per member, on real loopback sockets by default, and in-memory snapshots. */
 import type { TestContext } from "node:test";
 import type { ClusterId, LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
 import { Prng } from "../../../src/base/prng.ts";
@@ -21,7 +21,7 @@ export interface Peer {
   readonly transport: PeerTransport;
   readonly received: { from: MemberId; message: Message }[];
   readonly unreachable: MemberId[];
-  /** How often it was told that it does not belong to the cluster any more. */
+  /** How many times the transport has reported this member's removal. */
   readonly removals: () => number;
   stop(): Promise<void>;
 }
@@ -30,7 +30,7 @@ export interface PeerSpec {
   readonly id: MemberId;
   readonly port: number;
   readonly peers: readonly (readonly [MemberId, number])[];
-  /** What it says of itself; default: its port. */
+  /** The URLs announced in its hello. Default: one with its port. */
   readonly peerUrls?: readonly string[];
   readonly cluster?: ClusterId;
   readonly trace?: Trace;
@@ -91,7 +91,7 @@ export function heartbeat(from: MemberId, to: MemberId, commit: number): Message
   return { kind: "heartbeat", from, to, term: 1 as Term, commit: commit as LogIndex, readRound: 0 };
 }
 
-/** Messages may be lost: they are repeated, as raft does, until one arrives. */
+/** Resends a heartbeat until it arrives, since the transport may drop messages. */
 export function arrives(sender: Peer, receiver: Peer, from: MemberId, to: MemberId, commit: number): Promise<void> {
   return eventually(() => {
     sender.transport.send(to, [heartbeat(from, to, commit)]);
@@ -99,7 +99,7 @@ export function arrives(sender: Peer, receiver: Peer, from: MemberId, to: Member
   }, `message ${commit}`);
 }
 
-/** A file in memory, and whether it was closed, once. */
+/** An in-memory snapshot that counts how often it is closed. */
 export class MemorySource implements SnapshotSource {
   readonly header: Uint8Array = Buffer.from("header");
   readonly bytes: number;
@@ -123,7 +123,7 @@ export class MemorySource implements SnapshotSource {
   }
 }
 
-/** What a receiver got, and how it ended. */
+/** Records a received snapshot, and whether it was finished or discarded. */
 export class MemorySink implements SnapshotSink {
   readonly pieces: Uint8Array[] = [];
   bytes = 0;
@@ -151,7 +151,7 @@ export class MemorySink implements SnapshotSink {
   }
 }
 
-/** Bytes that no two places share. */
+/** Test data in which every 4-byte word differs, so that misplaced bytes show. */
 export function contentOf(bytes: number): Uint8Array {
   const content = Buffer.alloc(bytes);
   for (let at = 0; at + 4 <= bytes; at += 4) content.writeUInt32LE(Math.imul(at, 2654435761) >>> 0, at);

@@ -1,3 +1,4 @@
+/** Dialling and backoff of a peer sender. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId, MemberId } from "../../../src/base/ids.ts";
@@ -8,8 +9,8 @@ import { PeerCounts } from "../../../src/etcd/peer/counts.ts";
 import { PeerSender } from "../../../src/etcd/peer/sender.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-/** A network on which every dial waits to be refused, and a clock that stands still. */
-function deafWorld(): { network: StreamNetwork; clock: ManualClock; dials: StreamHandler[] } {
+/** A network on which every dial hangs until the test fails it, and a manual clock. */
+function hangingNetwork(): { network: StreamNetwork; clock: ManualClock; dials: StreamHandler[] } {
   const dials: StreamHandler[] = [];
   const stream: ByteStream = {
     remote: "nowhere",
@@ -22,14 +23,14 @@ function deafWorld(): { network: StreamNetwork; clock: ManualClock; dials: Strea
     destroy: () => {},
   };
   const network: StreamNetwork = {
-    listen: () => Promise.reject(new Error("nobody listens here")),
+    listen: () => Promise.reject(new Error("this network cannot listen")),
     connect: () => stream,
   };
   return { network, clock: new ManualClock(), dials };
 }
 
-test("a peer that has dialled us is dialled at once, not when the back-off is over; and never twice at a time", () => {
-  const { network, clock, dials } = deafWorld();
+test("a peer that dials us is dialled back without waiting for the backoff, one dial at a time", () => {
+  const { network, clock, dials } = hangingNetwork();
   const lost: MemberId[] = [];
   const sender = new PeerSender({
     identity: { cluster: 1n as ClusterId, member: 1n as MemberId },
@@ -48,7 +49,7 @@ test("a peer that has dialled us is dialled at once, not when the back-off is ov
   });
   assert.equal(dials.length, 1);
   sender.peerDialled();
-  assert.equal(dials.length, 1, "a dial is under way");
+  assert.equal(dials.length, 1, "a dial is already in progress");
   dials[0]?.closed(new Error("refused"));
   assert.deepEqual([dials.length, lost.length], [1, 1], "backing off");
   sender.peerDialled();

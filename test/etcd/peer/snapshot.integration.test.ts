@@ -1,3 +1,4 @@
+/** Snapshot transfers over real sockets: integrity, flow control, failures on either side, and invalid streams. */
 import assert from "node:assert/strict";
 import net from "node:net";
 import { type TestContext, test } from "node:test";
@@ -31,7 +32,7 @@ interface Pair {
   readonly portB: number;
 }
 
-/** A sends to B over a link that can be cut. */
+/** Starts peers A and B, with A sending to B over a link that can be cut. */
 async function pair(context: TestContext, prepare: (sink: MemorySink) => void = () => {}): Promise<Pair> {
   const [portA, portB] = (await freePorts(context, 2)) as [number, number];
   const link = await TcpLink.open(portB);
@@ -66,7 +67,7 @@ test("a snapshot arrives byte for byte, whatever its size", async (context) => {
   }
 });
 
-test("a receiver that takes its time holds the sender back, and messages pass meanwhile", async (context) => {
+test("a slow receiver applies backpressure, and Raft messages still get through", async (context) => {
   let open: () => void = () => {};
   const gate = new Promise<void>((resolve) => {
     open = resolve;
@@ -88,7 +89,7 @@ test("a receiver that takes its time holds the sender back, and messages pass me
   assert.equal(sinks[0]?.bytes, source.bytes);
 });
 
-test("a stream that breaks in the middle is discarded and told; the next one begins anew", async (context) => {
+test("a stream that breaks midway is discarded and reported as failed, and the next one succeeds", async (context) => {
   const { a, sinks, link } = await pair(context);
   const source = new MemorySource(contentOf(8 * 1024 * 1024));
   source.before = (offset) => {
@@ -100,14 +101,14 @@ test("a stream that breaks in the middle is discarded and told; the next one beg
   assert.equal(await a.transport.sendSnapshot(B, new MemorySource(contentOf(1000))), true);
 });
 
-test("a silent cut in the middle is given up, and a new stream replaces what the cut left", async (context) => {
+test("a transfer over a partitioned link is aborted, and a new stream replaces the half-open one", async (context) => {
   const { a, sinks, link } = await pair(context);
   const source = new MemorySource(contentOf(32 * 1024 * 1024));
   source.before = (offset) => {
     if (offset >= 4 * 1024 * 1024) link.cut();
   };
   assert.equal(await a.transport.sendSnapshot(B, source), false);
-  assert.equal(sinks[0]?.end, "open", "nobody has told the receiver yet");
+  assert.equal(sinks[0]?.end, "open", "the receiver has not noticed yet");
   link.heal();
   await eventually(() => a.transport.sendSnapshot(B, new MemorySource(contentOf(1000))), "sent");
   assert.deepEqual(
@@ -116,23 +117,27 @@ test("a silent cut in the middle is given up, and a new stream replaces what the
   );
 });
 
-test("a peer that accepts and never reads is given up", async (context) => {
-  const deaf = net.createServer((socket) => socket.pause().on("error", () => {}));
-  await new Promise<void>((resolve) => deaf.listen(0, "127.0.0.1", resolve));
+test("a transfer to a peer that never reads is aborted", async (context) => {
+  const unresponsive = net.createServer((socket) => socket.pause().on("error", () => {}));
+  await new Promise<void>((resolve) => unresponsive.listen(0, "127.0.0.1", resolve));
   const sockets = new Set<net.Socket>();
-  deaf.on("connection", (socket) => sockets.add(socket));
+  unresponsive.on("connection", (socket) => sockets.add(socket));
   context.after(() => {
     for (const socket of sockets) socket.destroy();
-    deaf.close();
+    unresponsive.close();
   });
   const [portA] = (await freePorts(context, 1)) as [number];
-  const a = await startPeer(context, { id: A, port: portA, peers: [[B, (deaf.address() as net.AddressInfo).port]] });
+  const a = await startPeer(context, {
+    id: A,
+    port: portA,
+    peers: [[B, (unresponsive.address() as net.AddressInfo).port]],
+  });
   const source = new MemorySource(contentOf(32 * 1024 * 1024));
   assert.equal(await a.transport.sendSnapshot(B, source), false);
   assert.equal(source.closed, 1);
 });
 
-test("who has no room for it, does not want it, or is nobody does not take it", async (context) => {
+test("a transfer fails on a full disk, a truncated or unreadable source, or an unknown peer", async (context) => {
   const { a, sinks } = await pair(context, (sink) => {
     sink.before = () => {
       if (sink.bytes > 1024 * 1024) throw new Error("ENOSPC: no space left on device");
@@ -147,13 +152,13 @@ test("who has no room for it, does not want it, or is nobody does not take it", 
     throw new Error("EIO");
   };
   assert.equal(await a.transport.sendSnapshot(B, broken), false);
-  const nobody = new MemorySource(contentOf(1000));
-  assert.equal(await a.transport.sendSnapshot(A, nobody), false);
-  assert.deepEqual([short.closed, broken.closed, nobody.closed], [1, 1, 1]);
+  const toUnknown = new MemorySource(contentOf(1000));
+  assert.equal(await a.transport.sendSnapshot(A, toUnknown), false);
+  assert.deepEqual([short.closed, broken.closed, toUnknown.closed], [1, 1, 1]);
   await eventually(() => sinks.every(({ end }) => end === "discarded"), "discarded");
 });
 
-test("a file that cannot be synced is not taken, and the next one is", async (context) => {
+test("a snapshot that cannot be synced is not accepted, and the next one is", async (context) => {
   let isFull = true;
   const { a, b, sinks } = await pair(context, (sink) => {
     sink.finish = async () => {
@@ -168,7 +173,7 @@ test("a file that cannot be synced is not taken, and the next one is", async (co
   assert.deepEqual(
     sinks.map(({ end }) => end),
     ["finished", "finished"],
-    "nothing is discarded that was finished",
+    "a finished sink is never discarded",
   );
   const none = { snapshotSendFailures: 0, snapshotsInFlight: 0, snapshotsReceived: 0, snapshotReceiveFailures: 0 };
   const snapshots = (counts: object = {}): unknown =>
@@ -182,12 +187,12 @@ test("a file that cannot be synced is not taken, and the next one is", async (co
   });
 });
 
-test("a member that stops ends its snapshots, coming and going", async (context) => {
+test("closing a transport aborts its incoming and outgoing snapshots", async (context) => {
   const { a, b, sinks } = await pair(context, (sink) => {
     sink.before = () => new Promise((resolve) => setTimeout(resolve, 5));
   });
   const sent = a.transport.sendSnapshot(B, new MemorySource(contentOf(64 * 1024 * 1024)));
-  await eventually(() => (sinks[0]?.bytes ?? 0) > 0, "under way");
+  await eventually(() => (sinks[0]?.bytes ?? 0) > 0, "the transfer has started");
   await b.transport.close();
   assert.equal(sinks[0]?.end, "discarded");
   assert.equal(await sent, false);
@@ -196,11 +201,12 @@ test("a member that stops ends its snapshots, coming and going", async (context)
   assert.equal(await again, false);
 });
 
-// ------------------------------------------------------------------------------------------------------ hostile senders
+// ------------------------------------------------------------------------------------------------------ invalid
+// streams
 
 type Part = NonNullable<SnapshotPart["part"]>;
 
-/** Sends these parts as whoever; how the stream ended, or null: taken. */
+/** Sends raw snapshot parts. Resolves with null if the snapshot was accepted, otherwise with the error message. */
 async function sendParts(context: TestContext, port: number, parts: readonly Part[]): Promise<string | null> {
   const connection = new GrpcConnection(nodeStreams.connect({ host: "127.0.0.1", port }), { clock: nodeClock });
   context.after(() => connection.close());
@@ -235,7 +241,7 @@ function startPart(over: { cluster?: bigint; from?: bigint; bytes?: number }): P
   return { kind: "start", value: { hello, header: Buffer.from("header"), bytes } };
 }
 
-test("only what came whole, in order and from a member is taken", async (context) => {
+test("only a complete, ordered snapshot from a member is accepted", async (context) => {
   const { b, sinks, portB, a } = await pair(context);
   const bytes: Part = { kind: "bytes", value: Buffer.from("abcd") };
   const end: Part = { kind: "end", value: { checksum: 0x92c80a31 } };
@@ -258,7 +264,7 @@ test("only what came whole, in order and from a member is taken", async (context
   await arrives(a, b, A, B, 8);
 });
 
-test("garbage on the peers' port ends that connection and nothing else", async (context) => {
+test("garbage on the peer port closes only that connection", async (context) => {
   const { a, b, portB } = await pair(context);
   for (const garbage of [Buffer.from("GET / HTTP/1.1\r\n\r\n"), Buffer.alloc(100_000, 0xff)]) {
     const socket = net.connect(portB, "127.0.0.1");

@@ -1,3 +1,4 @@
+/** Encoding and decoding of Raft messages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CodecError } from "../../../src/base/codec.ts";
@@ -10,7 +11,7 @@ import fc from "../../support/fast-check.ts";
 const FROM = 0xfedc_ba98_7654_3210n as MemberId;
 const TO = 3n as MemberId;
 
-/** Plain objects: the decoder's have a prototype too. */
+/** Like `fc.record`, but never with a null prototype, since decoded objects have one and are compared strictly. */
 const record = <Shape extends object>(shape: { [Key in keyof Shape]: fc.Arbitrary<Shape[Key]> }): fc.Arbitrary<Shape> =>
   fc.record<Shape, never>(shape, { noNullPrototype: true }) as fc.Arbitrary<Shape>;
 const ordinal = fc.maxSafeNat();
@@ -74,7 +75,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
   record({ ...address, kind: fc.constant("read-index-response" as const), id: ordinal, index: fc.option(index) }),
 );
 
-test("every message arrives as it was sent", () => {
+test("every message survives an encoding round trip", () => {
   fc.assert(
     fc.property(message, (sent) => {
       const decoded = WireMessage.decode(WireMessage.encode(toWire(sent)));
@@ -83,7 +84,7 @@ test("every message arrives as it was sent", () => {
   );
 });
 
-test("what the log keeps does not keep the batch that brought it", () => {
+test("decoded proposal data does not retain the frame's buffer", () => {
   const sent: Message = {
     kind: "propose",
     from: FROM,
@@ -97,7 +98,7 @@ test("what the log keeps does not keep the batch that brought it", () => {
   assert.equal(received.data[0]?.buffer.byteLength, 3);
 });
 
-test("the entries of an append share memory that holds nothing else", () => {
+test("the entries of an append share one buffer that holds nothing else", () => {
   const entry = (index: number, bytes: number): Entry => {
     return { term: 1 as Term, index: index as LogIndex, kind: "normal", data: new Uint8Array(bytes).fill(index) };
   };

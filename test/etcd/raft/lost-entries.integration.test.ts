@@ -7,30 +7,30 @@ import { LostEntriesError } from "../../../src/etcd/raft/follower.ts";
 import { clientOf } from "../../client/member.ts";
 import { eventually, type ServerProcess } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
-import { Bench, entry } from "./bench.ts";
+import { entry, RaftFixture } from "./fixture.ts";
 
-function heartbeat(bench: Bench, term: number, commit: number): void {
-  bench.hear(2, term, { kind: "heartbeat", commit: commit as LogIndex, readRound: 0 });
+function heartbeat(raft: RaftFixture, term: number, commit: number): void {
+  raft.receive(2, term, { kind: "heartbeat", commit: commit as LogIndex, readRound: 0 });
 }
 
-test("a heartbeat that commits beyond the log shows the loss", () => {
-  assert.throws(() => heartbeat(new Bench({ log: [1, 1] }), 1, 3), LostEntriesError);
+test("a heartbeat that commits beyond the log reveals the loss", () => {
+  assert.throws(() => heartbeat(new RaftFixture({ log: [1, 1] }), 1, 3), LostEntriesError);
 });
 
-test("entries that the lost end had overwritten are not committed, and the next append shows the loss", () => {
-  // The leader of term 2 has [1, 2, 2], and this member had acknowledged that.
-  const bench = new Bench({ log: [1, 1, 1, 1], commit: 1 });
-  heartbeat(bench, 2, 3);
-  assert.equal(bench.core.status.committed, 1);
-  assert.throws(() => bench.append(2, 2, [3, 2], [entry(4, 2)], 3), LostEntriesError);
+test("old entries exposed by the lost tail are not committed, and the next append reveals the loss", () => {
+  // The leader of term 2 has entries of terms [1, 2, 2], which this member had acknowledged before losing them.
+  const raft = new RaftFixture({ log: [1, 1, 1, 1], commit: 1 });
+  heartbeat(raft, 2, 3);
+  assert.equal(raft.core.status.committed, 1);
+  assert.throws(() => raft.append(2, 2, [3, 2], [entry(4, 2)], 3), LostEntriesError);
 });
 
 test("a restarted follower with an intact log commits by heartbeat what is known to match", () => {
-  const current = new Bench({ log: [1, 2, 2] });
+  const current = new RaftFixture({ log: [1, 2, 2] });
   heartbeat(current, 2, 3);
   assert.equal(current.core.status.committed, 3);
 
-  const catchingUp = new Bench({ log: [1, 1, 1, 1], term: 2 });
+  const catchingUp = new RaftFixture({ log: [1, 1, 1, 1], term: 2 });
   heartbeat(catchingUp, 2, 2);
   catchingUp.append(2, 2, [4, 2], []);
   catchingUp.append(2, 2, [2, 1], [entry(3, 1)]);
@@ -39,14 +39,14 @@ test("a restarted follower with an intact log commits by heartbeat what is known
 });
 
 test("what one leader has seen acknowledged says nothing about the next one's log", () => {
-  const bench = new Bench({ log: [1, 1, 1] });
-  bench.append(2, 2, [3, 1], []);
-  heartbeat(bench, 3, 2);
-  assert.equal(bench.core.status.committed, 0);
+  const raft = new RaftFixture({ log: [1, 1, 1] });
+  raft.append(2, 2, [3, 1], []);
+  heartbeat(raft, 3, 2);
+  assert.equal(raft.core.status.committed, 0);
 });
 
 test("a member that starts on an older copy of its data directory exits with one line", async (context) => {
-  // A new leader would not know what was acknowledged, so no election may happen by accident.
+  // A new leader would not know what was acknowledged, so a long timeout prevents accidental elections.
   const servers = await startThree(context, "etcd-ts", ["--election-timeout=5000"]);
   const client = clientOf(servers.map(({ endpoint }) => endpoint));
   context.after(() => client.close());

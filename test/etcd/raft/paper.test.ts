@@ -1,39 +1,38 @@
+/**
+ * One test per rule of the Raft paper (P: "In Search of an Understandable Consensus Algorithm", extended version) and
+ * of Ongaro's dissertation (D). Each drives a single core with hand-written messages.
+ */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { AssertionError } from "../../../src/base/assert.ts";
 import { type LogIndex, NO_MEMBER } from "../../../src/base/ids.ts";
 import type { Message } from "../../../src/etcd/model.ts";
-import { Bench, ELECTION, entry, ID } from "./bench.ts";
-
-/**
- * The rules of the Raft paper ("In Search of an Understandable Consensus Algorithm", extended version: P) and of Ongaro's dissertation
- * (D), one test each, on a single member that hears hand-made messages.
- */
+import { ELECTION, entry, ID, RaftFixture } from "./fixture.ts";
 
 describe("terms (P 5.1)", () => {
   test("a message of a later term makes any role a follower of that term without a vote", () => {
     for (const prepare of [
       (): void => {},
-      (b: Bench): unknown => b.tickToCampaign(),
-      (b: Bench) => b.stand(),
-      (b: Bench) => b.lead(),
+      (b: RaftFixture): unknown => b.tickToCampaign(),
+      (b: RaftFixture) => b.becomeCandidate(),
+      (b: RaftFixture) => b.becomeLeader(),
     ]) {
-      const bench = new Bench();
-      prepare(bench);
-      bench.settle();
-      bench.hear(2, 9, { kind: "append-response", index: 0 as LogIndex, rejected: null });
-      const { role, term, vote, leader } = bench.core.status;
+      const raft = new RaftFixture();
+      prepare(raft);
+      raft.settle();
+      raft.receive(2, 9, { kind: "append-response", index: 0 as LogIndex, rejected: null });
+      const { role, term, vote, leader } = raft.core.status;
       assert.deepEqual({ role, term, vote, leader }, { role: "follower", term: 9, vote: NO_MEMBER, leader: NO_MEMBER });
     }
   });
 
   test("a request of an earlier term is refused with the current term, and changes nothing", () => {
-    const bench = new Bench({ term: 5, log: [1] });
-    bench.append(2, 4, [1, 1], [entry(2, 4)], 2);
-    bench.hear(2, 4, { kind: "heartbeat", commit: 1 as LogIndex, readRound: 3 });
-    bench.ask(3, 4, "vote", 9, 4);
-    bench.ask(3, 4, "pre-vote", 9, 4);
-    const sent = bench.settle();
+    const raft = new RaftFixture({ term: 5, log: [1] });
+    raft.append(2, 4, [1, 1], [entry(2, 4)], 2);
+    raft.receive(2, 4, { kind: "heartbeat", commit: 1 as LogIndex, readRound: 3 });
+    raft.requestVote(3, 4, "vote", 9, 4);
+    raft.requestVote(3, 4, "pre-vote", 9, 4);
+    const sent = raft.settle();
     assert.deepEqual(sent.map(({ kind }) => kind).sort(), [
       "append-response",
       "heartbeat-response",
@@ -46,24 +45,24 @@ describe("terms (P 5.1)", () => {
       if (message.kind === "heartbeat-response") assert.equal(message.readRound, 0, "confirms no read");
       if ("granted" in message) assert.equal(message.granted, false);
     }
-    assert.equal(bench.core.status.lastIndex, 1);
-    assert.equal(bench.core.status.committed, 0);
+    assert.equal(raft.core.status.lastIndex, 1);
+    assert.equal(raft.core.status.committed, 0);
   });
 
-  test("a response of an earlier term is void", () => {
-    const bench = new Bench({ term: 4 });
-    bench.stand();
-    bench.settle();
-    bench.hear(2, 4, { kind: "vote-response", granted: true });
-    bench.hear(3, 4, { kind: "vote-response", granted: true });
-    assert.equal(bench.core.status.role, "candidate");
+  test("a response from an earlier term is ignored", () => {
+    const raft = new RaftFixture({ term: 4 });
+    raft.becomeCandidate();
+    raft.settle();
+    raft.receive(2, 4, { kind: "vote-response", granted: true });
+    raft.receive(3, 4, { kind: "vote-response", granted: true });
+    assert.equal(raft.core.status.role, "candidate");
   });
 });
 
 describe("elections (P 5.2)", () => {
-  test("election times are random, between one and two election times", () => {
+  test("the election timeout is random, between one and two times the configured one", () => {
     const seen = new Set<number>();
-    for (let seed = 1; seed <= 200; seed++) seen.add(new Bench({ seed }).tickToCampaign());
+    for (let seed = 1; seed <= 200; seed++) seen.add(new RaftFixture({ seed }).tickToCampaign());
     assert.deepEqual(
       [...seen].sort((a, b) => a - b),
       Array.from({ length: ELECTION }, (_, i) => ELECTION + i),
@@ -71,33 +70,33 @@ describe("elections (P 5.2)", () => {
   });
 
   test("a follower that hears its leader does not campaign", () => {
-    const bench = new Bench();
+    const raft = new RaftFixture();
     for (let i = 0; i < 100; i++) {
-      bench.tick();
-      bench.hear(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
+      raft.tick();
+      raft.receive(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
     }
-    assert.equal(bench.core.status.role, "follower");
+    assert.equal(raft.core.status.role, "follower");
   });
 
-  test("one vote a term, first come first served, again to the same candidate", () => {
-    const bench = new Bench();
-    bench.ask(2, 1, "vote", 0, 0);
-    bench.ask(3, 1, "vote", 0, 0);
-    bench.ask(2, 1, "vote", 0, 0);
-    assert.deepEqual(bench.voteResponses(), [true, false, true]);
+  test("a member votes once per term, first come first served, and repeats its vote to the same candidate", () => {
+    const raft = new RaftFixture();
+    raft.requestVote(2, 1, "vote", 0, 0);
+    raft.requestVote(3, 1, "vote", 0, 0);
+    raft.requestVote(2, 1, "vote", 0, 0);
+    assert.deepEqual(raft.voteResponses(), [true, false, true]);
   });
 
   test("a vote survives a restart", () => {
-    const bench = new Bench({ term: 1, vote: 2 });
-    bench.ask(3, 1, "vote", 0, 0);
-    bench.ask(2, 1, "vote", 0, 0);
-    assert.deepEqual(bench.voteResponses(), [false, true]);
+    const raft = new RaftFixture({ term: 1, vote: 2 });
+    raft.requestVote(3, 1, "vote", 0, 0);
+    raft.requestVote(2, 1, "vote", 0, 0);
+    assert.deepEqual(raft.voteResponses(), [false, true]);
   });
 
-  test("a vote is persisted before it is promised (P 5.2, figure 2; D3)", () => {
-    const bench = new Bench();
-    bench.ask(2, 1, "vote", 0, 0);
-    const ready = bench.take();
+  test("a vote is persisted before it is sent (P 5.2, figure 2; D3)", () => {
+    const raft = new RaftFixture();
+    raft.requestVote(2, 1, "vote", 0, 0);
+    const ready = raft.take();
     assert.deepEqual(ready.messages, []);
     assert.equal(ready.mustSync, true);
     assert.deepEqual(ready.hardState, { term: 1, vote: 2n, commit: 0 });
@@ -108,59 +107,59 @@ describe("elections (P 5.2)", () => {
   });
 
   test("a candidate's request waits for the sync of its own vote, and its own vote counts only then", () => {
-    const bench = new Bench({ voters: 1 });
-    assert.equal(bench.core.status.role, "candidate");
-    const ready = bench.take();
+    const raft = new RaftFixture({ voters: 1 });
+    assert.equal(raft.core.status.role, "candidate");
+    const ready = raft.take();
     assert.deepEqual(ready.hardState, { term: 1, vote: ID, commit: 0 });
-    assert.equal(bench.core.status.role, "candidate", "not yet");
-    bench.sync();
-    assert.equal(bench.core.status.role, "leader");
-    const many = new Bench();
-    many.stand();
-    const standing = many.take();
-    assert.deepEqual(standing.messages, []);
+    assert.equal(raft.core.status.role, "candidate", "not yet");
+    raft.sync();
+    assert.equal(raft.core.status.role, "leader");
+    const many = new RaftFixture();
+    many.becomeCandidate();
+    const campaigning = many.take();
+    assert.deepEqual(campaigning.messages, []);
     assert.deepEqual(
-      standing.messagesAfterPersist.map(({ kind }) => kind),
+      campaigning.messagesAfterPersist.map(({ kind }) => kind),
       ["vote", "vote"],
     );
   });
 
-  test("a majority of votes makes a leader; a majority of refusals ends the campaign", () => {
+  test("a majority of grants elects a leader, and a majority of rejections ends the campaign", () => {
     for (const granted of [true, false]) {
-      const bench = new Bench({ voters: 5 });
-      bench.stand();
-      bench.settle();
-      bench.hear(2, 1, { kind: "vote-response", granted });
-      bench.hear(2, 1, { kind: "vote-response", granted });
-      assert.equal(bench.core.status.role, "candidate", "the same vote counts once");
-      bench.hear(3, 1, { kind: "vote-response", granted });
-      if (!granted) bench.hear(4, 1, { kind: "vote-response", granted });
-      assert.equal(bench.core.status.role, granted ? "leader" : "follower");
+      const raft = new RaftFixture({ voters: 5 });
+      raft.becomeCandidate();
+      raft.settle();
+      raft.receive(2, 1, { kind: "vote-response", granted });
+      raft.receive(2, 1, { kind: "vote-response", granted });
+      assert.equal(raft.core.status.role, "candidate", "the same vote counts once");
+      raft.receive(3, 1, { kind: "vote-response", granted });
+      if (!granted) raft.receive(4, 1, { kind: "vote-response", granted });
+      assert.equal(raft.core.status.role, granted ? "leader" : "follower");
     }
   });
 
   test("a candidate that hears the leader of its term follows it", () => {
-    const bench = new Bench();
-    bench.stand();
-    bench.settle();
-    bench.append(3, 1, [0, 0], [entry(1, 1)]);
-    const { role, leader } = bench.core.status;
+    const raft = new RaftFixture();
+    raft.becomeCandidate();
+    raft.settle();
+    raft.append(3, 1, [0, 0], [entry(1, 1)]);
+    const { role, leader } = raft.core.status;
     assert.deepEqual({ role, leader }, { role: "follower", leader: 3n });
   });
 
   test("a second leader in one term stops the member", () => {
-    const bench = new Bench();
-    bench.hear(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
-    assert.throws(() => bench.hear(3, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 }), AssertionError);
+    const raft = new RaftFixture();
+    raft.receive(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
+    assert.throws(() => raft.receive(3, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 }), AssertionError);
   });
 });
 
 describe("the log (P 5.3)", () => {
   test("a leader begins with an empty entry of its term, and appends at the end only (leader append-only)", () => {
-    const bench = new Bench({ log: [1, 1, 2] });
-    bench.lead();
-    for (const text of ["a", "b"]) bench.core.step({ kind: "propose", id: 1, data: Buffer.from(text) });
-    const { entriesToPersist } = bench.take();
+    const raft = new RaftFixture({ log: [1, 1, 2] });
+    raft.becomeLeader();
+    for (const text of ["a", "b"]) raft.core.step({ kind: "propose", id: 1, data: Buffer.from(text) });
+    const { entriesToPersist } = raft.take();
     assert.deepEqual(
       entriesToPersist.map(({ index, term }) => [index, term]),
       [
@@ -168,15 +167,15 @@ describe("the log (P 5.3)", () => {
         [6, 3],
       ],
     );
-    assert.equal(bench.core.status.lastIndex, 6);
+    assert.equal(raft.core.status.lastIndex, 6);
   });
 
-  test("an append whose predecessor is missing or of another term is refused, with a place where the logs may agree", () => {
-    const bench = new Bench({ log: [1, 1, 2, 2] });
-    bench.append(2, 5, [9, 4], []);
-    bench.append(2, 5, [4, 3], []);
-    bench.append(2, 5, [4, 1], []);
-    const hints = bench.settle().map((message) => (message.kind === "append-response" ? message.rejected : null));
+  test("an append whose previous entry does not match is rejected, with a hint where the logs may agree", () => {
+    const raft = new RaftFixture({ log: [1, 1, 2, 2] });
+    raft.append(2, 5, [9, 4], []);
+    raft.append(2, 5, [4, 3], []);
+    raft.append(2, 5, [4, 1], []);
+    const hints = raft.settle().map((message) => (message.kind === "append-response" ? message.rejected : null));
     assert.deepEqual(hints, [
       { hintIndex: 4, hintTerm: 2 },
       { hintIndex: 4, hintTerm: 2 },
@@ -184,11 +183,11 @@ describe("the log (P 5.3)", () => {
     ]);
   });
 
-  test("conflicting entries give way from the first that differs on; what agrees stays (log matching)", () => {
-    const bench = new Bench({ log: [1, 1, 2, 2], commit: 1 });
-    bench.settle();
-    bench.append(2, 4, [1, 1], [entry(2, 1), entry(3, 3), entry(4, 3)]);
-    const ready = bench.take();
+  test("entries are replaced from the first conflict on, and matching ones are kept (log matching)", () => {
+    const raft = new RaftFixture({ log: [1, 1, 2, 2], commit: 1 });
+    raft.settle();
+    raft.append(2, 4, [1, 1], [entry(2, 1), entry(3, 3), entry(4, 3)]);
+    const ready = raft.take();
     assert.deepEqual(
       ready.entriesToPersist.map(({ index, term }) => [index, term]),
       [
@@ -196,21 +195,21 @@ describe("the log (P 5.3)", () => {
         [4, 3],
       ],
     );
-    assert.equal(bench.core.status.persisted, 2, "what was cut is persisted no more");
+    assert.equal(raft.core.status.persisted, 2, "truncated entries no longer count as persisted");
   });
 
-  test("an old append that arrives late cuts nothing", () => {
-    const bench = new Bench({ log: [1, 1, 1, 1] });
-    bench.append(2, 1, [0, 0], [entry(1, 1), entry(2, 1)]);
-    assert.equal(bench.core.status.lastIndex, 4);
-    const [response] = bench.settle();
+  test("a delayed append truncates nothing", () => {
+    const raft = new RaftFixture({ log: [1, 1, 1, 1] });
+    raft.append(2, 1, [0, 0], [entry(1, 1), entry(2, 1)]);
+    assert.equal(raft.core.status.lastIndex, 4);
+    const [response] = raft.settle();
     assert.ok(response?.kind === "append-response" && response.rejected === null && response.index === 2);
   });
 
   test("an acknowledgement waits for the sync of the entries (D3)", () => {
-    const bench = new Bench({ term: 1 });
-    bench.append(2, 1, [0, 0], [entry(1, 1)]);
-    const ready = bench.take();
+    const raft = new RaftFixture({ term: 1 });
+    raft.append(2, 1, [0, 0], [entry(1, 1)]);
+    const ready = raft.take();
     assert.deepEqual(ready.messages, []);
     assert.equal(ready.mustSync, true);
     assert.deepEqual(
@@ -220,32 +219,32 @@ describe("the log (P 5.3)", () => {
   });
 
   test("a follower commits no further than the last entry it knows to match (P figure 2)", () => {
-    const bench = new Bench({ log: [1, 1, 1, 1] });
-    bench.append(2, 2, [1, 1], [entry(2, 1)], 4);
-    assert.equal(bench.core.status.committed, 2, "entries 3 and 4 may be another's");
+    const raft = new RaftFixture({ log: [1, 1, 1, 1] });
+    raft.append(2, 2, [1, 1], [entry(2, 1)], 4);
+    assert.equal(raft.core.status.committed, 2, "entries 3 and 4 may be from another leader");
   });
 
-  test("a commit index never goes back", () => {
-    const bench = new Bench({ log: [1, 1, 1] });
-    bench.append(2, 1, [3, 1], [], 3);
-    bench.append(2, 1, [3, 1], [], 1);
-    bench.hear(2, 1, { kind: "heartbeat", commit: 2 as LogIndex, readRound: 0 });
-    assert.equal(bench.core.status.committed, 3);
+  test("the commit index never decreases", () => {
+    const raft = new RaftFixture({ log: [1, 1, 1] });
+    raft.append(2, 1, [3, 1], [], 3);
+    raft.append(2, 1, [3, 1], [], 1);
+    raft.receive(2, 1, { kind: "heartbeat", commit: 2 as LogIndex, readRound: 0 });
+    assert.equal(raft.core.status.committed, 3);
   });
 
   test("a committed entry is never replaced: a leader that tries stops the member", () => {
-    const bench = new Bench({ log: [1, 1, 1], commit: 2 });
-    assert.throws(() => bench.append(2, 2, [1, 1], [entry(2, 2)]), AssertionError);
-    assert.throws(() => new Bench({ log: [1, 1, 1], commit: 2 }).append(2, 2, [2, 2], []), AssertionError);
+    const raft = new RaftFixture({ log: [1, 1, 1], commit: 2 });
+    assert.throws(() => raft.append(2, 2, [1, 1], [entry(2, 2)]), AssertionError);
+    assert.throws(() => new RaftFixture({ log: [1, 1, 1], commit: 2 }).append(2, 2, [2, 2], []), AssertionError);
   });
 
   test("an entry is applied once it is committed and on this member's own disk (D3)", () => {
-    const bench = new Bench({ term: 1 });
-    bench.append(2, 1, [0, 0], [entry(1, 1, "a")], 1);
-    assert.deepEqual(bench.take().entriesToApply, []);
-    assert.equal(bench.core.status.committed, 1);
-    bench.sync();
-    const ready = bench.take();
+    const raft = new RaftFixture({ term: 1 });
+    raft.append(2, 1, [0, 0], [entry(1, 1, "a")], 1);
+    assert.deepEqual(raft.take().entriesToApply, []);
+    assert.equal(raft.core.status.committed, 1);
+    raft.sync();
+    const ready = raft.take();
     assert.deepEqual(
       ready.entriesToApply.map(({ index }) => index),
       [1],
@@ -255,28 +254,28 @@ describe("the log (P 5.3)", () => {
   });
 
   test("after a restart the saved commit index is the commit index", () => {
-    const bench = new Bench({ log: [1, 1, 1], commit: 2 });
+    const raft = new RaftFixture({ log: [1, 1, 1], commit: 2 });
     assert.deepEqual(
-      bench.take().entriesToApply.map(({ index }) => index),
+      raft.take().entriesToApply.map(({ index }) => index),
       [1, 2],
     );
-    assert.equal(bench.core.status.committed, 2);
+    assert.equal(raft.core.status.committed, 2);
   });
 
-  test("the late sync of an entry that was replaced, and came back, does not count for its return", () => {
-    const bench = new Bench({ term: 1 });
-    bench.append(2, 1, [0, 0], [entry(1, 1)]);
-    const first = bench.take().number;
-    bench.append(3, 2, [0, 0], [entry(1, 2)]);
-    bench.take();
-    bench.append(2, 3, [0, 0], [entry(1, 1), entry(2, 3)]);
-    const third = bench.take().number;
-    bench.core.step({ kind: "persisted", number: first });
-    assert.equal(bench.core.status.persisted, 0);
-    bench.core.step({ kind: "persisted", number: third });
-    assert.equal(bench.core.status.persisted, 2);
-    bench.core.step({ kind: "persisted", number: first });
-    assert.equal(bench.core.status.persisted, 2, "and twice does no harm");
+  test("a late sync of an entry that was overwritten and appended again does not mark the new copy as persisted", () => {
+    const raft = new RaftFixture({ term: 1 });
+    raft.append(2, 1, [0, 0], [entry(1, 1)]);
+    const first = raft.take().number;
+    raft.append(3, 2, [0, 0], [entry(1, 2)]);
+    raft.take();
+    raft.append(2, 3, [0, 0], [entry(1, 1), entry(2, 3)]);
+    const third = raft.take().number;
+    raft.core.step({ kind: "persisted", number: first });
+    assert.equal(raft.core.status.persisted, 0);
+    raft.core.step({ kind: "persisted", number: third });
+    assert.equal(raft.core.status.persisted, 2);
+    raft.core.step({ kind: "persisted", number: first });
+    assert.equal(raft.core.status.persisted, 2, "a repeated sync changes nothing");
   });
 });
 
@@ -293,100 +292,101 @@ describe("safety (P 5.4)", () => {
     ];
     for (const [log, lastIndex, lastTerm, granted] of cases) {
       for (const kind of ["vote", "pre-vote"] as const) {
-        const bench = new Bench({ log });
-        bench.ask(2, 5, kind, lastIndex, lastTerm);
-        const answers = bench.settle().flatMap((sent) => ("granted" in sent ? [sent.granted] : []));
+        const raft = new RaftFixture({ log });
+        raft.requestVote(2, 5, kind, lastIndex, lastTerm);
+        const answers = raft.settle().flatMap((sent) => ("granted" in sent ? [sent.granted] : []));
         assert.deepEqual(answers, [granted], `${kind} of ${lastIndex}@${lastTerm} against ${log}`);
       }
     }
   });
 
-  test("copies on a majority do not commit an entry of an earlier term; one of the own term commits all before it (P 5.4.2, figure 8)", () => {
-    const bench = new Bench({ log: [1, 2, 2] });
-    bench.lead();
-    bench.accept(2, 3);
-    bench.accept(3, 3);
-    assert.equal(bench.core.status.committed, 0);
-    bench.accept(2, 4);
-    assert.equal(bench.core.status.committed, 4);
+  test("replicas on a majority commit only an entry of the current term, and with it all earlier ones (P 5.4.2, figure 8)", () => {
+    const raft = new RaftFixture({ log: [1, 2, 2] });
+    raft.becomeLeader();
+    raft.accept(2, 3);
+    raft.accept(3, 3);
+    assert.equal(raft.core.status.committed, 0);
+    raft.accept(2, 4);
+    assert.equal(raft.core.status.committed, 4);
   });
 
   test("a leader counts itself only as far as it has synced (D3)", () => {
-    const bench = new Bench();
-    bench.lead();
-    bench.accept(2, 1);
-    bench.core.step({ kind: "propose", id: 1, data: Buffer.from("a") });
-    const appends = bench.take().messages.filter(({ kind }) => kind === "append");
+    const raft = new RaftFixture();
+    raft.becomeLeader();
+    raft.accept(2, 1);
+    raft.core.step({ kind: "propose", id: 1, data: Buffer.from("a") });
+    const appends = raft.take().messages.filter(({ kind }) => kind === "append");
     assert.deepEqual(
       appends.map(({ to }) => to),
       [2n],
-      "yet its appends go at once",
+      "appends are sent before the sync",
     );
-    bench.accept(2, 2);
-    assert.equal(bench.core.status.committed, 1);
-    bench.sync();
-    assert.equal(bench.core.status.committed, 2);
+    raft.accept(2, 2);
+    assert.equal(raft.core.status.committed, 1);
+    raft.sync();
+    assert.equal(raft.core.status.committed, 2);
   });
 
-  test("an answer below the majority's place commits nothing", () => {
-    const bench = new Bench({ voters: 5 });
-    bench.lead();
-    bench.accept(2, 1);
-    assert.equal(bench.core.status.committed, 0);
-    bench.accept(2, 1);
-    assert.equal(bench.core.status.committed, 0, "the same answer counts once");
-    bench.accept(3, 1);
-    assert.equal(bench.core.status.committed, 1);
+  test("acknowledgements from a minority commit nothing", () => {
+    const raft = new RaftFixture({ voters: 5 });
+    raft.becomeLeader();
+    raft.accept(2, 1);
+    assert.equal(raft.core.status.committed, 0);
+    raft.accept(2, 1);
+    assert.equal(raft.core.status.committed, 0, "the same answer counts once");
+    raft.accept(3, 1);
+    assert.equal(raft.core.status.committed, 1);
   });
 });
 
 describe("pre-votes and sticky leaders (D 9.6, 4.2.3, 6.2)", () => {
-  test("asking and granting pre-votes changes no term and no vote", () => {
-    const bench = new Bench({ term: 3, vote: 2 });
-    bench.tickToCampaign();
-    assert.equal(bench.take().mustSync, false);
-    bench.ask(3, 4, "pre-vote", 0, 0);
-    const ready = bench.take();
+  test("requesting and granting pre-votes changes neither term nor vote", () => {
+    const raft = new RaftFixture({ term: 3, vote: 2 });
+    raft.tickToCampaign();
+    assert.equal(raft.take().mustSync, false);
+    raft.requestVote(3, 4, "pre-vote", 0, 0);
+    const ready = raft.take();
     assert.equal(ready.hardState, null);
     assert.deepEqual(ready.messagesAfterPersist, [
       { kind: "pre-vote-response", from: 1n, to: 3n, term: 4, granted: true },
     ]);
-    assert.deepEqual([bench.core.status.term, bench.core.status.vote], [3, 2n]);
+    assert.deepEqual([raft.core.status.term, raft.core.status.vote], [3, 2n]);
   });
 
-  test("a member that hears a leader answers no candidate, and its term stays", () => {
+  test("a follower with a live leader ignores vote requests and keeps its term", () => {
     for (const kind of ["vote", "pre-vote"] as const) {
-      const bench = new Bench({ term: 1 });
-      bench.hear(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
-      bench.settle();
-      bench.tick(ELECTION - 1);
-      bench.ask(3, 7, kind, 9, 6);
-      assert.deepEqual(bench.settle(), []);
-      assert.equal(bench.core.status.term, 1);
+      const raft = new RaftFixture({ term: 1 });
+      raft.receive(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
+      raft.settle();
+      raft.tick(ELECTION - 1);
+      raft.requestVote(3, 7, kind, 9, 6);
+      assert.deepEqual(raft.settle(), []);
+      assert.equal(raft.core.status.term, 1);
     }
   });
 
-  test("a leader answers no candidate either", () => {
-    const bench = new Bench();
-    bench.lead();
-    bench.ask(3, 7, "vote", 9, 6);
-    assert.deepEqual(bench.settle(), []);
-    assert.equal(bench.core.status.role, "leader");
+  test("a leader ignores vote requests", () => {
+    const raft = new RaftFixture();
+    raft.becomeLeader();
+    raft.requestVote(3, 7, "vote", 9, 6);
+    assert.deepEqual(raft.settle(), []);
+    assert.equal(raft.core.status.role, "leader");
   });
 
-  test("a leader that hears no majority for an election time steps down; hearing a majority, it stays", () => {
-    for (const [voices, role] of [
+  test("a leader steps down unless a majority responds within an election timeout (CheckQuorum)", () => {
+    for (const [responding, role] of [
       [0, "follower"],
       [1, "follower"],
       [2, "leader"],
     ] as const) {
-      const bench = new Bench({ voters: 5 });
-      bench.lead();
-      for (let i = 0; i < 3 * ELECTION && bench.core.status.role === "leader"; i++) {
-        bench.tick();
-        for (let from = 2; from < 2 + voices; from++) bench.hear(from, 1, { kind: "heartbeat-response", readRound: 0 });
+      const raft = new RaftFixture({ voters: 5 });
+      raft.becomeLeader();
+      for (let i = 0; i < 3 * ELECTION && raft.core.status.role === "leader"; i++) {
+        raft.tick();
+        for (let from = 2; from < 2 + responding; from++)
+          raft.receive(from, 1, { kind: "heartbeat-response", readRound: 0 });
       }
-      assert.equal(bench.core.status.role, role, `${voices} voices`);
+      assert.equal(raft.core.status.role, role, `${responding} peers respond`);
     }
   });
 });
@@ -395,129 +395,129 @@ describe("linearizable reads (D 6.4; D4)", () => {
   const heartbeatRounds = (messages: readonly Message[]): number[] =>
     messages.flatMap((sent) => (sent.kind === "heartbeat" ? [sent.readRound] : []));
 
-  test("a read waits for an entry of the leader's term to be committed, then for a majority of answers to a heartbeat sent after it came", () => {
-    const bench = new Bench({ log: [1], voters: 5 });
-    bench.lead();
-    bench.core.step({ kind: "read-index", id: 7 });
-    assert.equal(bench.core.takeReady(), null, "nothing goes before the first commit");
-    bench.accept(2, 2);
-    bench.accept(3, 2);
-    const rounds = heartbeatRounds(bench.take().messages);
+  test("a read waits for a commit in the leader's term, then for a majority to acknowledge a later heartbeat", () => {
+    const raft = new RaftFixture({ log: [1], voters: 5 });
+    raft.becomeLeader();
+    raft.core.step({ kind: "read-index", id: 7 });
+    assert.equal(raft.core.takeReady(), null, "no round starts before the first commit");
+    raft.accept(2, 2);
+    raft.accept(3, 2);
+    const rounds = heartbeatRounds(raft.take().messages);
     assert.deepEqual(rounds, [1, 1, 1, 1]);
-    bench.hear(4, 2, { kind: "heartbeat-response", readRound: 1 });
-    bench.hear(4, 2, { kind: "heartbeat-response", readRound: 1 });
-    bench.hear(5, 2, { kind: "heartbeat-response", readRound: 0 });
-    assert.deepEqual(bench.core.takeReady()?.readStates ?? [], []);
-    bench.hear(5, 2, { kind: "heartbeat-response", readRound: 1 });
-    assert.deepEqual(bench.take().readStates, [{ id: 7, index: 2 }]);
+    raft.receive(4, 2, { kind: "heartbeat-response", readRound: 1 });
+    raft.receive(4, 2, { kind: "heartbeat-response", readRound: 1 });
+    raft.receive(5, 2, { kind: "heartbeat-response", readRound: 0 });
+    assert.deepEqual(raft.core.takeReady()?.readStates ?? [], []);
+    raft.receive(5, 2, { kind: "heartbeat-response", readRound: 1 });
+    assert.deepEqual(raft.take().readStates, [{ id: 7, index: 2 }]);
   });
 
   test("an answer to an earlier round confirms nothing", () => {
-    const bench = new Bench();
-    bench.lead();
-    bench.accept(2, 1);
-    bench.core.step({ kind: "read-index", id: 1 });
-    bench.settle();
-    bench.hear(2, 1, { kind: "heartbeat-response", readRound: 1 });
-    bench.core.step({ kind: "read-index", id: 2 });
-    assert.deepEqual(heartbeatRounds(bench.settle()), [2, 2]);
-    bench.hear(3, 1, { kind: "heartbeat-response", readRound: 1 });
-    bench.hear(3, 1, { kind: "heartbeat-response", readRound: 0 });
-    assert.equal(bench.core.takeReady(), null);
-    bench.hear(3, 1, { kind: "heartbeat-response", readRound: 2 });
-    assert.deepEqual(bench.take().readStates, [{ id: 2, index: 1 }]);
+    const raft = new RaftFixture();
+    raft.becomeLeader();
+    raft.accept(2, 1);
+    raft.core.step({ kind: "read-index", id: 1 });
+    raft.settle();
+    raft.receive(2, 1, { kind: "heartbeat-response", readRound: 1 });
+    raft.core.step({ kind: "read-index", id: 2 });
+    assert.deepEqual(heartbeatRounds(raft.settle()), [2, 2]);
+    raft.receive(3, 1, { kind: "heartbeat-response", readRound: 1 });
+    raft.receive(3, 1, { kind: "heartbeat-response", readRound: 0 });
+    assert.equal(raft.core.takeReady(), null);
+    raft.receive(3, 1, { kind: "heartbeat-response", readRound: 2 });
+    assert.deepEqual(raft.take().readStates, [{ id: 2, index: 1 }]);
   });
 
-  test("a read sees what was committed when its round began, not what came later", () => {
-    const bench = new Bench();
-    bench.lead();
-    bench.accept(2, 1);
-    bench.core.step({ kind: "read-index", id: 1 });
-    bench.core.step({ kind: "propose", id: 2, data: Buffer.from("a") });
-    bench.settle();
-    bench.accept(2, 2);
-    bench.settle();
-    bench.hear(2, 1, { kind: "heartbeat-response", readRound: 1 });
-    assert.deepEqual(bench.take().readStates, [{ id: 1, index: 1 }]);
+  test("a read's index is the commit index at the start of its round", () => {
+    const raft = new RaftFixture();
+    raft.becomeLeader();
+    raft.accept(2, 1);
+    raft.core.step({ kind: "read-index", id: 1 });
+    raft.core.step({ kind: "propose", id: 2, data: Buffer.from("a") });
+    raft.settle();
+    raft.accept(2, 2);
+    raft.settle();
+    raft.receive(2, 1, { kind: "heartbeat-response", readRound: 1 });
+    assert.deepEqual(raft.take().readStates, [{ id: 1, index: 1 }]);
   });
 
-  test("a read waits for no earlier one: rounds overlap, and an answer to one confirms those before it", () => {
-    const bench = new Bench({ voters: 5 });
-    bench.lead();
-    for (const from of [2, 3]) bench.accept(from, 1);
+  test("rounds overlap, and acknowledging one also confirms the earlier ones", () => {
+    const raft = new RaftFixture({ voters: 5 });
+    raft.becomeLeader();
+    for (const from of [2, 3]) raft.accept(from, 1);
     for (const id of [1, 2, 3]) {
-      bench.core.step({ kind: "read-index", id });
-      assert.deepEqual(heartbeatRounds(bench.settle()), [id, id, id, id]);
+      raft.core.step({ kind: "read-index", id });
+      assert.deepEqual(heartbeatRounds(raft.settle()), [id, id, id, id]);
     }
-    bench.hear(2, 1, { kind: "heartbeat-response", readRound: 3 });
-    assert.equal(bench.core.takeReady(), null);
-    bench.hear(3, 1, { kind: "heartbeat-response", readRound: 2 });
-    const confirmed = bench.take().readStates.map(({ id }) => id);
+    raft.receive(2, 1, { kind: "heartbeat-response", readRound: 3 });
+    assert.equal(raft.core.takeReady(), null);
+    raft.receive(3, 1, { kind: "heartbeat-response", readRound: 2 });
+    const confirmed = raft.take().readStates.map(({ id }) => id);
     assert.deepEqual(confirmed, [1, 2], "the third has one answer only");
-    bench.hear(4, 1, { kind: "heartbeat-response", readRound: 3 });
-    assert.deepEqual(bench.take().readStates, [{ id: 3, index: 1 }]);
+    raft.receive(4, 1, { kind: "heartbeat-response", readRound: 3 });
+    assert.deepEqual(raft.take().readStates, [{ id: 3, index: 1 }]);
   });
 
-  test("with 16 rounds in flight reads gather, and share the next", () => {
-    const bench = new Bench();
-    bench.lead();
-    bench.accept(2, 1);
+  test("with 16 rounds in flight, reads queue and share the next", () => {
+    const raft = new RaftFixture();
+    raft.becomeLeader();
+    raft.accept(2, 1);
     const begun = Array.from({ length: 20 }, (_, i) => {
-      bench.core.step({ kind: "read-index", id: i + 1 });
-      return heartbeatRounds(bench.settle()).length > 0;
+      raft.core.step({ kind: "read-index", id: i + 1 });
+      return heartbeatRounds(raft.settle()).length > 0;
     });
     assert.equal(begun.filter(Boolean).length, 16);
-    bench.hear(2, 1, { kind: "heartbeat-response", readRound: 1 });
-    assert.deepEqual(heartbeatRounds(bench.settle()), [17, 17]);
-    bench.hear(2, 1, { kind: "heartbeat-response", readRound: 17 });
-    assert.equal(bench.take().readStates.length, 19);
+    raft.receive(2, 1, { kind: "heartbeat-response", readRound: 1 });
+    assert.deepEqual(heartbeatRounds(raft.settle()), [17, 17]);
+    raft.receive(2, 1, { kind: "heartbeat-response", readRound: 17 });
+    assert.equal(raft.take().readStates.length, 19);
   });
 
-  test("a follower's request is an answer, too: where the two are a majority of the voters nobody else is asked", () => {
-    const ask = (voters: number, from: number, log: readonly number[] = []): readonly Message[] => {
-      const bench = new Bench({ voters, learners: 1, log });
-      bench.lead();
-      if (log.length === 0) for (let peer = 2; peer <= voters; peer++) bench.accept(peer, 1);
-      bench.settle();
-      bench.hear(from, bench.core.status.term, { kind: "read-index", id: 9 });
-      return bench.settle();
+  test("a follower's request counts as its acknowledgement, so no round is needed if the two are a majority", () => {
+    const request = (voters: number, from: number, log: readonly number[] = []): readonly Message[] => {
+      const raft = new RaftFixture({ voters, learners: 1, log });
+      raft.becomeLeader();
+      if (log.length === 0) for (let peer = 2; peer <= voters; peer++) raft.accept(peer, 1);
+      raft.settle();
+      raft.receive(from, raft.core.status.term, { kind: "read-index", id: 9 });
+      return raft.settle();
     };
-    assert.deepEqual(ask(3, 2), [{ kind: "read-index-response", from: 1n, to: 2n, term: 1, id: 9, index: 1 }]);
-    assert.deepEqual(heartbeatRounds(ask(3, 4)), [1, 1, 1], "a learner has no vote");
-    assert.deepEqual(heartbeatRounds(ask(5, 2)), [1, 1, 1, 1, 1], "two of five are few");
-    assert.deepEqual(ask(3, 2, [1]), [], "nothing of the leader's term is committed yet");
+    assert.deepEqual(request(3, 2), [{ kind: "read-index-response", from: 1n, to: 2n, term: 1, id: 9, index: 1 }]);
+    assert.deepEqual(heartbeatRounds(request(3, 4)), [1, 1, 1], "a learner has no vote");
+    assert.deepEqual(heartbeatRounds(request(5, 2)), [1, 1, 1, 1, 1], "two of five are no majority");
+    assert.deepEqual(request(3, 2, [1]), [], "nothing of the leader's term is committed yet");
   });
 
-  test("reads that wait are dropped when the leader steps down, in flight or gathering, its own or a follower's", () => {
-    const bench = new Bench({ voters: 5 });
-    bench.lead();
-    for (const from of [2, 3]) bench.accept(from, 1);
-    bench.core.step({ kind: "read-index", id: 1 });
-    bench.settle();
-    bench.core.step({ kind: "read-index", id: 2 });
-    bench.hear(2, 1, { kind: "read-index", id: 55 });
-    bench.hear(3, 9, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
-    const ready = bench.take();
+  test("all pending reads, local or forwarded, are dropped when the leader steps down", () => {
+    const raft = new RaftFixture({ voters: 5 });
+    raft.becomeLeader();
+    for (const from of [2, 3]) raft.accept(from, 1);
+    raft.core.step({ kind: "read-index", id: 1 });
+    raft.settle();
+    raft.core.step({ kind: "read-index", id: 2 });
+    raft.receive(2, 1, { kind: "read-index", id: 55 });
+    raft.receive(3, 9, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
+    const ready = raft.take();
     assert.deepEqual(ready.droppedReads, [1, 2]);
-    const refusals = ready.messages.filter(({ kind }) => kind === "read-index-response");
-    assert.deepEqual(refusals, [{ kind: "read-index-response", from: 1n, to: 2n, term: 9, id: 55, index: null }]);
+    const rejections = ready.messages.filter(({ kind }) => kind === "read-index-response");
+    assert.deepEqual(rejections, [{ kind: "read-index-response", from: 1n, to: 2n, term: 9, id: 55, index: null }]);
   });
 
-  test("a repeated request of a follower is answered once a round", () => {
-    const bench = new Bench({ voters: 5 });
-    bench.lead();
-    for (const from of [2, 3]) bench.accept(from, 1);
-    for (let i = 0; i < 3; i++) bench.hear(2, 1, { kind: "read-index", id: 8 });
-    bench.settle();
-    bench.hear(2, 1, { kind: "read-index", id: 8 });
-    for (const from of [3, 4]) bench.hear(from, 1, { kind: "heartbeat-response", readRound: 1 });
-    const sent = bench.settle().map(({ kind }) => kind);
-    assert.deepEqual(sent, ["read-index-response"], "and no second round begins for it");
+  test("a follower's duplicate request gets one response per round", () => {
+    const raft = new RaftFixture({ voters: 5 });
+    raft.becomeLeader();
+    for (const from of [2, 3]) raft.accept(from, 1);
+    for (let i = 0; i < 3; i++) raft.receive(2, 1, { kind: "read-index", id: 8 });
+    raft.settle();
+    raft.receive(2, 1, { kind: "read-index", id: 8 });
+    for (const from of [3, 4]) raft.receive(from, 1, { kind: "heartbeat-response", readRound: 1 });
+    const sent = raft.settle().map(({ kind }) => kind);
+    assert.deepEqual(sent, ["read-index-response"], "the duplicate starts no further round");
   });
 
-  test("a follower asks in each turn; an answer holds for the requests before it, and for none after it", () => {
-    const follower = new Bench();
-    follower.hear(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
+  test("a follower sends one request per turn, and a response covers earlier requests but no later ones", () => {
+    const follower = new RaftFixture();
+    follower.receive(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
     const requests = [1, 2, 3].map((read) => {
       follower.core.step({ kind: "read-index", id: read });
       const request = follower.settle().find(({ kind }) => kind === "read-index");
@@ -525,38 +525,38 @@ describe("linearizable reads (D 6.4; D4)", () => {
       return request.id;
     });
     const [first = 0, second = 0, third = 0] = requests;
-    follower.hear(2, 1, { kind: "read-index-response", id: first - 1, index: 0 as LogIndex });
+    follower.receive(2, 1, { kind: "read-index-response", id: first - 1, index: 0 as LogIndex });
     assert.equal(follower.core.takeReady(), null);
-    follower.hear(2, 1, { kind: "read-index-response", id: second, index: 0 as LogIndex });
+    follower.receive(2, 1, { kind: "read-index-response", id: second, index: 0 as LogIndex });
     assert.deepEqual(
       follower.take().readStates.map(({ id }) => id),
       [1, 2],
     );
     follower.tick();
     const repeated = follower.settle().flatMap((sent) => (sent.kind === "read-index" ? [sent.id] : []));
-    assert.deepEqual(repeated, [third], "what may be lost is asked for again");
-    follower.hear(2, 1, { kind: "read-index-response", id: third, index: 0 as LogIndex });
+    assert.deepEqual(repeated, [third], "the unanswered request is resent");
+    follower.receive(2, 1, { kind: "read-index-response", id: third, index: 0 as LogIndex });
     assert.deepEqual(follower.take().readStates, [{ id: 3, index: 0 }]);
   });
 });
 
 describe("forwarded proposals", () => {
-  test("what gathered before the leader changed, and has not left, is dropped: certainly without effect", () => {
-    const bench = new Bench();
-    bench.hear(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
-    bench.settle();
-    bench.core.step({ kind: "propose", id: 4, data: Buffer.from("a") });
-    bench.hear(3, 2, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
-    const ready = bench.take();
+  test("proposals still unsent at a leader change are dropped, and definitely have no effect", () => {
+    const raft = new RaftFixture();
+    raft.receive(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
+    raft.settle();
+    raft.core.step({ kind: "propose", id: 4, data: Buffer.from("a") });
+    raft.receive(3, 2, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
+    const ready = raft.take();
     assert.deepEqual(ready.droppedProposals, [4]);
     assert.ok(!ready.messages.some(({ kind }) => kind === "propose"));
   });
 
-  test("a turn's proposals go in one message, or in several within the limit of bytes", () => {
-    const bench = new Bench({ appendBytes: 3 });
-    bench.hear(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
-    for (const text of ["aa", "b", "c", "dddd"]) bench.core.step({ kind: "propose", id: 1, data: Buffer.from(text) });
-    const sent = bench.settle().flatMap((message) => (message.kind === "propose" ? [message] : []));
+  test("a turn's proposals are forwarded in one message, or split at the byte limit", () => {
+    const raft = new RaftFixture({ appendBytes: 3 });
+    raft.receive(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
+    for (const text of ["aa", "b", "c", "dddd"]) raft.core.step({ kind: "propose", id: 1, data: Buffer.from(text) });
+    const sent = raft.settle().flatMap((message) => (message.kind === "propose" ? [message] : []));
     assert.deepEqual(
       sent.map(({ data }) => data.map((bytes) => Buffer.from(bytes).toString())),
       [["aa", "b"], ["c"], ["dddd"]],
@@ -567,48 +567,48 @@ describe("forwarded proposals", () => {
     );
   });
 
-  test("what a leader has no room for goes back to its sender, and a repeated message gets no second answer", () => {
-    const leader = new Bench({ uncommittedBytes: 3 });
-    leader.lead();
+  test("a full leader rejects the excess proposals, and ignores a duplicate message", () => {
+    const leader = new RaftFixture({ uncommittedBytes: 3 });
+    leader.becomeLeader();
     const data = ["a", "bb", "c", "d"].map((text) => Buffer.from(text));
-    for (let i = 0; i < 2; i++) leader.hear(2, 1, { kind: "propose", sequence: 5, data });
-    const refusals = leader.settle().filter(({ kind }) => kind === "propose-refused");
-    assert.deepEqual(refusals, [{ kind: "propose-refused", from: 1n, to: 2n, term: 1, sequence: 5, taken: 2 }]);
+    for (let i = 0; i < 2; i++) leader.receive(2, 1, { kind: "propose", sequence: 5, data });
+    const rejections = leader.settle().filter(({ kind }) => kind === "propose-refused");
+    assert.deepEqual(rejections, [{ kind: "propose-refused", from: 1n, to: 2n, term: 1, sequence: 5, taken: 2 }]);
     assert.equal(leader.core.status.lastIndex, 3);
-    const follower = new Bench();
-    follower.hear(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
+    const follower = new RaftFixture();
+    follower.receive(2, 1, { kind: "heartbeat", commit: 0 as LogIndex, readRound: 0 });
     for (const id of [7, 8, 9]) follower.core.step({ kind: "propose", id, data: Buffer.from("x") });
     const sent = follower.settle().find(({ kind }) => kind === "propose");
     assert.ok(sent?.kind === "propose");
     const refused = { kind: "propose-refused", sequence: sent.sequence, taken: 1 } as const;
-    follower.hear(3, 1, refused);
+    follower.receive(3, 1, refused);
     assert.equal(follower.core.takeReady(), null, "only the leader that it was sent to may refuse it");
-    follower.hear(2, 1, refused);
-    follower.hear(2, 1, refused);
+    follower.receive(2, 1, refused);
+    follower.receive(2, 1, refused);
     assert.deepEqual(follower.take().droppedProposals, [8, 9]);
   });
 
-  test("what a leader commits makes room for as much again", () => {
-    const bench = new Bench({ uncommittedBytes: 3 });
-    bench.lead();
+  test("committing entries frees the leader's budget of uncommitted bytes", () => {
+    const raft = new RaftFixture({ uncommittedBytes: 3 });
+    raft.becomeLeader();
     for (const last of [2, 3, 4]) {
-      for (const text of ["abc", "d"]) bench.core.step({ kind: "propose", id: last, data: Buffer.from(text) });
-      assert.equal(bench.core.status.lastIndex, last, "the second finds none");
-      bench.settle();
-      bench.accept(2, last);
-      assert.equal(bench.core.status.committed, last);
+      for (const text of ["abc", "d"]) raft.core.step({ kind: "propose", id: last, data: Buffer.from(text) });
+      assert.equal(raft.core.status.lastIndex, last, "the second proposal is dropped");
+      raft.settle();
+      raft.accept(2, last);
+      assert.equal(raft.core.status.committed, last);
     }
   });
 
-  test("a leader takes each sequence of a sender once, and none of another term", () => {
-    const bench = new Bench();
-    bench.lead();
+  test("a leader accepts each sender's sequence number once, and only in its own term", () => {
+    const raft = new RaftFixture();
+    raft.becomeLeader();
     const data = [Buffer.from("x")];
-    bench.hear(2, 1, { kind: "propose", sequence: 5, data });
-    bench.hear(2, 1, { kind: "propose", sequence: 5, data });
-    bench.hear(2, 1, { kind: "propose", sequence: 4, data });
-    bench.hear(3, 1, { kind: "propose", sequence: 5, data });
-    bench.hear(2, 0, { kind: "propose", sequence: 6, data });
-    assert.equal(bench.core.status.lastIndex, 3);
+    raft.receive(2, 1, { kind: "propose", sequence: 5, data });
+    raft.receive(2, 1, { kind: "propose", sequence: 5, data });
+    raft.receive(2, 1, { kind: "propose", sequence: 4, data });
+    raft.receive(3, 1, { kind: "propose", sequence: 5, data });
+    raft.receive(2, 0, { kind: "propose", sequence: 6, data });
+    assert.equal(raft.core.status.lastIndex, 3);
   });
 });

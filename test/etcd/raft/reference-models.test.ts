@@ -1,3 +1,7 @@
+/**
+ * Property tests of the Raft core's data structures against simple reference models. fast-check prints the seed of a
+ * failure.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
@@ -15,8 +19,6 @@ import { Progress } from "../../../src/etcd/raft/progress.ts";
 import { isMajority, majorityIndex, voteResult } from "../../../src/etcd/raft/quorum.ts";
 import { UnsyncedBatches } from "../../../src/etcd/raft/unsynced.ts";
 import fc from "../../support/fast-check.ts";
-
-/** Each clever structure of the core against a twin that is too simple to be wrong. fast-check prints the seed of a failure. */
 
 const ids = (count: number): MemberId[] => Array.from({ length: count }, (_, i) => BigInt(i + 1) as MemberId);
 
@@ -54,14 +56,15 @@ test("an election is won when more than half grant, and lost when no outcome of 
   );
 });
 
-// ------------------------------------------------------------------------------------------------------------------ log
+// ------------------------------------------------------------------------------------------------------------------
+// log
 
-/** A log as the paper draws it, and a disk that gets writes in order and knows how many have arrived. */
-class LogTwin {
+/** Reference model: the whole log as an array, and a disk that completes writes in order. */
+class LogModel {
   entries: Entry[] = [];
   committed = 0;
   applied = 0;
-  /** Entries up to here are forgotten; the twin keeps them all the same. */
+  /** The last compacted index. The model keeps the compacted entries. */
   base = 0;
   writes: { readonly number: number; readonly entries: readonly Entry[] }[] = [];
   disk: Entry[] = [];
@@ -71,7 +74,7 @@ class LogTwin {
     if (first !== undefined) to.splice(first.index - 1, to.length, ...entries);
   }
 
-  /** How far the log stands on the disk, entry by entry, and is not going to be overwritten by a write under way. */
+  /** The length of the log prefix that is on the disk, entry for entry. */
   durable(): number {
     let index = 0;
     while (index < this.entries.length && this.disk[index] === this.entries[index]) index++;
@@ -102,97 +105,103 @@ const logStep: fc.Arbitrary<LogStep> = fc.oneof(
   fc.record({ kind: fc.constant("snapshot" as const), ahead: fc.integer({ min: 1, max: 3 }) }),
 );
 
-test("a log keeps its marks through appends, cuts, snapshots and late syncs, even when an entry is cut and comes back", () => {
+test("a log's indexes stay correct through appends, truncations, snapshots and late syncs", () => {
   fc.assert(
     fc.property(fc.array(logStep, { maxLength: 40 }), (steps) => {
       const log = newLog([]);
       const unsynced = new UnsyncedBatches();
-      const twin = new LogTwin();
+      const model = new LogModel();
       let number = 0;
       for (const step of steps) {
-        if (step.kind === "append") follow(log, unsynced, twin, step.from, step.terms);
+        if (step.kind === "append") follow(log, unsynced, model, step.from, step.terms);
         else if (step.kind === "mismatch") {
-          const beyond = { index: (twin.entries.length + 1) as LogIndex, term: 1 as Term };
+          const beyond = { index: (model.entries.length + 1) as LogIndex, term: 1 as Term };
           assert.equal(log.tryAppend(beyond, []), null);
         } else if (step.kind === "take") {
           const entries = log.takeEntriesToPersist();
           if (entries.length === 0) continue;
           number++;
-          twin.writes.push({ number, entries });
+          model.writes.push({ number, entries });
           unsynced.handOut({ number, term: 1 as Term, vote: 1n as MemberId, index: log.handedOut });
         } else if (step.kind === "sync") {
-          const done = twin.writes.splice(0, step.count);
-          for (const write of done) twin.write(twin.disk, write.entries);
+          const done = model.writes.splice(0, step.count);
+          for (const write of done) model.write(model.disk, write.entries);
           const batch = unsynced.complete(done.at(-1)?.number ?? 0);
           if (batch !== null) log.persistedTo(batch.index);
         } else if (step.kind === "compact") {
-          twin.base = Math.max(twin.base, Math.min(step.index, twin.applied));
-          log.compact(twin.base as LogIndex);
-        } else if (step.kind === "snapshot") restore(log, unsynced, twin, step.ahead);
+          model.base = Math.max(model.base, Math.min(step.index, model.applied));
+          log.compact(model.base as LogIndex);
+        } else if (step.kind === "snapshot") restore(log, unsynced, model, step.ahead);
         else {
-          twin.committed = Math.max(twin.committed, Math.min(step.index, twin.entries.length));
-          log.commitTo(twin.committed as LogIndex);
+          model.committed = Math.max(model.committed, Math.min(step.index, model.entries.length));
+          log.commitTo(model.committed as LogIndex);
         }
-        compare(log, twin);
+        compare(log, model);
       }
     }),
     { numRuns: 2000 },
   );
 });
 
-/** A snapshot of a place beyond the commit index: the twin makes up what it stands for. */
-function restore(log: RaftLog, unsynced: UnsyncedBatches, twin: LogTwin, ahead: number): void {
-  const index = twin.committed + ahead;
-  const term = (twin.entries.at(-1)?.term ?? 0) as Term;
+/** Restores a snapshot beyond the commit index. The model invents the entries that it covers. */
+function restore(log: RaftLog, unsynced: UnsyncedBatches, model: LogModel, ahead: number): void {
+  const index = model.committed + ahead;
+  const term = (model.entries.at(-1)?.term ?? 0) as Term;
   log.restore({ index: index as LogIndex, term, configuration: { voters: ids(3), learners: [] } });
   unsynced.truncated(log.handedOut);
-  const known = twin.entries.slice(0, Math.min(index, twin.committed));
+  const known = model.entries.slice(0, Math.min(index, model.committed));
   const unknown = Array.from({ length: index - known.length }, (_, i): Entry => {
     return { index: (known.length + i + 1) as LogIndex, term, kind: "normal", data: new Uint8Array(0) };
   });
-  twin.entries = [...known, ...unknown];
-  twin.disk = [...twin.entries];
-  twin.writes = [];
-  twin.committed = index;
-  twin.applied = index;
-  twin.base = index;
+  model.entries = [...known, ...unknown];
+  model.disk = [...model.entries];
+  model.writes = [];
+  model.committed = index;
+  model.applied = index;
+  model.base = index;
 }
 
-/** What a leader sends: some entries after a place at or beyond the commit index, with terms that never fall. */
-function follow(log: RaftLog, unsynced: UnsyncedBatches, twin: LogTwin, from: number, terms: readonly number[]): void {
-  const previous = Math.min(Math.max(from, twin.committed), twin.entries.length);
-  const previousTerm = twin.entries[previous - 1]?.term ?? (0 as Term);
+/** Appends a leader's entries, at or after the commit index and with non-decreasing terms, to both log and model. */
+function follow(
+  log: RaftLog,
+  unsynced: UnsyncedBatches,
+  model: LogModel,
+  from: number,
+  terms: readonly number[],
+): void {
+  const previous = Math.min(Math.max(from, model.committed), model.entries.length);
+  const previousTerm = model.entries[previous - 1]?.term ?? (0 as Term);
   let term = previousTerm as number;
   const entries = terms.map((wanted, i): Entry => {
     term = Math.max(term, wanted);
     return { index: (previous + 1 + i) as LogIndex, term: term as Term, kind: "normal", data: new Uint8Array(i) };
   });
-  const first = entries.findIndex((entry) => twin.entries[entry.index - 1]?.term !== entry.term);
-  if (first >= 0) twin.write(twin.entries, entries.slice(first));
+  const first = entries.findIndex((entry) => model.entries[entry.index - 1]?.term !== entry.term);
+  if (first >= 0) model.write(model.entries, entries.slice(first));
   const matched = log.tryAppend({ index: previous as LogIndex, term: previousTerm }, entries);
   unsynced.truncated(log.handedOut);
   assert.equal(matched, previous + entries.length);
 }
 
-function compare(log: RaftLog, twin: LogTwin): void {
-  assert.equal(log.lastIndex, twin.entries.length);
-  assert.equal(log.lastTerm, twin.entries.at(-1)?.term ?? 0);
-  assert.equal(log.committed, twin.committed);
-  assert.equal(log.base.index, twin.base);
-  assert.deepEqual(log.slice((twin.base + 1) as LogIndex, Number.MAX_SAFE_INTEGER), twin.entries.slice(twin.base));
-  assert.ok(log.persisted <= twin.durable(), `persisted ${log.persisted}, but the disk holds ${twin.durable()}`);
-  if (twin.writes.length === 0) {
-    assert.equal(log.persisted, log.handedOut, "everything that was handed out and came back counts");
+function compare(log: RaftLog, model: LogModel): void {
+  assert.equal(log.lastIndex, model.entries.length);
+  assert.equal(log.lastTerm, model.entries.at(-1)?.term ?? 0);
+  assert.equal(log.committed, model.committed);
+  assert.equal(log.base.index, model.base);
+  assert.deepEqual(log.slice((model.base + 1) as LogIndex, Number.MAX_SAFE_INTEGER), model.entries.slice(model.base));
+  assert.ok(log.persisted <= model.durable(), `persisted ${log.persisted}, but the disk holds ${model.durable()}`);
+  if (model.writes.length === 0) {
+    assert.equal(log.persisted, log.handedOut, "every completed write counts as persisted");
   }
-  const applicable = Math.max(twin.applied, Math.min(twin.committed, log.persisted));
+  const applicable = Math.max(model.applied, Math.min(model.committed, log.persisted));
   const applied = log.takeEntriesToApply();
-  assert.deepEqual(applied, twin.entries.slice(twin.applied, applicable));
-  twin.applied = applicable;
-  for (let index = 0; index <= twin.entries.length; index++) {
+  assert.deepEqual(applied, model.entries.slice(model.applied, applicable));
+  model.applied = applicable;
+  for (let index = 0; index <= model.entries.length; index++) {
     for (let term = 0; term <= 4; term++) {
       let expected = index;
-      while (expected > 0 && (twin.entries[expected - 1] as Entry).term > term) expected--;
-      if (expected < twin.base) expected = Math.min(index, twin.base - 1);
+      while (expected > 0 && (model.entries[expected - 1] as Entry).term > term) expected--;
+      if (expected < model.base) expected = Math.min(index, model.base - 1);
       assert.equal(log.findConflictByTerm(index as LogIndex, term as Term).index, expected);
     }
   }
@@ -218,7 +227,8 @@ test("a slice holds at least one entry and no more data than its limit", () => {
   );
 });
 
-// -------------------------------------------------------------------------------------------------------- configurations
+// --------------------------------------------------------------------------------------------------------
+// configurations
 
 const someMembers: fc.Arbitrary<Configuration> = fc
   .tuple(fc.subarray(ids(5), { minLength: 1 }), fc.subarray(ids(5)))
@@ -237,22 +247,22 @@ function subsets(members: readonly MemberId[]): readonly (readonly MemberId[])[]
   return Array.from({ length: 2 ** members.length }, (_, bits) => members.filter((_id, i) => (bits >> i) % 2 === 1));
 }
 
-test("one change keeps every majority before and every majority after it in touch; so no joint phase is needed", () => {
+test("majorities before and after a single change always overlap, so no joint consensus is needed", () => {
   const majorities = (voters: readonly MemberId[]): readonly (readonly MemberId[])[] =>
     subsets(voters).filter((set) => set.length * 2 > voters.length);
-  const inTouch = (one: Configuration, other: Configuration): boolean =>
+  const overlap = (one: Configuration, other: Configuration): boolean =>
     majorities(one.voters).every((a) => majorities(other.voters).every((b) => a.some((id) => b.includes(id))));
   fc.assert(
     fc.property(someMembers, someChange, someMembers, (before, change, any) => {
       const after = applyChange(before, change);
-      if (typeof after !== "string") assert.ok(isSingleStep(before, after) && inTouch(before, after));
-      if (isSingleStep(before, any)) assert.ok(inTouch(before, any));
+      if (typeof after !== "string") assert.ok(isSingleStep(before, after) && overlap(before, after));
+      if (isSingleStep(before, any)) assert.ok(overlap(before, any));
     }),
     { numRuns: 500 },
   );
 });
 
-test("a change does to the sets of voters and learners what it says, or is refused", () => {
+test("a change updates the voter and learner sets as specified, or is rejected", () => {
   fc.assert(
     fc.property(someMembers, someChange, (before, { kind, member }) => {
       const after = applyChange(before, { kind, member });
@@ -276,7 +286,7 @@ test("a change does to the sets of voters and learners what it says, or is refus
   );
 });
 
-test("the configuration of every place of a log is that of the last config entry up to it, through cuts at both ends", () => {
+test("the configuration at each index is that of the last config entry, through truncation and compaction", () => {
   const step = fc.oneof(
     { weight: 3, arbitrary: fc.record({ kind: fc.constant("change" as const), change: someChange }) },
     { weight: 2, arbitrary: fc.record({ kind: fc.constant("append" as const) }) },
@@ -287,30 +297,30 @@ test("the configuration of every place of a log is that of the last config entry
     { weight: 1, arbitrary: fc.record({ kind: fc.constant("compact" as const), index: fc.nat(20) }) },
   );
   fc.assert(
-    fc.property(someMembers, fc.array(step, { maxLength: 30 }), (founding, steps) => {
-      const history = new ConfigurationHistory(0 as LogIndex, founding);
-      // What each entry left behind: one configuration per index.
-      const twin: Configuration[] = [founding];
+    fc.property(someMembers, fc.array(step, { maxLength: 30 }), (initial, steps) => {
+      const history = new ConfigurationHistory(0 as LogIndex, initial);
+      // The reference model: the configuration in effect at each index.
+      const model: Configuration[] = [initial];
       let base = 0;
       for (const each of steps) {
-        const index = twin.length as LogIndex;
-        const latest = twin.at(-1) as Configuration;
+        const index = model.length as LogIndex;
+        const latest = model.at(-1) as Configuration;
         if (each.kind === "change" || each.kind === "append") {
           const after = each.kind === "change" ? applyChange(latest, each.change) : "nothing";
           const isChange = typeof after !== "string";
           const data = isChange ? encodeConfigData(after, Buffer.from("why")) : new Uint8Array(3);
           history.append({ index, term: 1 as Term, kind: isChange ? "config" : "normal", data });
-          twin.push(isChange ? after : latest);
+          model.push(isChange ? after : latest);
         } else if (each.kind === "truncate" && each.from > base) {
           history.truncate(each.from as LogIndex);
-          twin.length = Math.min(twin.length, each.from);
+          model.length = Math.min(model.length, each.from);
         } else if (each.kind === "compact") {
-          base = Math.max(base, Math.min(each.index, twin.length - 1));
+          base = Math.max(base, Math.min(each.index, model.length - 1));
           history.compact(base as LogIndex);
         }
-        for (let at = base; at < twin.length; at++) assert.deepEqual(history.at(at as LogIndex), twin[at]);
-        assert.deepEqual(history.latest, twin.at(-1));
-        const since = twin.findLastIndex((one, at) => at === base || (at > base && one !== twin[at - 1]));
+        for (let at = base; at < model.length; at++) assert.deepEqual(history.at(at as LogIndex), model[at]);
+        assert.deepEqual(history.latest, model.at(-1));
+        const since = model.findLastIndex((one, at) => at === base || (at > base && one !== model[at - 1]));
         assert.equal(history.latestIndex, since);
       }
     }),
@@ -318,9 +328,10 @@ test("the configuration of every place of a log is that of the last config entry
   );
 });
 
-// ------------------------------------------------------------------------------------------------------------- progress
+// -------------------------------------------------------------------------------------------------------------
+// progress
 
-test("progress: match is the best answer, the window is kept, and lost messages never stop a peer that lives", () => {
+test("progress: match is the highest acknowledgement, the window holds, and a live peer catches up despite loss", () => {
   const event = fc.oneof(
     { weight: 4, arbitrary: fc.constant("send" as const) },
     { weight: 4, arbitrary: fc.constant("arrive" as const) },
@@ -339,18 +350,18 @@ test("progress: match is the best answer, the window is kept, and lost messages 
       fc.integer({ min: 1, max: 3 }),
       fc.nat(6),
       (events, window, held) => {
-        const peer = new PeerTwin(window, held);
+        const peer = new PeerModel(window, held);
         for (const what of events) {
-          peer.happen(what);
+          peer.handle(what);
           peer.check(window);
         }
-        for (let i = 0; i < 100 && peer.progress.match < PeerTwin.LAST; i++) {
-          peer.happen("beat");
+        for (let i = 0; i < 100 && peer.progress.match < PeerModel.LAST; i++) {
+          peer.handle("beat");
           while (peer.send());
-          peer.happen("snapshot arrives");
-          while (peer.onTheWay.length > 0) peer.happen("arrive");
+          peer.handle("snapshot arrives");
+          while (peer.inTransit.length > 0) peer.handle("arrive");
         }
-        assert.equal(peer.progress.match, PeerTwin.LAST, "a peer that lives catches up");
+        assert.equal(peer.progress.match, PeerModel.LAST, "a live peer catches up");
       },
     ),
     { numRuns: 1000 },
@@ -369,30 +380,33 @@ type PeerEvent =
   | "snapshot arrives"
   | "snapshot breaks";
 
-/** A leader with a fixed log of ten entries, cut behind `base`, and a follower that holds the first `length` of them. */
-class PeerTwin {
+/**
+ * A leader with a fixed log of ten entries, compacted up to `base`, and a follower that holds the first `length` of
+ * them.
+ */
+class PeerModel {
   static readonly LAST: number = 10;
   readonly progress: Progress;
   length: number;
   base = 0;
-  /** Index of the file on its way: one at a time, and it goes on when appends that were on their way have made it useless. */
+  /** The index of the one snapshot in flight. Its transfer continues even if earlier appends make it redundant. */
   snapshot: number | null = null;
-  onTheWay: { readonly previous: number; readonly last: number }[] = [];
+  inTransit: { readonly previous: number; readonly last: number }[] = [];
   best = 0;
 
   constructor(window: number, held: number) {
-    this.progress = new Progress((PeerTwin.LAST + 1) as LogIndex, window);
+    this.progress = new Progress((PeerModel.LAST + 1) as LogIndex, window);
     this.length = held;
   }
 
-  happen(what: PeerEvent): void {
+  handle(what: PeerEvent): void {
     if (what === "send") this.send();
-    else if (what === "arrive") this.#arrive(this.onTheWay.shift());
-    else if (what === "overtake") this.#arrive(this.onTheWay.pop());
-    else if (what === "lose") this.onTheWay.shift();
+    else if (what === "arrive") this.#arrive(this.inTransit.shift());
+    else if (what === "overtake") this.#arrive(this.inTransit.pop());
+    else if (what === "lose") this.inTransit.shift();
     else if (what === "stale") this.progress.accepted(Math.floor(this.best / 2) as LogIndex);
     else if (what === "unreachable") this.progress.probe();
-    else if (what === "compact") this.base = Math.min(this.base + 2, PeerTwin.LAST);
+    else if (what === "compact") this.base = Math.min(this.base + 2, PeerModel.LAST);
     else if (what === "snapshot arrives") this.#endSnapshot(true);
     else if (what === "snapshot breaks") this.#endSnapshot(false);
     else {
@@ -415,7 +429,7 @@ class PeerTwin {
     this.progress.accepted(index as LogIndex);
   }
 
-  /** One append of at most two entries, if progress allows, or a snapshot when the entries are gone. */
+  /** Sends an append of at most two entries if progress allows, or a snapshot if the entries are compacted. */
   send(): boolean {
     const { progress } = this;
     if (progress.next <= this.base) {
@@ -424,12 +438,12 @@ class PeerTwin {
       this.snapshot ??= this.base;
       return true;
     }
-    const wanted = progress.maySend && (progress.next <= PeerTwin.LAST || progress.mustSend);
+    const wanted = progress.maySend && (progress.next <= PeerModel.LAST || progress.mustSend);
     if (!wanted && !progress.mustSend) return false;
     const previous = progress.next - 1;
-    const last = progress.maySend ? Math.min(previous + 2, PeerTwin.LAST) : previous;
+    const last = progress.maySend ? Math.min(previous + 2, PeerModel.LAST) : previous;
     progress.sent(last as LogIndex);
-    this.onTheWay.push({ previous, last });
+    this.inTransit.push({ previous, last });
     return true;
   }
 
@@ -445,13 +459,13 @@ class PeerTwin {
 
   check(window: number): void {
     const { match, next, inFlight, state } = this.progress;
-    assert.equal(match, this.best, "match is the best answer so far");
-    assert.ok(match < next && next <= PeerTwin.LAST + 1, `${match} < ${next}`);
+    assert.equal(match, this.best, "match is the highest acknowledgement so far");
+    assert.ok(match < next && next <= PeerModel.LAST + 1, `${match} < ${next}`);
     assert.ok(inFlight <= window, "the window is kept");
     if (state !== "replicate") assert.equal(inFlight, 0);
-    const isOnTheWay = this.snapshot !== null;
-    if (state === "snapshot") assert.ok(isOnTheWay, "a peer that waits for a snapshot is sent one");
-    else if (isOnTheWay)
-      assert.ok(match >= (this.snapshot ?? 0), "appends go past a snapshot only when it is not needed");
+    const isInTransit = this.snapshot !== null;
+    if (state === "snapshot") assert.ok(isInTransit, "a peer that waits for a snapshot is sent one");
+    else if (isInTransit)
+      assert.ok(match >= (this.snapshot ?? 0), "appends resume during a snapshot only when it is redundant");
   }
 }

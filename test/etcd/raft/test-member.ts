@@ -1,3 +1,4 @@
+/** A Raft core with a simulated disk and a minimal driver, for multi-member tests. */
 import assert from "node:assert/strict";
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../../src/base/ids.ts";
 import { Prng } from "../../../src/base/prng.ts";
@@ -9,7 +10,7 @@ import type { RaftLimits } from "../../../src/etcd/raft/state.ts";
 
 export interface TestMemberOptions {
   readonly id: MemberId;
-  /** Nobody, for one that is to join. */
+  /** Empty for a joining member. */
   readonly voters: readonly MemberId[];
   readonly learners?: readonly MemberId[];
   readonly seed: number;
@@ -18,18 +19,20 @@ export interface TestMemberOptions {
   readonly limits: RaftLimits;
 }
 
-export const ROOMY: RaftLimits = {
+export const LARGE_LIMITS: RaftLimits = {
   appendBytes: 1 << 20,
   windowAppends: 64,
   uncommittedBytes: 1 << 24,
   waitingReads: 1000,
 };
 
-/** What a disk holds: hard state, and a log behind a base. Later entries overwrite from their first index on. */
+/**
+ * A simulated disk: the hard state, the log base and the entries. A write overwrites the log from its first index on.
+ */
 export class Disk {
   base: LogBase;
   hardState: HardState = { term: 0 as Term, vote: NO_MEMBER, commit: 0 as LogIndex };
-  /** Behind the base. */
+  /** The entries after the base. */
   entries: Entry[] = [];
 
   constructor(base: LogBase) {
@@ -44,7 +47,7 @@ export class Disk {
     return this.entries[index - this.base.index - 1] ?? null;
   }
 
-  /** The members that the log names last: no code of the core's but the entry's own. */
+  /** The latest configuration on disk, computed independently of the core. */
   get configuration(): Configuration {
     const last = this.entries.findLast((entry) => entry.kind === "config");
     return last === undefined ? this.base.configuration : decodeConfigEntry(last).configuration;
@@ -77,19 +80,19 @@ export class Disk {
 }
 
 /**
- * A member's driver as the server has it, without the server: takes Readys, holds promises back until the sync they rest on,
- * forgets what was not synced when it crashes. The test decides when a turn is taken and when a sync returns.
+ * Drives a core like the server does: takes Readys, holds messages back until their sync, and loses unsynced writes in
+ * a crash. The test decides when turns run and when syncs complete.
  */
 export class TestMember {
   readonly id: MemberId;
   core: RaftCore | null = null;
-  /** What survives any crash. */
+  /** The synced state, which survives a crash. */
   disk: Disk;
-  /** What the running member believes its disk will hold: everything handed out. */
+  /** The state that the disk will have once all pending writes are synced. */
   view: Disk;
-  /** Handed out and not yet synced, oldest first. */
+  /** Readys that are not yet synced, oldest first. */
   unsynced: Ready[] = [];
-  lives = 0;
+  starts = 0;
   readonly #options: TestMemberOptions;
 
   constructor(options: TestMemberOptions) {
@@ -106,21 +109,21 @@ export class TestMember {
     return this.core;
   }
 
-  /** Restarts from what the disk holds; everything applied behind the snapshot is gone and will be handed out again. */
+  /** Starts from the synced state. All committed entries after the log base are applied again. */
   start(): void {
     assert.ok(this.core === null, "only a stopped member starts");
     const { id, seed, electionTicks, heartbeatTicks, limits } = this.#options;
-    this.lives++;
+    this.starts++;
     this.core = new RaftCore({
       id,
       base: this.disk.base,
       electionTicks,
       heartbeatTicks,
-      prng: new Prng(seed * 1000 + Number(id) * 100 + this.lives),
+      prng: new Prng(seed * 1000 + Number(id) * 100 + this.starts),
       hardState: this.disk.hardState,
       entries: this.disk.entries,
       appliedIndex: this.disk.base.index,
-      firstSequence: this.lives * 1_000_000,
+      firstSequence: this.starts * 1_000_000,
       limits,
       mutationPoints: CORRECT_RAFT,
     });
@@ -132,7 +135,7 @@ export class TestMember {
     this.running.step(input);
   }
 
-  /** One turn: the Ready and the messages that may leave at once; null when nothing is due. */
+  /** Runs one turn. Returns the Ready and the messages that may be sent immediately, or null if there is no Ready. */
   turn(): { readonly ready: Ready; readonly leaving: readonly Message[] } | null {
     const ready = this.running.takeReady();
     if (ready === null) return null;
@@ -140,7 +143,7 @@ export class TestMember {
     const isLasting = ready.entriesToPersist.length > 0 || ready.snapshot !== null;
     assert.ok(ready.mustSync || !isLasting, "entries and snapshots are synced");
     for (const entry of ready.entriesToApply) {
-      assert.equal(this.disk.entryAt(entry.index)?.term, entry.term, "what is applied is on this member's own disk");
+      assert.equal(this.disk.entryAt(entry.index)?.term, entry.term, "an applied entry is on this member's own disk");
     }
     if (!ready.mustSync && this.unsynced.length === 0) {
       this.disk.write(ready);
@@ -150,7 +153,7 @@ export class TestMember {
     return { ready, leaving: ready.messages };
   }
 
-  /** The sync of the oldest `count` Readys returns: what they promise may leave. */
+  /** Syncs the oldest `count` Readys, and returns the messages that were waiting for that. */
   sync(count: number): readonly Message[] {
     const synced = this.unsynced.splice(0, count);
     for (const ready of synced) this.disk.write(ready);
@@ -159,16 +162,16 @@ export class TestMember {
     return synced.flatMap((ready) => ready.messagesAfterPersist);
   }
 
-  /** Forgets the log up to an applied entry, as a driver does whose state of that place is durable. */
+  /** Compacts the log up to an applied index, in the core and on disk. */
   compact(index: LogIndex): void {
     const base = this.running.baseAt(index);
-    assert.ok(base !== null, "a log is cut where it is known");
+    assert.ok(base !== null, "the index to compact is in the log");
     this.step({ kind: "compact", index });
     this.disk.compact(base);
     this.view.compact(base);
   }
 
-  /** Power is lost, and with it all that was not synced. */
+  /** Simulates a power loss, which discards everything unsynced. */
   crash(): void {
     this.unsynced = [];
     this.core = null;

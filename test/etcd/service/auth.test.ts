@@ -1,4 +1,4 @@
-/** Users, logins and permissions in a cluster: each member decides alike, from the log alone, and what is asked is asked there. */
+/** Users, logins and permissions in a cluster: every member enforces the same rules from replicated state. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
@@ -34,18 +34,20 @@ const put = (key: string, more: Partial<PutRequest> = {}): PutRequest =>
 const range = (key: string, rangeEnd = ""): RangeRequest =>
   RangeRequest.create({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
 
-interface Guarded {
+interface AuthNode {
   readonly node: TestNode;
   readonly auth: AuthService;
   readonly callers: AuthInfo;
   readonly log: (readonly [string, TraceFields | undefined])[];
 }
 
-/** Three members whose users are "root" and "user", who may read and write what begins with "a" and read what begins with "b". */
+/**
+ * Three members with the users "root" and "user". "user" may read and write the prefix "a", and read the prefix "b".
+ */
 class World {
   readonly cluster: MemberCluster = new MemberCluster(3);
   readonly leases: readonly LeaseService[];
-  members: readonly Guarded[] = [];
+  members: readonly AuthNode[] = [];
 
   constructor() {
     const options = { clock: this.cluster.clock, electionMs: ELECTION_MS, checkQuota: () => null };
@@ -56,8 +58,8 @@ class World {
     const world = new World();
     const { cluster } = world;
     await cluster.serving();
-    world.members = cluster.nodes.map((node) => world.guard(node));
-    const [{ auth }] = world.members as [Guarded];
+    world.members = cluster.nodes.map((node) => world.withAuth(node));
+    const [{ auth }] = world.members as [AuthNode];
     for (const name of ["root", "user"])
       await world.done(auth.addUser(AuthUserAddRequest.create({ name, password: `${name}'s` }), ANONYMOUS, CALL));
     const changes: readonly AuthChange[] = [
@@ -72,16 +74,16 @@ class World {
     return world;
   }
 
-  guard(node: TestNode): Guarded {
+  withAuth(node: TestNode): AuthNode {
     const { member } = node;
     const tokens = new SimpleTokens(this.cluster.clock, 300_000, () => member.users.revision);
     member.users.watch(tokens);
     let logins = 0;
-    const log: Guarded["log"] = [];
+    const log: AuthNode["log"] = [];
     const write = (message: string, fields?: TraceFields): void => void log.push([message, fields]);
     const auth = new AuthService(member, {
       audit: new AuditLog({ debug: write, info: write, warn: write, error: write }, this.cluster.clock),
-      // Whoever hashes for real takes time that no clock here knows.
+      // A fake hash: real bcrypt takes wall-clock time, which the manual clock cannot advance.
       passwords: {
         hash: async (password) => `hash of ${password}`,
         matches: async (password, hashed) => Buffer.from(hashed).toString() === `hash of ${password}`,
@@ -91,18 +93,18 @@ class World {
     return { node, auth, callers: new AuthInfo(member, tokens, true), log };
   }
 
-  async answer<Response extends object>(asked: PendingResult<Response>): Promise<Response | EtcdError> {
-    const answer = await this.cluster.answerTo<unknown>(asked);
+  async answer<Response extends object>(pending: PendingResult<Response>): Promise<Response | EtcdError> {
+    const answer = await this.cluster.answerTo<unknown>(pending);
     return (typeof answer === "function" ? answer() : answer) as Response | EtcdError;
   }
 
-  async done<Response extends object>(asked: PendingResult<Response>): Promise<Response> {
-    const answer = await this.answer(asked);
+  async done<Response extends object>(pending: PendingResult<Response>): Promise<Response> {
+    const answer = await this.answer(pending);
     if (isEtcdError(answer)) assert.fail(answer.message);
     return answer;
   }
 
-  async logIn({ auth }: Pick<Guarded, "auth">, name: string, password = `${name}'s`): Promise<Credentials> {
+  async logIn({ auth }: Pick<AuthNode, "auth">, name: string, password = `${name}'s`): Promise<Credentials> {
     const { token } = await this.done(auth.authenticate(AuthenticateRequest.create({ name, password }), CALL));
     return { metadata: new Map([["token", token]]), commonName: null };
   }
@@ -113,9 +115,9 @@ const keys = (key: string, rangeEnd: string): { key: Uint8Array; rangeEnd: Uint8
   rangeEnd: bytes(rangeEnd),
 });
 
-test("who logged in at one member is known at all, and each lets him do what he may", async () => {
+test("a token from one member is valid on all, and each enforces the user's permissions", async () => {
   const world = await World.start();
-  const [first, ...others] = world.members as [Guarded, ...Guarded[]];
+  const [first, ...others] = world.members as [AuthNode, ...AuthNode[]];
   const login = await world.logIn(first, "user");
   for (const { node, callers } of [first, ...others]) {
     assert.equal(
@@ -142,7 +144,7 @@ test("who logged in at one member is known at all, and each lets him do what he 
   await world.cluster.stop();
 });
 
-/** Touches keys that begin with "a", but for those that it is told. */
+/** A transaction on keys with the prefix "a", except where `other` overrides a key. */
 function txn(other: { compare?: string; success?: string; failure?: string; nested?: string }): TxnRequest {
   const puts = (key: string): TxnRequest["success"] => [{ request: { kind: "requestPut", value: put(key) } }];
   const nested = TxnRequest.create({ failure: puts(other.nested ?? "a2") });
@@ -153,9 +155,9 @@ function txn(other: { compare?: string; success?: string; failure?: string; nest
   });
 }
 
-test("a permission that ended counts for what was asked before and is applied after", async () => {
+test("a revoked permission also rejects a request that was sent before and is applied after", async () => {
   const world = await World.start();
-  const [first] = world.members as [Guarded];
+  const [first] = world.members as [AuthNode];
   const caller = { ...first.callers.of(await world.logIn(first, "user")) };
   const root = first.callers.of(await world.logIn(first, "root"));
   const revoked = first.auth.change({ authRoleRevokePermission: { role: "role", ...keys("a", "b") } }, root, CALL);
@@ -167,10 +169,10 @@ test("a permission that ended counts for what was asked before and is applied af
   await world.cluster.stop();
 });
 
-test("a lease is ended, and joined, by who may write what hangs on it", async () => {
+test("revoking, renewing or attaching to a lease requires write permission on all its keys", async () => {
   const world = await World.start();
   const [leases] = world.leases as [LeaseService];
-  const [first] = world.members as [Guarded];
+  const [first] = world.members as [AuthNode];
   const { requests } = first.node;
   const caller = first.callers.of(await world.logIn(first, "user"));
   const { id } = await world.done(leases.grant({ id: 5n, ttl: 10 }));
@@ -181,13 +183,17 @@ test("a lease is ended, and joined, by who may write what hangs on it", async ()
     requests.put(put("a1", { lease: id }), caller),
   ])
     assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
-  assert.equal((await world.done(leases.timeToLive({ id, keys: true }, caller))).keys.length, 1, "he may read it");
+  assert.equal(
+    (await world.done(leases.timeToLive({ id, keys: true }, caller))).keys.length,
+    1,
+    "the user may read the attached key",
+  );
   await world.done(requests.put(put("c", { lease: id }), SERVER_CALLER));
-  assert.equal(typeof (await leases.list(caller)), "function", "the list is made when the client has room for it");
+  assert.equal(typeof (await leases.list(caller)), "function", "the list is built lazily");
   for (const refused of [leases.timeToLive({ id, keys: true }, caller), leases.list(caller)])
     assert.equal(await world.answer<object>(refused), ETCD_ERRORS.permissionDenied);
   await world.done(leases.timeToLive({ id, keys: false }, caller));
-  // When its time is over, nobody is asked.
+  // Lease expiry needs no permission.
   const store = first.node.member.store;
   const before = store.revision;
   await world.cluster.until(() => store.revision > before, "the lease ends");
@@ -196,7 +202,7 @@ test("a lease is ended, and joined, by who may write what hangs on it", async ()
 
 test("a JWT stream that was opened while auth was disabled may create watches once auth is enabled", async () => {
   const world = await World.start();
-  const [{ auth, node }] = world.members as [Guarded];
+  const [{ auth, node }] = world.members as [AuthNode];
   const key = { method: "HS256", privateKey: bytes("secret"), publicKey: null } as const;
   const tokens = new JwtTokens({ ...key, ttlMs: 60_000, wallMs: () => 0 });
   const token = (await tokens.issue({ username: "root", authRevision: 100 })) as string;
@@ -208,19 +214,19 @@ test("a JWT stream that was opened while auth was disabled may create watches on
   assert.equal(callers.authorizeWatch(stream, WatchCreateRequest.create(keys("a", "b"))), null);
 });
 
-test("who is refused hears why, before and after he logs in", async () => {
+test("rejected calls get etcd's specific error, before and after login", async () => {
   const world = await World.start();
-  const [{ auth, callers }] = world.members as [Guarded];
-  const refusal = (name: string, password: string): Promise<unknown> =>
+  const [{ auth, callers }] = world.members as [AuthNode];
+  const rejection = (name: string, password: string): Promise<unknown> =>
     world.answer(auth.authenticate(AuthenticateRequest.create({ name, password }), CALL));
-  assert.equal(await refusal("user", "root's"), ETCD_ERRORS.authFailed);
-  assert.equal(await refusal("nobody", ""), ETCD_ERRORS.authFailed);
+  assert.equal(await rejection("user", "root's"), ETCD_ERRORS.authFailed);
+  assert.equal(await rejection("unknown", ""), ETCD_ERRORS.authFailed);
   const login = await world.logIn({ auth }, "user");
   const watched = (key: string, end = ""): EtcdError | null =>
     callers.authorizeWatch(login, WatchCreateRequest.create(keys(key, end)));
   assert.deepEqual([watched("a", "c"), watched("a", "\0")], [null, ETCD_ERRORS.permissionDenied]);
-  const stranger: Credentials = { metadata: new Map([["authorization", "Bearer x.1"]]), commonName: null };
-  assert.equal(callers.authorize(stranger, null), ETCD_ERRORS.invalidAuthToken);
+  const forged: Credentials = { metadata: new Map([["authorization", "Bearer x.1"]]), commonName: null };
+  assert.equal(callers.authorize(forged, null), ETCD_ERRORS.invalidAuthToken);
   assert.equal(callers.authorize({ metadata: new Map(), commonName: null }, "user"), ETCD_ERRORS.userEmpty);
   assert.equal(callers.authorize(login, "root"), ETCD_ERRORS.permissionDenied);
   const certified: Credentials = { metadata: new Map(), commonName: "root" };
@@ -241,19 +247,19 @@ test("who is refused hears why, before and after he logs in", async () => {
   await world.done(
     auth.changePassword(AuthUserChangePasswordRequest.create({ name: "user", password: "new" }), root, CALL),
   );
-  assert.equal(callers.authorize(login, null), ETCD_ERRORS.invalidAuthToken, "the old login is over");
-  assert.equal(await refusal("user", "user's"), ETCD_ERRORS.authFailed);
+  assert.equal(callers.authorize(login, null), ETCD_ERRORS.invalidAuthToken, "the old token is invalid");
+  assert.equal(await rejection("user", "user's"), ETCD_ERRORS.authFailed);
   await world.logIn({ auth }, "user", "new");
   await world.cluster.stop();
 });
 
-test("a restarted member knows users and permissions, and asks everybody to log in again", async () => {
+test("a restarted member keeps users and permissions, but simple tokens need a new login", async () => {
   const world = await World.start();
-  const [first] = world.members as [Guarded];
+  const [first] = world.members as [AuthNode];
   const login = await world.logIn(first, "user");
   world.cluster.restart(first.node);
   await world.cluster.serving();
-  const { callers, node } = world.guard(first.node);
+  const { callers, node } = world.withAuth(first.node);
   assert.deepEqual([node.member.users.isEnabled, node.member.users.userNames], [true, ["root", "user"]]);
   assert.equal(
     await world.answer((async () => (await callers.authorize(login, null)) ?? {})()),
@@ -262,18 +268,18 @@ test("a restarted member knows users and permissions, and asks everybody to log 
   await world.cluster.stop();
 });
 
-/** The leader, and a follower that is cut off once it knows the logins of "root" and "user". */
+/** Returns the leader, and a follower that is isolated after it has applied the logins of "root" and "user". */
 async function withLagging(world: World) {
-  const leading = world.members.find(({ node }) => node === world.cluster.leader()) as Guarded;
+  const leading = world.members.find(({ node }) => node === world.cluster.leader()) as AuthNode;
   const index = world.members.findIndex((each) => each !== leading);
   const [root, user] = [await world.logIn(leading, "root"), await world.logIn(leading, "user")];
-  const lagging = world.members[index] as Guarded;
+  const lagging = world.members[index] as AuthNode;
   await world.cluster.until(() => lagging.callers.authorize(user, null) === null, "the follower knows the logins");
   world.cluster.isolate(lagging.node);
   return { leading, lagging, leases: world.leases[index] as LeaseService, root, user };
 }
 
-test("a token that a password change has ended reads and changes nothing at a lagging member", async () => {
+test("a token invalidated by a password change is rejected by a lagging member", async () => {
   const world = await World.start();
   const { leading, lagging, leases, root, user } = await withLagging(world);
   for (const name of ["user", "root"]) {
@@ -281,7 +287,7 @@ test("a token that a password change has ended reads and changes nothing at a la
     await world.done(leading.auth.changePassword(request, leading.callers.of(root), CALL));
   }
   const { node, auth, callers } = lagging;
-  assert.equal(callers.authorize(user, null), null, "the follower has not heard of the change");
+  assert.equal(callers.authorize(user, null), null, "the follower has not applied the change");
   const [asUser, asRoot] = [callers.of(user), callers.of(root)];
   const calls = {
     range: node.requests.range(range("a"), asUser),
@@ -295,7 +301,7 @@ test("a token that a password change has ended reads and changes nothing at a la
     user: auth.user("user", asUser),
     role: auth.role("role", asUser),
     users: auth.users(asRoot),
-    admin: Promise.resolve(callers.authorize(root, "root", true)).then((refusal) => refusal ?? {}),
+    admin: Promise.resolve(callers.authorize(root, "root", true)).then((rejection) => rejection ?? {}),
   };
   world.cluster.heal();
   for (const [name, call] of Object.entries(calls))
@@ -306,18 +312,18 @@ test("a token that a password change has ended reads and changes nothing at a la
 test("a member that does not have the cluster's users yet admits no caller", async () => {
   const world = await World.start();
   const { member } = world.cluster.join(4);
-  const refusal = new AuthInfo(member).authorize({ metadata: new Map(), commonName: null }, "root");
+  const rejection = new AuthInfo(member).authorize({ metadata: new Map(), commonName: null }, "root");
   assert.equal(member.users.isEnabled, false);
   const context = encodeMember(memberOf(4n as MemberId));
   const added = world.cluster.leader()?.member.changeMembers({ kind: "add-voter", member: 4n as MemberId }, context);
   assert.equal(await world.cluster.answerTo(added), null);
-  assert.equal(await world.cluster.answerTo(refusal), ETCD_ERRORS.userEmpty);
+  assert.equal(await world.cluster.answerTo(rejection), ETCD_ERRORS.userEmpty);
   await world.cluster.stop();
 });
 
 test("every member logs each change, and the member that was called logs failures, without secrets", async () => {
   const world = await World.start();
-  const [first, second] = world.members as [Guarded, Guarded];
+  const [first, second] = world.members as [AuthNode, AuthNode];
   const root = first.callers.of(await world.logIn(first, "root"));
   const change = AuthUserChangePasswordRequest.create({ name: "user", password: "secret" });
   await world.done(first.auth.changePassword(change, root, CALL));
@@ -350,7 +356,7 @@ test("every member logs each change, and the member that was called logs failure
 
 test("a password hash that is not base64 is refused, and the old password stays", async () => {
   const world = await World.start();
-  const [first] = world.members as [Guarded];
+  const [first] = world.members as [AuthNode];
   const root = first.callers.of(await world.logIn(first, "root"));
   const set = (name: string, hashedPassword: string): Promise<object> =>
     world.answer(first.auth.changePassword({ name, password: "", hashedPassword }, root, CALL));

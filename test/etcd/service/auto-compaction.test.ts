@@ -1,4 +1,4 @@
-/** A cluster that compacts by itself: the cadence of each mode, and who carries it out. */
+/** Auto-compaction: the schedule of each mode, and which member runs it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
@@ -12,7 +12,7 @@ import { MemberCluster } from "../../support/members.ts";
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** What a leader with a revision a minute compacts: "minute: revision". */
+/** The compactions, as "minute: revision", of a leader that writes one revision per minute. */
 function compactionsOf(retention: Retention, minutes: number, failsAt = -1): readonly string[] {
   const schedule = scheduleOf(retention, 1 as Revision);
   const found: string[] = [];
@@ -26,7 +26,7 @@ function compactionsOf(retention: Retention, minutes: number, failsAt = -1): rea
   return found;
 }
 
-test("by time: first when all that is kept is there, then as often, and once an hour at the least", () => {
+test("periodic mode compacts after one retention period, then once per period and at least hourly", () => {
   assert.deepEqual(compactionsOf({ kind: "time", ms: 10 * MINUTE_MS }, 40), ["10: 1", "20: 10", "30: 20", "40: 30"]);
   assert.deepEqual(compactionsOf({ kind: "time", ms: 3 * HOUR_MS }, 360), [
     "180: 1",
@@ -34,16 +34,16 @@ test("by time: first when all that is kept is there, then as often, and once an 
     "300: 115",
     "360: 175",
   ]);
-  // Looked at every six minutes: an hour and a half and five minutes are sixteen looks.
+  // With a poll every 6 minutes, a retention of 95 minutes takes 16 polls.
   assert.deepEqual(compactionsOf({ kind: "time", ms: 95 * MINUTE_MS }, 160), ["96: 1", "156: 61"]);
 });
 
-test("what fails is tried again at the next look", () => {
+test("a failed compaction is retried at the next poll", () => {
   const retention = { kind: "time", ms: 10 * MINUTE_MS } as const;
   assert.deepEqual(compactionsOf(retention, 21, 10), ["10: 1", "11: 1", "21: 11"]);
 });
 
-test("by revisions: every five minutes, once there are more than are kept", () => {
+test("revision mode compacts every five minutes once there are more revisions than it retains", () => {
   assert.deepEqual(compactionsOf({ kind: "revisions", count: 8 }, 20), ["10: 3", "15: 8", "20: 13"]);
   const idle = scheduleOf({ kind: "revisions", count: 8 }, 1 as Revision);
   assert.equal(idle.poll(10 as Revision, true), 2);
@@ -51,19 +51,22 @@ test("by revisions: every five minutes, once there are more than are kept", () =
   assert.equal(idle.poll(10 as Revision, true), null, "nothing was written since");
 });
 
-test("who does not lead compacts nothing, and knows what to do when it does", () => {
+test("a follower compacts nothing, but can take over the schedule as leader", () => {
   const schedule = scheduleOf({ kind: "time", ms: 10 * MINUTE_MS }, 1 as Revision);
   for (let minute = 1; minute <= 30; minute++) assert.equal(schedule.poll((1 + minute) as Revision, false), null);
   assert.equal(schedule.poll(32 as Revision, true), 21);
 });
 
-test("in a cluster the leader compacts to what was there so long ago, and the next leader goes on", async () => {
+test("the leader compacts history older than the retention, and the next leader continues", async () => {
   const cluster = new MemberCluster(3);
   const keptMs = 2_000;
   const compactions = cluster.nodes.map(
     ({ member, requests }) =>
       new AutoCompaction({
-        ...{ member, requests, clock: cluster.clock, trace: SILENT },
+        member,
+        requests,
+        clock: cluster.clock,
+        trace: SILENT,
         retention: { kind: "time", ms: keptMs },
       }),
   );

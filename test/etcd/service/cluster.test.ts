@@ -1,3 +1,4 @@
+/** Membership changes on members in logical time: joining, promotion, removal, and concurrent conflicting changes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
@@ -45,7 +46,7 @@ function others(cluster: MemberCluster, node: TestNode): TestNode[] {
 const names = (node: TestNode): string[] =>
   node.member.members.list().map(({ id, name, isLearner }) => `${id} ${name}${isLearner ? " learner" : ""}`);
 
-test("a member is added as a learner, gets everything by a snapshot, is promoted, and then decides with the others", async () => {
+test("a member joins as a learner, catches up by snapshot, is promoted, and then counts towards the quorum", async () => {
   const cluster = new MemberCluster(1);
   const leader = await cluster.serving();
   for (const key of ["a", "b", "c"]) await put(cluster, leader, key);
@@ -66,13 +67,13 @@ test("a member is added as a learner, gets everything by a snapshot, is promoted
     answer = found;
   });
   await cluster.advance(500);
-  assert.equal(answer, null, "alone it is no majority any more");
+  assert.equal(answer, null, "the leader alone is no longer a majority");
   cluster.heal();
-  await cluster.until(() => answer !== null, "the write goes on");
+  await cluster.until(() => answer !== null, "the write completes");
   await cluster.stop();
 });
 
-test("who joins gets a snapshot with itself in it, and so everybody it may have to answer before it has caught up", async () => {
+test("a joining member's snapshot includes itself and all members added before it", async () => {
   const cluster = new MemberCluster(1);
   const leader = await cluster.serving();
   for (const number of [2, 3, 4]) {
@@ -80,7 +81,7 @@ test("who joins gets a snapshot with itself in it, and so everybody it may have 
     assert.equal(await change(cluster, leader, "add-learner", number), null);
     const joiner = cluster.join(number);
     await cluster.serving();
-    // The log still has everything since the copy that was made for the one before.
+    // The log still has all entries since the previous joiner's snapshot, so that copy could have been reused.
     const learners = Array.from({ length: number - 1 }, (_, i) => idOf(i + 2));
     assert.deepEqual(joiner.log.kept().base?.configuration, { voters: [idOf(1)], learners });
   }
@@ -88,7 +89,7 @@ test("who joins gets a snapshot with itself in it, and so everybody it may have 
   await cluster.stop();
 });
 
-test("a new voter may be needed to decide on its own addition: it is dialled as soon as that is in the log", async () => {
+test("a new voter is dialled as soon as its entry is appended, since it may be needed to commit it", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   cluster.isolate(others(cluster, leader)[0] as TestNode);
@@ -104,11 +105,11 @@ test("a new voter may be needed to decide on its own addition: it is dialled as 
   await cluster.stop();
 });
 
-test("changes go through any member, one after the other, while writes go on", async () => {
+test("changes through a follower are applied one at a time, while writes continue", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const [through, third] = others(cluster, leader) as [TestNode, TestNode];
-  const ask = (kind: Change["kind"], number: number): (() => EtcdError | null | undefined) => {
+  const propose = (kind: Change["kind"], number: number): (() => EtcdError | null | undefined) => {
     let answer: EtcdError | null | undefined;
     const context = ["remove", "promote"].includes(kind) ? NOTHING : encodeMember(memberOf(idOf(number)));
     void through.member.changeMembers({ kind, member: idOf(number) }, context).then((found) => {
@@ -116,20 +117,25 @@ test("changes go through any member, one after the other, while writes go on", a
     });
     return () => answer;
   };
-  const asked = [ask("add-learner", 4), ask("add-voter", 5), ask("remove", Number(third.id)), ask("update", 5)];
+  const pending = [
+    propose("add-learner", 4),
+    propose("add-voter", 5),
+    propose("remove", Number(third.id)),
+    propose("update", 5),
+  ];
   let writes = 0;
-  for (; asked.some((answer) => answer() === undefined); writes++) {
+  for (; pending.some((answer) => answer() === undefined); writes++) {
     await put(cluster, cluster.node(writes % 2 === 0 ? 0 : 1), `k${writes}`);
-    // The fifth comes when it is needed: three of four make a majority, and one of them is removed.
+    // Start member 5 late: the quorum is three of four voters, and one of them is being removed.
     if (writes === 3) cluster.join(5);
     await cluster.advance(20);
     assert.ok(writes < 500, "changes come to an end");
   }
   assert.deepEqual(
-    asked.map((answer) => answer()),
+    pending.map((answer) => answer()),
     [null, null, null, null],
   );
-  await cluster.until(() => third.isRemoved, "the removed one ends");
+  await cluster.until(() => third.isRemoved, "the removed member stops");
   assert.deepEqual(
     through.member.members.list().map(({ id, isLearner }) => [id, isLearner]),
     [
@@ -142,7 +148,7 @@ test("changes go through any member, one after the other, while writes go on", a
   await cluster.stop();
 });
 
-test("what raft refuses comes back as etcd's error", async () => {
+test("Raft's rejections are returned as etcd's errors", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   assert.equal(await change(cluster, leader, "add-voter", 2), ETCD_ERRORS.memberExists);
@@ -157,21 +163,21 @@ test("what raft refuses comes back as etcd's error", async () => {
   await alone.stop();
 });
 
-test("of two members that come at the same moment, through two others, only one gets the URL that both were given", async () => {
+test("of two concurrent additions with the same URL, only one succeeds", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const [first, second] = others(cluster, leader) as [TestNode, TestNode];
   const peerUrls = ["http://same:2380"];
   const answers: (EtcdError | null)[] = [];
-  const ask = (through: TestNode, kind: Change["kind"], number: number): void => {
+  const propose = (through: TestNode, kind: Change["kind"], number: number): void => {
     const context = encodeMember({ ...memberOf(idOf(number)), peerUrls });
     void through.member.changeMembers({ kind, member: idOf(number) }, context).then((answer) => answers.push(answer));
   };
-  ask(first, "add-voter", 4);
-  ask(second, "add-voter", 5);
+  propose(first, "add-voter", 4);
+  propose(second, "add-voter", 5);
   await cluster.until(() => answers.length === 2, "both are answered");
   assert.deepEqual(answers, [null, ETCD_ERRORS.peerUrlExists]);
-  ask(second, "update", Number(second.id));
+  propose(second, "update", Number(second.id));
   await cluster.until(() => answers.length === 3, "the update is answered");
   assert.equal(answers[2], ETCD_ERRORS.peerUrlExists);
   for (const { member } of cluster.nodes)
@@ -179,7 +185,7 @@ test("of two members that come at the same moment, through two others, only one 
   await cluster.stop();
 });
 
-test("a leader that has not applied the change before does not say whether the next one clashes with it", async () => {
+test("a leader validates a change only after applying the previous one", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const [first, second] = others(cluster, leader) as [TestNode, TestNode];
@@ -189,20 +195,20 @@ test("a leader that has not applied the change before does not say whether the n
   const { commitIndex, appliedIndex } = leader.member.status;
   assert.ok(appliedIndex < commitIndex, "its store does not keep up");
   const peerUrls = ["http://same:2380"];
-  const ask = (through: TestNode, number: number): { answer: EtcdError | null | undefined } => {
-    const asked: { answer: EtcdError | null | undefined } = { answer: undefined };
+  const propose = (through: TestNode, number: number): { answer: EtcdError | null | undefined } => {
+    const pending: { answer: EtcdError | null | undefined } = { answer: undefined };
     const context = encodeMember({ ...memberOf(idOf(number)), peerUrls });
     void through.member.changeMembers({ kind: "add-voter", member: idOf(number) }, context).then((answer) => {
-      asked.answer = answer;
+      pending.answer = answer;
     });
-    return asked;
+    return pending;
   };
-  const added = ask(first, 4);
-  await cluster.until(() => added.answer !== undefined, "the first is applied where it was asked for");
+  const added = propose(first, 4);
+  await cluster.until(() => added.answer !== undefined, "the first change is applied on its proposer");
   assert.equal(added.answer, null);
   assert.ok(leader.member.configuration.voters.includes(idOf(4)), "the leader has it in its log");
   assert.equal(leader.member.members.get(idOf(4)), null, "and not in its state");
-  const refused = ask(second, 5);
+  const refused = propose(second, 5);
   await cluster.advance(500);
   assert.equal(refused.answer, undefined, "it waits");
   assert.ok(!leader.member.configuration.voters.includes(idOf(5)));
@@ -213,7 +219,7 @@ test("a leader that has not applied the change before does not say whether the n
   await cluster.stop();
 });
 
-test("of two learners that come at the same moment there is one too many where one is allowed", async () => {
+test("of two concurrent learner additions, only one succeeds when the limit is one", async () => {
   const cluster = new MemberCluster(3, { member: { learnersMax: 1 } });
   const leader = await cluster.serving();
   const [first, second] = others(cluster, leader) as [TestNode, TestNode];
@@ -226,7 +232,7 @@ test("of two learners that come at the same moment there is one too many where o
   await cluster.stop();
 });
 
-test("news of a member are known everywhere, and where it is dialled", async () => {
+test("updated peer URLs reach every member and its transport", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const peerUrls = ["http://elsewhere:2380"];
@@ -246,11 +252,11 @@ test("news of a member are known everywhere, and where it is dialled", async () 
   await cluster.stop();
 });
 
-test("a leader that removes itself tells the others, answers its client and ends; the others go on", async () => {
+test("a leader that removes itself responds and stops, and the other members continue", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   assert.equal(await change(cluster, leader, "remove", Number(leader.id)), null);
-  await cluster.until(() => leader.isRemoved, "the removed one ends");
+  await cluster.until(() => leader.isRemoved, "the removed member stops");
   const rest = others(cluster, leader);
   await cluster.until(() => cluster.leader(rest) !== null, "the others have a leader");
   await put(cluster, rest[0] as TestNode, "after");
@@ -261,7 +267,7 @@ test("a leader that removes itself tells the others, answers its client and ends
   await cluster.stop();
 });
 
-test("a member that was down when it was removed is told when it comes back, and ends", async () => {
+test("a member that was removed while partitioned learns of it on reconnecting, and stops", async () => {
   const cluster = new MemberCluster(3);
   const leader = await cluster.serving();
   const [gone] = others(cluster, leader) as [TestNode];
@@ -270,11 +276,11 @@ test("a member that was down when it was removed is told when it comes back, and
   await cluster.advance(3000);
   assert.ok(!gone.isRemoved);
   cluster.heal();
-  await cluster.until(() => gone.isRemoved, "it is told");
+  await cluster.until(() => gone.isRemoved, "the member learns of its removal");
   await cluster.stop();
 });
 
-test("who belongs to the cluster survives restarts of everybody, with the log cut and without", async () => {
+test("membership survives a restart of all members, with and without log compaction", async () => {
   for (const snapshotCount of [4, 10_000]) {
     const cluster = new MemberCluster(3, { member: { snapshotCount, catchUpEntries: 1 } });
     const leader = await cluster.serving();

@@ -1,4 +1,4 @@
-/** Who is believed when members hold different things, and when they are compared. */
+/** The corruption check: which members it blames for differing hashes, and when it compares them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type MemberId, NO_MEMBER } from "../../../src/base/ids.ts";
@@ -8,13 +8,13 @@ import { CorruptionCheck, corruptMembers } from "../../../src/etcd/service/corru
 import { AlarmType, CompactionRequest, PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { MemberCluster } from "../../support/members.ts";
 
-const LOOK_MS = 1_000;
+const CHECK_MS = 1_000;
 
-test("a majority is right, whoever leads; without one nobody is", () => {
+test("members that differ from the majority are corrupt, and without a majority none is singled out", () => {
   const of = (members: number, ...hashes: number[]): readonly MemberId[] =>
     corruptMembers(new Map(hashes.map((hash, i) => [BigInt(i + 1) as MemberId, hash])), members);
   assert.deepEqual(of(3, 7, 7, 7), []);
-  assert.deepEqual(of(3, 7), [], "nobody else answered");
+  assert.deepEqual(of(3, 7), [], "no peer responded");
   assert.deepEqual(of(3, 7, 7, 8), [3n]);
   assert.deepEqual(of(3, 7, 8, 8), [1n]);
   assert.deepEqual(of(5, 7, 8, 8, 8, 9), [1n, 5n]);
@@ -22,21 +22,24 @@ test("a majority is right, whoever leads; without one nobody is", () => {
   assert.deepEqual(of(5, 7, 7, 8), [NO_MEMBER], "two of five are no majority");
 });
 
-test("after compactions alone: once for each, and by nobody but the leader", async () => {
+test("in after-compaction mode the leader alone compares hashes, once per compaction", async () => {
   const cluster = new MemberCluster(3);
-  const asked: bigint[] = [];
-  let spoiled: MemberId = NO_MEMBER;
+  const requesters: bigint[] = [];
+  let corrupt: MemberId = NO_MEMBER;
   const checks = cluster.nodes.map(({ member, requests, id: self }) => {
     const check = new CorruptionCheck({
-      ...{ member, requests, clock: cluster.clock, trace: SILENT },
+      member,
+      requests,
+      clock: cluster.clock,
+      trace: SILENT,
       fetchHash: async ({ id }, revision) => {
-        asked.push(self);
+        requesters.push(self);
         const found = await cluster.nodes[Number(id) - 1]?.requests.hashOwn(revision);
         assert.ok(found !== undefined && !isEtcdError(found));
-        return id === spoiled ? { ...found, hash: found.hash + 1 } : found;
+        return id === corrupt ? { ...found, hash: found.hash + 1 } : found;
       },
     });
-    check.watch(LOOK_MS, true);
+    check.watch(CHECK_MS, true);
     return check;
   });
   const leader = await cluster.serving();
@@ -45,16 +48,16 @@ test("after compactions alone: once for each, and by nobody but the leader", asy
     assert.ok("header" in put);
     await cluster.answerTo(leader.requests.compact(CompactionRequest.create({ revision: put.header?.revision ?? 0 })));
   };
-  await cluster.advance(3 * LOOK_MS);
-  assert.deepEqual(asked, []);
+  await cluster.advance(3 * CHECK_MS);
+  assert.deepEqual(requesters, []);
   await compact();
-  await cluster.advance(3 * LOOK_MS);
-  assert.deepEqual(asked, [leader.id, leader.id], "each of the others once");
+  await cluster.advance(3 * CHECK_MS);
+  assert.deepEqual(requesters, [leader.id, leader.id], "one request per peer");
   assert.deepEqual(leader.member.alarms.raised, []);
-  spoiled = leader.id === 3n ? (2n as MemberId) : (3n as MemberId);
+  corrupt = leader.id === 3n ? (2n as MemberId) : (3n as MemberId);
   await compact();
-  await cluster.advance(3 * LOOK_MS);
-  assert.deepEqual(leader.member.alarms.raised, [{ memberId: spoiled, alarm: AlarmType.CORRUPT }]);
+  await cluster.advance(3 * CHECK_MS);
+  assert.deepEqual(leader.member.alarms.raised, [{ memberId: corrupt, alarm: AlarmType.CORRUPT }]);
   for (const check of checks) check.stop();
   await cluster.stop();
   assert.ok(!cluster.clock.runNext(Number.POSITIVE_INFINITY), "no timer is left");

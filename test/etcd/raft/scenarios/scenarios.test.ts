@@ -1,14 +1,15 @@
+/**
+ * Runs the data-driven Raft scenarios: every .txt file in this folder. A scenario has comments and blocks of commands,
+ * each block followed by `----` and its expected output. `UPDATE=1` rewrites the expected output; review the diff
+ * before committing it.
+ */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { COMMANDS, type Command, Story } from "./commands.ts";
+import { COMMANDS, type Command, Scenario } from "./commands.ts";
 
-/**
- * Runs every story beside the source of this file. A story is text: comments, then blocks of commands, each followed by `----` and
- * by what must come of them. `UPDATE=1` writes down what does come of them, for a person to read before it is committed.
- */
-const FOLDER = storiesAbove(import.meta.dirname);
+const FOLDER = findScenarios(import.meta.dirname);
 const UPDATE = process.env["UPDATE"] === "1";
 
 for (const file of readdirSync(FOLDER)
@@ -17,20 +18,20 @@ for (const file of readdirSync(FOLDER)
   const path = join(FOLDER, file);
   const expected = readFileSync(path, "utf8");
   test(`${file}: ${expected.split("\n", 1)[0]?.replace("# ", "")}`, () => {
-    const actual = tell(expected);
+    const actual = runScenario(expected);
     if (UPDATE) writeFileSync(path, actual);
-    else assert.equal(actual, expected, `${file} went otherwise (UPDATE=1 rewrites it)`);
+    else assert.equal(actual, expected, `${file} has different output (UPDATE=1 rewrites it)`);
   });
 }
 
-/** Runs a story and returns its text with the results that came. */
-function tell(text: string): string {
-  const story = new Story();
-  const told: string[] = [];
+/** Runs a scenario and returns its text with the actual output. */
+function runScenario(text: string): string {
+  const scenario = new Scenario();
+  const output: string[] = [];
   let inResults = false;
   let ran = false;
   const endBlock = (): void => {
-    if (ran) told.push("----", ...(story.world.lines.length > 0 ? story.world.lines.splice(0) : ["ok"]));
+    if (ran) output.push("----", ...(scenario.world.lines.length > 0 ? scenario.world.lines.splice(0) : ["ok"]));
     ran = false;
   };
   for (const line of text.trimEnd().split("\n")) {
@@ -38,16 +39,16 @@ function tell(text: string): string {
     else if (line === "") {
       endBlock();
       inResults = false;
-      told.push("");
+      output.push("");
     } else if (!inResults) {
-      told.push(line);
+      output.push(line);
       if (line.startsWith("#")) continue;
-      run(story, parse(line));
+      run(scenario, parse(line));
       ran = true;
     }
   }
   endBlock();
-  return `${told.join("\n")}\n`;
+  return `${output.join("\n")}\n`;
 }
 
 function parse(line: string): Command {
@@ -62,15 +63,17 @@ function parse(line: string): Command {
   return { name, words, options };
 }
 
-function run(story: Story, command: Command): void {
+function run(scenario: Scenario, command: Command): void {
   const handler = COMMANDS[command.name];
-  assert.ok(handler !== undefined, `a story knows the command ${command.name}`);
-  handler(story, command);
+  assert.ok(handler !== undefined, `unknown scenario command: ${command.name}`);
+  handler(scenario, command);
 }
 
-/** The nearest folder above that has the stories: compiled tests lie somewhere below the repository's root, text is not compiled. */
-function storiesAbove(from: string): string {
+/**
+ * Finds the scenarios in the source tree by searching upwards, since the compiled tests have no .txt files beside them.
+ */
+function findScenarios(from: string): string {
   assert.notEqual(from, dirname(from), "the tests lie inside the repository");
   const folder = join(from, "test", "etcd", "raft", "scenarios");
-  return existsSync(join(folder, "election.txt")) ? folder : storiesAbove(dirname(from));
+  return existsSync(join(folder, "election.txt")) ? folder : findScenarios(dirname(from));
 }

@@ -1,3 +1,4 @@
+/** A cluster of Raft cores for scenarios, with manual control over messages, syncs and snapshot transfers. */
 import assert from "node:assert/strict";
 import type { MemberId } from "../../../../src/base/ids.ts";
 import type { LogBase, Message, RaftInput } from "../../../../src/etcd/model.ts";
@@ -5,7 +6,7 @@ import { formatMessage, formatReady } from "../../../../src/etcd/raft/format.ts"
 import type { RaftLimits } from "../../../../src/etcd/raft/state.ts";
 import { TestMember } from "../test-member.ts";
 
-/** How much of what happens is written down: nothing, what members become and answer, or every message and write too. */
+/** How much output is recorded: nothing, role changes and results, or also every message and write. */
 export type Shown = "nothing" | "results" | "everything";
 
 const RESULT = /^(is |applies |read |drops |streams |installs |refuses )/;
@@ -14,21 +15,24 @@ export function nameOf(id: MemberId): string {
   return `n${id}`;
 }
 
-/** A snapshot's file between two members. */
+/** A snapshot transfer in flight. */
 interface Stream {
   readonly from: TestMember;
   readonly to: MemberId;
   readonly snapshot: LogBase;
 }
 
-/** Of `count` members the first `founders` make the cluster; the learners among them are its last. The others are to join. */
-export interface Founding {
+/**
+ * The first `initial` of `count` nodes form the cluster, and the last `learners` of those are learners. The rest join
+ * later.
+ */
+export interface ClusterShape {
   readonly count: number;
-  readonly founders: number;
+  readonly initial: number;
   readonly learners: number;
 }
 
-/** The cluster of one story. Unless told otherwise, syncs return and messages arrive at once, in order, until all is quiet. */
+/** By default, syncs complete and messages arrive immediately and in order, until the cluster is idle. */
 export class World {
   readonly members: readonly TestMember[];
   readonly lines: string[] = [];
@@ -40,11 +44,11 @@ export class World {
   #network: Message[] = [];
   #streams: Stream[] = [];
 
-  constructor({ count, founders, learners }: Founding, limits: RaftLimits) {
+  constructor({ count, initial, learners }: ClusterShape, limits: RaftLimits) {
     const ids = Array.from({ length: count }, (_, i) => BigInt(i + 1) as MemberId);
-    const named = { voters: ids.slice(0, founders - learners), learners: ids.slice(founders - learners, founders) };
+    const named = { voters: ids.slice(0, initial - learners), learners: ids.slice(initial - learners, initial) };
     const options = { seed: 1, electionTicks: 10, heartbeatTicks: 2, limits };
-    this.members = ids.map((id, i) => new TestMember({ id, ...(i < founders ? named : { voters: [] }), ...options }));
+    this.members = ids.map((id, i) => new TestMember({ id, ...(i < initial ? named : { voters: [] }), ...options }));
   }
 
   member(name: string): TestMember {
@@ -58,10 +62,10 @@ export class World {
     this.settle();
   }
 
-  /** Turns, syncs and deliveries until nothing moves any more. */
+  /** Runs turns, syncs and deliveries until the cluster is idle. */
   settle(): void {
     for (let round = 0; ; round++) {
-      assert.ok(round < 1000, "a story comes to rest");
+      assert.ok(round < 1000, "the cluster becomes idle");
       let moved = false;
       for (const member of this.members) {
         if (member.core === null) continue;
@@ -73,7 +77,7 @@ export class World {
       }
       const passing = this.#network.filter((message) => !this.#held.has(link(message)));
       this.#network = this.#network.filter((message) => this.#held.has(link(message)) && !this.#cut.has(link(message)));
-      for (const message of passing) this.#hand(message);
+      for (const message of passing) this.#deliver(message);
       const streams = this.streamsByHand ? [] : this.#streams.splice(0);
       for (const stream of streams) this.#endStream(stream, true);
       if (!moved && passing.length === 0 && streams.length === 0) return;
@@ -91,13 +95,13 @@ export class World {
     this.#network.push(...turn.leaving);
     for (const to of turn.ready.snapshotsToSend) {
       const snapshot = member.running.baseAt(member.running.status.applied);
-      assert.ok(snapshot !== null, "a snapshot is of a known place");
+      assert.ok(snapshot !== null, "the applied index is in the log");
       this.#streams.push({ from: member, to, snapshot });
     }
     return true;
   }
 
-  /** The file arrives, or does not, and the sender is told. */
+  /** Completes or fails a snapshot transfer, and reports the result to the sender. */
   #endStream({ from, to, snapshot }: Stream, arrives: boolean): void {
     const target = this.member(nameOf(to));
     const taken = arrives && target.core !== null && !this.#cut.has(`${nameOf(from.id)}>${nameOf(to)}`);
@@ -105,7 +109,7 @@ export class World {
     if (from.core !== null) from.step({ kind: "snapshot-sent", peer: to, index: taken ? snapshot.index : null });
   }
 
-  /** The oldest file between two members, by hand. */
+  /** Completes or fails the oldest snapshot transfer between two members. */
   endStream(from: string, to: string, arrives: boolean): void {
     const at = this.#streams.findIndex((stream) => nameOf(stream.from.id) === from && nameOf(stream.to) === to);
     const [stream] = at < 0 ? [] : this.#streams.splice(at, 1);
@@ -114,7 +118,7 @@ export class World {
     this.settle();
   }
 
-  #hand(message: Message): void {
+  #deliver(message: Message): void {
     const member = this.member(nameOf(message.to));
     if (member.core !== null && !this.#cut.has(link(message))) member.step({ kind: "message", message });
   }
@@ -124,7 +128,7 @@ export class World {
     this.settle();
   }
 
-  /** Hands over, or loses, the oldest `count` messages on the way from one member to another. */
+  /** Delivers, duplicates or drops the oldest `count` messages in flight from one member to another. */
   take(from: string, to: string, count: number, action: "deliver" | "duplicate" | "lose"): void {
     const taken = this.#network
       .filter((message) => nameOf(message.from) === from && nameOf(message.to) === to)
@@ -134,12 +138,12 @@ export class World {
     for (const message of taken) {
       if (this.shown !== "nothing") this.lines.push(formatMessage(message, nameOf));
       if (action === "lose") continue;
-      this.#hand(message);
+      this.#deliver(message);
       this.settle();
     }
   }
 
-  onTheWay(): readonly string[] {
+  inFlight(): readonly string[] {
     return this.#network.map((message) => formatMessage(message, nameOf));
   }
 
@@ -151,7 +155,7 @@ export class World {
     this.#cut.clear();
   }
 
-  /** From now on messages from one member to another wait until they are delivered by hand. */
+  /** Holds messages from one member to another until they are delivered explicitly. */
   hold(from: string, to: string): void {
     this.#held.add(`${from}>${to}`);
   }

@@ -1,3 +1,4 @@
+/** A fixture that drives a single Raft core with hand-written messages. */
 import assert from "node:assert/strict";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
 import { Prng } from "../../../src/base/prng.ts";
@@ -6,34 +7,34 @@ import { encodeConfigData, makeConfiguration } from "../../../src/etcd/raft/conf
 import { RaftCore } from "../../../src/etcd/raft/core.ts";
 import { CORRECT_RAFT, type RaftMutationPoints } from "../../../src/etcd/raft/mutation-points.ts";
 import type { ValidateChange } from "../../../src/etcd/raft/state.ts";
-import { ROOMY } from "./test-member.ts";
+import { LARGE_LIMITS } from "./test-member.ts";
 
 export const ELECTION: number = 10;
 export const ID: MemberId = 1n as MemberId;
 
 type Body<M = Message> = M extends Message ? Omit<M, "from" | "to" | "term"> : never;
 
-export interface Start {
+export interface FixtureOptions {
   readonly voters?: number;
   readonly term?: number;
   readonly vote?: number;
   readonly commit?: number;
-  /** Terms of the entries, from index 1. */
+  /** The terms of the log's entries, from index 1. */
   readonly log?: readonly number[];
   readonly seed?: number;
   readonly appendBytes?: number;
   readonly uncommittedBytes?: number;
   readonly learners?: number;
-  /** Entries behind a base other than 0. */
+  /** The log base, for a compacted log. Default: index 0. */
   readonly base?: LogBase;
   readonly entries?: readonly Entry[];
-  readonly decisions?: Partial<RaftMutationPoints>;
-  readonly review?: ValidateChange;
+  readonly mutationPoints?: Partial<RaftMutationPoints>;
+  readonly validateChange?: ValidateChange;
 }
 
 export const member = (id: number): MemberId => BigInt(id) as MemberId;
 
-/** Members by number: the voters, then the learners. */
+/** Builds a configuration from member numbers. */
 export function configuration(voters: readonly number[], learners: readonly number[] = []): Configuration {
   return makeConfiguration(voters.map(member), learners.map(member));
 }
@@ -50,42 +51,42 @@ export function entry(index: number, term: number, text = ""): Entry {
   return { index: index as LogIndex, term: term as Term, kind: "normal", data: Buffer.from(text) };
 }
 
-/** Member 1 of a cluster, with everything it hands out at hand. */
-export class Bench {
+/** The core of member 1, with helpers to send it inputs and inspect its Readys. */
+export class RaftFixture {
   readonly core: RaftCore;
   last = 0;
 
-  constructor(start: Start = {}) {
+  constructor(start: FixtureOptions = {}) {
     const { voters = 3, learners = 0, vote = 0, commit = 0, log = [], seed = 1 } = start;
-    const { appendBytes = ROOMY.appendBytes, uncommittedBytes = ROOMY.uncommittedBytes } = start;
+    const { appendBytes = LARGE_LIMITS.appendBytes, uncommittedBytes = LARGE_LIMITS.uncommittedBytes } = start;
     const { entries = log.map((term, i) => entry(i + 1, term)) } = start;
     const ids = Array.from({ length: voters + learners }, (_, i) => i + 1);
-    const founding = base(0, 0, configuration(ids.slice(0, voters), ids.slice(voters)));
-    const begins = start.base ?? founding;
+    const initial = base(0, 0, configuration(ids.slice(0, voters), ids.slice(voters)));
+    const logBase = start.base ?? initial;
     this.core = new RaftCore({
       id: ID,
-      base: begins,
+      base: logBase,
       electionTicks: ELECTION,
       heartbeatTicks: 1,
       prng: new Prng(seed),
       hardState: {
-        term: (start.term ?? entries.at(-1)?.term ?? begins.term) as Term,
+        term: (start.term ?? entries.at(-1)?.term ?? logBase.term) as Term,
         vote: member(vote),
         commit: commit as LogIndex,
       },
       entries,
-      appliedIndex: begins.index,
+      appliedIndex: logBase.index,
       firstSequence: 0,
-      limits: { ...ROOMY, appendBytes, uncommittedBytes },
-      mutationPoints: { ...CORRECT_RAFT, ...start.decisions },
-      ...(start.review === undefined ? {} : { validateChange: start.review }),
+      limits: { ...LARGE_LIMITS, appendBytes, uncommittedBytes },
+      mutationPoints: { ...CORRECT_RAFT, ...start.mutationPoints },
+      ...(start.validateChange === undefined ? {} : { validateChange: start.validateChange }),
     });
   }
 
-  /** The next Ready; not yet synced. */
+  /** Takes the next Ready, which must exist, without syncing it. */
   take(): Ready {
     const ready = this.core.takeReady();
-    assert.ok(ready !== null, "something is due");
+    assert.ok(ready !== null, "a Ready is available");
     this.last = ready.number;
     return ready;
   }
@@ -94,7 +95,7 @@ export class Bench {
     this.core.step({ kind: "persisted", number: this.last });
   }
 
-  /** Turns and syncs until nothing is due; all that was to be sent. */
+  /** Takes and syncs Readys until there are none. Returns all their messages. */
   settle(): Message[] {
     const sent: Message[] = [];
     for (let ready = this.core.takeReady(); ready !== null; ready = this.core.takeReady()) {
@@ -105,13 +106,13 @@ export class Bench {
     return sent;
   }
 
-  hear(from: number, term: number, body: Body): void {
+  receive(from: number, term: number, body: Body): void {
     const message = { ...body, from: BigInt(from) as MemberId, to: ID, term: term as Term } as Message;
     this.core.step({ kind: "message", message });
   }
 
   append(from: number, term: number, previous: readonly [number, number], entries: readonly Entry[], commit = 0): void {
-    this.hear(from, term, {
+    this.receive(from, term, {
       kind: "append",
       previousIndex: previous[0] as LogIndex,
       previousTerm: previous[1] as Term,
@@ -121,42 +122,42 @@ export class Bench {
   }
 
   accept(from: number, index: number): void {
-    this.hear(from, this.core.status.term, { kind: "append-response", index: index as LogIndex, rejected: null });
+    this.receive(from, this.core.status.term, { kind: "append-response", index: index as LogIndex, rejected: null });
   }
 
-  ask(from: number, term: number, kind: "vote" | "pre-vote", lastIndex: number, lastTerm: number): void {
-    this.hear(from, term, { kind, lastIndex: lastIndex as LogIndex, lastTerm: lastTerm as Term, transfer: false });
+  requestVote(from: number, term: number, kind: "vote" | "pre-vote", lastIndex: number, lastTerm: number): void {
+    this.receive(from, term, { kind, lastIndex: lastIndex as LogIndex, lastTerm: lastTerm as Term, transfer: false });
   }
 
   tick(times = 1): void {
     for (let i = 0; i < times; i++) this.core.step({ kind: "tick" });
   }
 
-  /** Ticks until a campaign begins; how many ticks that took. */
+  /** Ticks until a pre-vote starts. Returns the number of ticks. */
   tickToCampaign(): number {
     for (let ticks = 1; ticks <= 2 * ELECTION; ticks++) {
       this.tick();
       if (this.core.status.role === "pre-candidate") return ticks;
     }
-    throw new Error("no campaign within two election times");
+    throw new Error("no campaign within two election timeouts");
   }
 
-  /** Becomes candidate with the pre-votes of everybody. */
-  stand(): void {
+  /** Becomes a candidate by winning the pre-vote. */
+  becomeCandidate(): void {
     this.tickToCampaign();
     this.settle();
     const { term } = this.core.status;
     for (let from = 2; this.core.status.role === "pre-candidate"; from++) {
-      this.hear(from, term + 1, { kind: "pre-vote-response", granted: true });
+      this.receive(from, term + 1, { kind: "pre-vote-response", granted: true });
     }
   }
 
-  /** Becomes leader with the votes of everybody; its empty entry is synced and sent. */
-  lead(): void {
-    this.stand();
+  /** Becomes the leader by winning an election. Its no-op entry is synced and sent. */
+  becomeLeader(): void {
+    this.becomeCandidate();
     this.settle();
     for (let from = 2; this.core.status.role === "candidate"; from++) {
-      this.hear(from, this.core.status.term, { kind: "vote-response", granted: true });
+      this.receive(from, this.core.status.term, { kind: "vote-response", granted: true });
     }
     this.settle();
   }
