@@ -28,7 +28,7 @@ export interface ConnectionOptions {
   readonly clock: Clock;
   /** The `:authority` of every request. Default: the stream's `remote`. */
   readonly authority?: string;
-  /** Default "http"; "https" over TLS. */
+  /** The `:scheme` of every request: "https" over TLS. Default: "http". */
   readonly scheme?: "http" | "https";
   /** Maximum number of calls waiting for the connection or for a free stream. Further calls fail. Default: 10,000. */
   readonly maxWaitingCalls?: number;

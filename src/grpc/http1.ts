@@ -36,7 +36,7 @@ export interface BodySink {
   /** Returns false if too much is buffered: wait for `drained`. */
   write(bytes: Uint8Array): boolean;
   end(): void;
-  /** Logs an unexpected exception and aborts the response, so that the client cannot mistake it for complete. */
+  /** Logs an unexpected exception and aborts the response, so that the client does not treat it as complete. */
   fail(error: unknown): void;
 }
 

@@ -23,7 +23,7 @@ export interface Http2Owner<S extends Http2Stream, Head> extends SenderOwner<S> 
   open(id: number, sendWindow: number, receiveWindow: number): S | null;
   /** Receives a complete header block. `stream.remoteClosed` is true if it ended the stream. */
   head(stream: S, head: Head): void;
-  /** Body bytes [start, end), without padding. Called with an empty range when only END_STREAM arrives. */
+  /** Receives body bytes [start, end), without padding. Called with an empty range when only END_STREAM arrives. */
   data(stream: S, bytes: Buffer, start: number, end: number): void;
   /** The stream was reset and is already detached. `byPeer` is false if we reset it for a protocol violation. */
   reset(stream: S, code: number, byPeer: boolean): void;

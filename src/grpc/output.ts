@@ -208,7 +208,7 @@ export class Output {
 }
 
 const EMPTY = new Uint8Array(0);
-/** Below this, a loop is faster than the call into the runtime. */
+/** Up to this size, copying in a loop is faster than `TypedArray.set`. */
 const COPY_LOOP_MAX_BYTES = 32;
 
 function flushScheduled(output: Output): void {

@@ -31,7 +31,7 @@ export class RequestBlocks {
     this.#authority = authority;
   }
 
-  /** The block must be sent before another is encoded. */
+  /** Returns the call's header block, which must be sent before another is encoded to keep HPACK in sync. */
   block(call: ClientRpc): Buffer {
     const timeoutMs = call.options.timeoutMs ?? -1;
     const plain = call.options.metadata === undefined;

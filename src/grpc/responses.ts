@@ -27,7 +27,7 @@ export class Responses {
         head.tooLarge ? "the response's header fields are too large" : "malformed response header",
       );
     } else if (call.head !== null) {
-      if (head.httpStatus !== null || !call.remoteClosed) this.#protocolError(call, "a second response header");
+      if (head.httpStatus !== null || !call.remoteClosed) this.#protocolError(call, "duplicate response headers");
       else this.#ended(call, head);
     } else if (head.httpStatus === null) {
       this.#protocolError(call, "the response starts with trailers");

@@ -20,7 +20,7 @@ import { message, RawPeer } from "./raw-peer.ts";
 
 interface Rig {
   readonly connection: GrpcConnection;
-  /** The server's end. */
+  /** The server's end of the connection, scripted by the test. */
   readonly peer: RawPeer;
 }
 

@@ -588,20 +588,6 @@ describe("a connection ends with GOAWAY when the client", () => {
       "ENHANCE_YOUR_CALM",
     ],
   ];
-  it("(but not when it) sends a PING with every DATA frame, as grpc-go does", async () => {
-    const { peer, events } = rig();
-    peer.headers(1, to(CHAT.path), false);
-    for (let i = 0; i < 3_000; i++) {
-      peer.send(FrameType.DATA, 0, 1, message("m"));
-      peer.send(FrameType.PING, 0, 0, "0000000000000000");
-    }
-    peer.send(FrameType.PING, 0, 0, "00000000000000ff");
-    await peer.frame((one) => one.type === FrameType.PING && one.payload[7] === 0xff);
-    assert.equal(events.length, 3_000);
-    assert.equal(peer.closed, false);
-    peer.stream.destroy();
-  });
-
   for (const [what, act, code] of broken) {
     it(what, async () => {
       const { peer } = rig();
@@ -635,6 +621,22 @@ describe("a connection ends with GOAWAY when the client", () => {
     near.write(Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
     peer.send(FrameType.PING, 0, 0, "0000000000000000");
     assert.equal(nameOf(await peer.goaway()), "PROTOCOL_ERROR");
+  });
+});
+
+describe("a connection stays open when the client", () => {
+  it("sends a PING with every DATA frame, as grpc-go does", async () => {
+    const { peer, events } = rig();
+    peer.headers(1, to(CHAT.path), false);
+    for (let i = 0; i < 3_000; i++) {
+      peer.send(FrameType.DATA, 0, 1, message("m"));
+      peer.send(FrameType.PING, 0, 0, "0000000000000000");
+    }
+    peer.send(FrameType.PING, 0, 0, "00000000000000ff");
+    await peer.frame((one) => one.type === FrameType.PING && one.payload[7] === 0xff);
+    assert.equal(events.length, 3_000);
+    assert.equal(peer.closed, false);
+    peer.stream.destroy();
   });
 });
 

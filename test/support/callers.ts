@@ -2,8 +2,8 @@ import type { Authorizer } from "../../src/etcd/api/backend-interfaces.ts";
 import { ANONYMOUS } from "../../src/etcd/model.ts";
 import type { AuthCall } from "../../src/etcd/service/auth.ts";
 
-/** A server that asks nobody who he is. */
-export const EVERYBODY: Authorizer = { of: () => ANONYMOUS, authorize: () => null, authorizeWatch: () => null };
+/** An authorizer that treats every caller as anonymous and allows every call. */
+export const ALLOW_ALL: Authorizer = { of: () => ANONYMOUS, authorize: () => null, authorizeWatch: () => null };
 
 /** A client's call that the test may cancel. */
 export class TestCall implements AuthCall {

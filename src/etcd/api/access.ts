@@ -13,7 +13,7 @@ export interface HttpAccess {
   readonly hosts: ReadonlySet<string> | null;
 }
 
-/** Wraps `handler` with etcd's Host check, CORS headers and preflight handling. */
+/** Adds etcd's Host check, CORS headers and preflight handling to `handler`. */
 export function withAccessControl(handler: Http1Handler, access: HttpAccess): Http1Handler {
   return (request) => {
     const host = hostOf(request);

@@ -14,7 +14,7 @@ import type { EtcdError } from "../errors.ts";
 import type { ClusterMember } from "../model.ts";
 import { type MemberBackend, type RequestBackend, unwrap } from "./backend-interfaces.ts";
 
-/** Headers of the cluster service carry no revision. */
+/** As in etcd, the response headers of the Cluster service carry no revision. */
 const NO_REVISION = 0 as Revision;
 
 /** Membership changes. Each resolves to the member list after the change. */

@@ -69,7 +69,7 @@ class Converter {
     this.#text += previous?.repeated ? "]}" : "}";
   }
 
-  /** Returns the last part. */
+  /** Releases the consumed input buffers and returns the remaining JSON. */
   finish(): string {
     this.#input.releaseConsumed();
     return this.#takeText();

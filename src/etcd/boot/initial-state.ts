@@ -16,7 +16,7 @@ import { WalError } from "../wal/segment.ts";
 export interface InitialState {
   /** `EMPTY_STATE`, a description of the backup, or `UNKNOWN_STATE`. Only ever compared and displayed. */
   readonly state: string;
-  /** The member gets its state from the leader, and must not create an empty one if it restarts before that. */
+  /** True if the member gets its state from the leader, and so must not bootstrap an empty store after a restart. */
   readonly isJoining: boolean;
 }
 

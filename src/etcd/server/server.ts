@@ -39,7 +39,7 @@ export interface ExitHandlers {
   refused(reason: string): void;
   /** The storage failed, so durability can no longer be guaranteed. */
   failed(error: Error): void;
-  /** The cluster has removed this member, and it has stopped. */
+  /** Called once this member has stopped because it was removed from the cluster. */
   removed(): void;
 }
 

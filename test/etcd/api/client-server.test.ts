@@ -27,7 +27,7 @@ import {
   WatchResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
-import { EVERYBODY } from "../../support/callers.ts";
+import { ALLOW_ALL } from "../../support/callers.ts";
 
 const REFUSED = "etcdserver: rpc not supported for learner";
 const NO_LEADER = "etcdserver: no leader";
@@ -43,7 +43,7 @@ interface Called {
 }
 
 /** Starts stub services that respond immediately. Only keepalive streams stay open. */
-function serve(context: TestContext, callers: Authorizer = EVERYBODY): Called {
+function serve(context: TestContext, callers: Authorizer = ALLOW_ALL): Called {
   const state = { isLearner: false, hasLeader: true };
   const server = new ClientServer({
     trace: SILENT,
@@ -141,7 +141,7 @@ test("only role-checked calls that need a quorum are authorized after a read bar
   const ended = ETCD_ERRORS.invalidAuthToken;
   // Simulates a lagging member that sees the token's revocation only after a read barrier.
   const { call } = serve(context, {
-    ...EVERYBODY,
+    ...ALLOW_ALL,
     authorize: (_call, _role, isLinearizable) => (isLinearizable ? Promise.resolve(ended) : null),
   });
   assert.equal(await call(KV.Compact, { revision: 2, physical: false }), ended.message);

@@ -19,7 +19,7 @@ import { GrpcServer } from "../../../src/grpc/server.ts";
 import { type GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { Election, KV, Lease, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 import { errorTrace } from "../../grpc/direct.ts";
-import { EVERYBODY } from "../../support/callers.ts";
+import { ALLOW_ALL } from "../../support/callers.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const fail = (): Promise<never> => Promise.reject(new AssertionError("a bug", {}));
@@ -48,27 +48,27 @@ test("LeaseKeepAlive", (context) =>
   assertFailsOnlyTheCall(
     context,
     Lease.LeaseKeepAlive,
-    (server) => new LeaseService(server, { keepAlive: fail } as unknown as LeaseBackend, EVERYBODY),
+    (server) => new LeaseService(server, { keepAlive: fail } as unknown as LeaseBackend, ALLOW_ALL),
   ));
 
 test("Watch", (context) =>
   assertFailsOnlyTheCall(
     context,
     Watch.Watch,
-    (server) => new WatchService(server, { whenServing: fail } as unknown as MemberBackend, EVERYBODY),
+    (server) => new WatchService(server, { whenServing: fail } as unknown as MemberBackend, ALLOW_ALL),
   ));
 
 test("RangeStream, at its start and between chunks; its read is closed", async (context) => {
   let closed = 0;
   for (const rangeStream of [fail, async () => ({ turn: fail, close: () => closed++ })])
     await assertFailsOnlyTheCall(context, KV.RangeStream, (server) =>
-      serveKv(server, { rangeStream } as unknown as RequestBackend, EVERYBODY),
+      serveKv(server, { rangeStream } as unknown as RequestBackend, ALLOW_ALL),
     );
   assert.equal(closed, 1);
 });
 
 test("Snapshot", (context) => {
-  const streams = new SnapshotStreams({ snapshot: fail } as unknown as RequestBackend, EVERYBODY, new ManualClock());
+  const streams = new SnapshotStreams({ snapshot: fail } as unknown as RequestBackend, ALLOW_ALL, new ManualClock());
   return assertFailsOnlyTheCall(context, Maintenance.Snapshot, (server) =>
     server.streaming(Maintenance.Snapshot, (stream) => streams.accept(stream)),
   );
@@ -76,5 +76,5 @@ test("Snapshot", (context) => {
 
 test("Observe", (context) =>
   assertFailsOnlyTheCall(context, Election.Observe, (server) =>
-    serveElection(server, { requests: { txn: fail }, callers: EVERYBODY } as unknown as WaitQueueOptions),
+    serveElection(server, { requests: { txn: fail }, callers: ALLOW_ALL } as unknown as WaitQueueOptions),
   ));

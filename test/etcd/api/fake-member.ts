@@ -32,7 +32,7 @@ import {
   TxnResponse,
   WatchResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
-import { EVERYBODY } from "../../support/callers.ts";
+import { ALLOW_ALL } from "../../support/callers.ts";
 
 /** The fake member's default status. */
 export const STATUS: MemberStatus = {
@@ -163,19 +163,19 @@ export function serve(context: TestContext): Served {
     clock: nodeClock,
     ...(durations.callEnded && { callEnded: durations.callEnded }),
   });
-  serveKv(server, requests, EVERYBODY);
+  serveKv(server, requests, ALLOW_ALL);
   serveCluster(server, member, requests, {
     add: async () => ETCD_ERRORS.invalidMemberUrls,
     remove: async () => ETCD_ERRORS.memberNotFound,
     update: async () => ETCD_ERRORS.memberNotFound,
     promote: async () => ETCD_ERRORS.memberNotLearner,
   });
-  serveMaintenance(server, member, requests, EVERYBODY, { quotaBytes: 1_000_000, clock: nodeClock });
+  serveMaintenance(server, member, requests, ALLOW_ALL, { quotaBytes: 1_000_000, clock: nodeClock });
   serveHealth(server);
   const metrics = new Metrics({ member, quotaBytes: 1_000_000, durations, process: PROCESS });
   metrics.addCalls(() => server.calls);
   server.http1(routeEndpoints(clientEndpoints(monitoringEndpoints(member, requests, metrics), member, PROCESS)));
-  const watchService = new WatchService(server, member, EVERYBODY);
+  const watchService = new WatchService(server, member, ALLOW_ALL);
   durations.initMethods(server.calls.map(({ method }) => method));
   const [client, accepted] = MemoryStream.pair();
   server.accept(accepted);

@@ -25,7 +25,7 @@ import {
   LeaseTimeToLiveResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Lease } from "../../../src/proto/gen/rpc.ts";
-import { EVERYBODY } from "../../support/callers.ts";
+import { ALLOW_ALL } from "../../support/callers.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { PROCESS } from "./fake-member.ts";
 
@@ -58,7 +58,7 @@ function serve(context: TestContext, leases: Partial<LeaseBackend> = {}): Served
       keepAlive: ({ id }) => new Promise((respond) => waiting.push({ id, respond })),
       ...leases,
     },
-    EVERYBODY,
+    ALLOW_ALL,
   );
   const [client, accepted] = MemoryStream.pair();
   server.accept(accepted);
@@ -163,7 +163,7 @@ test("a stream is paused at 1,000 pending keepalives, or when its client stops r
   };
   const server = { unary() {}, streaming: (_: unknown, accept: (given: unknown) => void) => accept(stream) };
   const leases = { keepAlive: () => new Promise((response) => waiting.push(response)) };
-  new LeaseService(server as unknown as GrpcServer, leases as unknown as LeaseBackend, EVERYBODY);
+  new LeaseService(server as unknown as GrpcServer, leases as unknown as LeaseBackend, ALLOW_ALL);
   const other = handler as unknown as ServerStreamHandler<LeaseKeepAliveRequest>;
   const respondOnce = async (): Promise<void> => {
     waiting.shift()?.(alive(1n));

@@ -20,7 +20,7 @@ import {
   type SnapshotResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../../../src/proto/gen/rpc.ts";
-import { EVERYBODY } from "../../support/callers.ts";
+import { ALLOW_ALL } from "../../support/callers.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
@@ -32,7 +32,7 @@ function connect(
   clock: Clock = new ManualClock(),
 ): GrpcConnection {
   const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
-  serveMaintenance(server, {} as MemberBackend, requests as RequestBackend, EVERYBODY, { quotaBytes: null, clock });
+  serveMaintenance(server, {} as MemberBackend, requests as RequestBackend, ALLOW_ALL, { quotaBytes: null, clock });
   const [end, accepted] = MemoryStream.pair();
   server.accept(accepted);
   const connection = new GrpcConnection(end, { clock: nodeClock });

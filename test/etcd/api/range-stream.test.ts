@@ -11,7 +11,7 @@ import { Flag, FrameType } from "../../../src/grpc/frames.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
 import { message, RawPeer, REQUEST } from "../../grpc/raw-peer.ts";
-import { EVERYBODY } from "../../support/callers.ts";
+import { ALLOW_ALL } from "../../support/callers.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { serve } from "./fake-member.ts";
@@ -39,7 +39,7 @@ async function stalled(context: TestContext) {
     };
     return { turn: async () => {}, next, close: () => void counts.closed++ };
   };
-  serveKv(server, { ...serve(context).fake.requests, rangeStream }, EVERYBODY);
+  serveKv(server, { ...serve(context).fake.requests, rangeStream }, ALLOW_ALL);
   const [near, far] = MemoryStream.pair();
   context.after(() => near.destroy());
   server.accept(far);

@@ -20,7 +20,7 @@ import {
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 import { Election, KV } from "../../../src/proto/gen/rpc.ts";
 import { turn } from "../../grpc/direct.ts";
-import { EVERYBODY } from "../../support/callers.ts";
+import { ALLOW_ALL } from "../../support/callers.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 /** Accounts for exactly 1 MiB, including overhead. One such response fills a connection of `serverOf`. */
@@ -66,7 +66,7 @@ for (const method of [KV.Put, KV.DeleteRange, KV.Txn])
       deleteRange: async () => DeleteRangeResponse.create({ prevKvs: [KV_OF_1_MIB] }),
       txn: async () => TxnResponse.create({ responses: [{ response: { kind: "responseTxn", value: RANGE } }] }),
     };
-    serveKv(server, requests as unknown as RequestBackend, EVERYBODY);
+    serveKv(server, requests as unknown as RequestBackend, ALLOW_ALL);
     const connection = server.connectLocally("client:1");
     for (let round = 0; round < 2; round++) {
       const calls = await stall(context, connection, method, 258);
@@ -84,7 +84,7 @@ for (const method of [Election.Leader, Election.Observe])
       reads++;
       return RANGE;
     };
-    serveElection(server, { requests: { txn }, callers: EVERYBODY } as unknown as WaitQueueOptions);
+    serveElection(server, { requests: { txn }, callers: ALLOW_ALL } as unknown as WaitQueueOptions);
     const calls = await stall(context, server.connectLocally("client:1"), method, 10);
     assert.equal(reads, 1);
     calls[0]?.close();

@@ -14,7 +14,7 @@ import { type ClientStream, GrpcConnection } from "../../../src/grpc/connection.
 import { GrpcServer } from "../../../src/grpc/server.ts";
 import { WatchCreateRequest, WatchRequest, type WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../src/proto/gen/rpc.ts";
-import { EVERYBODY } from "../../support/callers.ts";
+import { ALLOW_ALL } from "../../support/callers.ts";
 
 const KEY = Buffer.from("k");
 const VALUE_BYTES = 10_000;
@@ -44,7 +44,7 @@ class Served {
     };
     // The watch service uses only these parts of a member.
     const member = { watches, whenServing: () => null } as unknown as ConstructorParameters<typeof WatchService>[1];
-    new WatchService(this.#server, member, EVERYBODY);
+    new WatchService(this.#server, member, ALLOW_ALL);
     context.after(async () => {
       for (const connection of this.#connections) connection.close();
       await this.#server.close(0);
