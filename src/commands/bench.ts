@@ -1,28 +1,20 @@
-import { writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+/** `faultline bench read-modes`: its options and its output. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { headlineOf } from "../harness/model/outcome.ts";
 import { MEMBERS_MAX } from "../harness/model/plan.ts";
-import { parsePlan } from "../harness/plan/plan.ts";
 import { parseTarget } from "../harness/plan/target.ts";
 import { BUILT_IN } from "../harness/registry.ts";
 import { plain, table } from "../harness/report/markdown.ts";
-import { checkReportsDir, makeRunFolder } from "../harness/run/folder.ts";
-import { type RunResult, runPlan } from "../harness/run/run.ts";
+import { benchmarkReadModes } from "../harness/series/read-modes/benchmark.ts";
 import { answers } from "../harness/series/read-modes/conclusions.ts";
-import { clusterText, type Question, type Setting, settingsOf } from "../harness/series/read-modes/options.ts";
-import { pageOf } from "../harness/series/read-modes/page.ts";
-import type { PlanWords } from "../harness/series/read-modes/plan.ts";
-import { measureReadModes, type SeriesResult } from "../harness/series/read-modes/series.ts";
+import type { SeriesResult } from "../harness/series/read-modes/series.ts";
 import { PAIRS, tableOf } from "../harness/series/read-modes/table.ts";
-import { paceWithin, totalMs } from "../harness/series/read-modes/time.ts";
-import { CommandError } from "./shared/exit.ts";
-import { Interrupt } from "./shared/interrupt.ts";
-import { drawSeed, parseTime } from "./shared/option-values.ts";
+import { withinBudget } from "../harness/series/read-modes/time.ts";
+import { parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
 import { commandText } from "./shared/program-text.ts";
-import { Progress } from "./shared/progress.ts";
+import { withSeriesContext } from "./shared/series-context.ts";
 import { formatTable, paint } from "./shared/table.ts";
 
 interface ReadModesOptions extends OutputOptions {
@@ -59,37 +51,15 @@ export function addBench(program: Command, exit: (code: number) => void): void {
 async function readModes(options: ReadModesOptions): Promise<number> {
   const { targets, members, delays: delaysMs, budget, out } = options;
   const question = withinBudget({ targets, members, delaysMs }, budget);
-  checkReportsDir(out);
-  const folder = join(out, makeRunFolder(out, "read-modes", new Date()));
-  const progress = new Progress();
-  const interrupt = new Interrupt((signal) => progress.say(`${signal}: this run is ended, and what there is written`));
-  const runs = settingsOf(question).length;
-  let before = "";
-  // Of each run only the state of things: its events are in its own report.
-  const quiet = {
-    say: (text: string) => progress.show(`${before}${text}`),
-    show: (text: string) => progress.show(`${before}${text}`),
-    end: () => progress.end(),
-  };
-  try {
-    const result = await measureReadModes({
-      question,
-      run: (words) => runOne(words, folder, quiet, interrupt),
-      stoppedBy: () => interrupt.by,
-      onRun: ({ setting, place, leftMs }) => {
-        before = `${place + 1}/${runs} `;
-        progress.say(`${place + 1} of ${runs}: ${settingText(setting)}; ${minutes(leftMs)} left`);
-      },
-      nowMs: () => performance.now(),
-    });
-    progress.end();
-    const command = commandLine(options);
-    const path = join(folder, "read-modes.html");
-    writeFileSync(path, await pageOf(result, command, (report) => relative(folder, report)));
+  const command = commandLine(options);
+  const runCommand = (folder: string): string => commandText(["run", folder]);
+  return await withSeriesContext("this run is ended, and what there is written", async (context) => {
+    const benchmark = { question, registry: BUILT_IN, reportsDir: out, command, runCommand };
+    const { result, reportPath: path } = await benchmarkReadModes(benchmark, context);
+    context.progress.end();
     const json = { command, ...result };
-    writeFileSync(join(folder, "read-modes.json"), `${JSON.stringify(json, null, 2)}\n`);
     const { outcome } = result;
-    const headline = headlineOf(outcome, `All ${runs} runs passed`);
+    const headline = headlineOf(outcome, `All ${result.runs.length} runs passed`);
     const text = [statusLine(outcome, headline), ...evidenceLines(outcome.reasons), textOf(result, path, command)].join(
       "\n",
     );
@@ -97,39 +67,6 @@ async function readModes(options: ReadModesOptions): Promise<number> {
       .map(({ title, columns, rows }) => `${plain(title)}\n\n${table(columns, rows)}`)
       .join("\n\n");
     return await publishResult({ name: "bench read-modes", outcome, headline, markdown, text, json }, options);
-  } finally {
-    interrupt.close();
-  }
-}
-
-/** Throws `CommandError` where the budget is too small. */
-function withinBudget(asked: Omit<Question, "pace">, budgetMs: number | undefined): Question {
-  const shortest = { ...asked, pace: 1 };
-  if (budgetMs === undefined) return shortest;
-  const pace = paceWithin(budgetMs, asked);
-  if (pace >= 1) return { ...asked, pace };
-  const least = Math.ceil(totalMs(settingsOf(shortest)) / 60_000);
-  throw new CommandError(
-    `all of this takes ${least}m at least: a larger --budget, or fewer targets, members or delays`,
-  );
-}
-
-function runOne(
-  words: PlanWords,
-  reportsDir: string,
-  progress: Pick<Progress, "say" | "show" | "end">,
-  interruption: Interrupt,
-): Promise<RunResult> {
-  const plan = parsePlan(JSON.stringify(words), "read-modes", drawSeed, BUILT_IN);
-  return runPlan({
-    plan,
-    registry: BUILT_IN,
-    command: (folder) => commandText(["run", folder]),
-    reportsDir,
-    keep: false,
-    environment: process.env,
-    progress,
-    interruption,
   });
 }
 
@@ -144,16 +81,6 @@ function textOf(result: SeriesResult, page: string, command: string): string {
     `page     ${page}`,
     `repeat   ${command}`,
   ].join("\n");
-}
-
-function settingText(setting: Setting): string {
-  return setting.members === 1
-    ? clusterText(setting)
-    : `${clusterText(setting)}, ${setting.delaysMs.join(", ")} ms apart`;
-}
-
-function minutes(ms: number): string {
-  return ms < 90_000 ? `about ${Math.ceil(ms / 10_000) * 10} s` : `about ${Math.round(ms / 60_000)} min`;
 }
 
 function commandLine({ targets, members, delays, budget, out }: ReadModesOptions): string {

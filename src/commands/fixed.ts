@@ -1,21 +1,16 @@
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+/** `faultline fixed`: its options and its output. */
 import { type Command, InvalidArgumentError } from "commander";
-import { RUN_FILES, readVerdict } from "../harness/history/run-files.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import type { Target } from "../harness/model/plan.ts";
 import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
-import { failuresOf } from "../harness/series/trials/failure.ts";
-import { askWhetherFixed, type FixedAnswer } from "../harness/series/trials/fixed.ts";
-import type { Trial } from "../harness/series/trials/trial.ts";
+import { Series } from "../harness/series/series.ts";
+import { type FixedAnswer, verifyFix } from "../harness/series/trials/fixed.ts";
+import { recordedFailures, TrialRunner } from "../harness/series/trials/runner.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
-import { CommandError } from "./shared/exit.ts";
-import { Interrupt, stoppedBy } from "./shared/interrupt.ts";
 import { checkLaunched } from "./shared/option-values.ts";
 import { print } from "./shared/print.ts";
-import { Progress } from "./shared/progress.ts";
-import { TrialRuns } from "./shared/trial-runs.ts";
+import { withSeriesContext } from "./shared/series-context.ts";
 
 interface FixedCommandOptions {
   readonly old: string;
@@ -45,32 +40,21 @@ export function addFixed(program: Command, exit: (code: number) => void): void {
 }
 
 async function fixed(argument: string, options: FixedCommandOptions): Promise<number> {
-  const [old, next] = [parseTarget(options.old) as Target, parseTarget(options.new) as Target];
-  const { plan } = await loadPlanFile(argument, { target: old, seed: null });
-  const verdict = existsSync(join(argument, RUN_FILES.verdict)) ? readVerdict(argument) : null;
-  const progress = new Progress();
-  const interrupt = new Interrupt((signal) => progress.say(`${signal}: this run is the last`));
-  const runs = new TrialRuns({ reportsDir: options.out, progress, interrupt, firstSeed: plan.seed });
-  const runOn = async (target: Target): Promise<Trial> => {
-    const trial = await runs.run({ ...plan, target });
-    if (interrupt.by !== null)
-      throw new CommandError("interrupted before there was an answer", stoppedBy(interrupt.by));
-    return trial;
-  };
-  try {
-    const answer = await askWhetherFixed({
-      old: () => runOn(old),
-      new: () => runOn(next),
-      failure: verdict === null ? null : (failuresOf(verdict)[0] ?? null),
-      was: options.was ?? null,
-      say: (text) => progress.say(text),
-    });
-    progress.end();
+  const targets = { old: parseTarget(options.old) as Target, new: parseTarget(options.new) as Target };
+  const { plan, registry } = await loadPlanFile(argument, { target: targets.old, seed: null });
+  const known = { failure: recordedFailures(argument)?.[0] ?? null, was: options.was ?? null };
+  return await withSeriesContext("this run is the last", async (context) => {
+    const series = new Series(context, { firstSeed: plan.seed });
+    const answer = await verifyFix(
+      plan,
+      targets,
+      known,
+      new TrialRunner(series, { registry, reportsDir: options.out }),
+    );
+    context.progress.end();
     await print(options.json ? JSON.stringify(answer, null, 2) : answer.text);
     return EXITS[answer.kind];
-  } finally {
-    interrupt.close();
-  }
+  });
 }
 
 function parseRate(text: string): Rate {

@@ -6,6 +6,7 @@
  * `--runs 0` or `--seeds 0` leaves one half out; NAME is a mutant, or "healthy". A mutant counts as found when at least nine of ten runs
  * find it: its runs end when that is sure, or can no longer be. Runs that decide nothing do not count: a busy machine has many of them.
  */
+
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,10 +16,12 @@ import { parseArgs } from "node:util";
 import { Interrupt } from "../../src/commands/shared/interrupt.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
 import { formatTable } from "../../src/commands/shared/table.ts";
-import { TrialRuns } from "../../src/commands/shared/trial-runs.ts";
 import type { LaunchedTarget } from "../../src/harness/model/plan.ts";
+import { BUILT_IN } from "../../src/harness/registry.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
+import { Series } from "../../src/harness/series/series.ts";
 import { checkOf } from "../../src/harness/series/trials/failure.ts";
+import { TrialRunner } from "../../src/harness/series/trials/runner.ts";
 import { SILENT_MAX } from "../../src/harness/series/trials/trial.ts";
 import { MUTANTS, SIMULATED } from "../../src/mutants/catalogue.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
@@ -75,7 +78,11 @@ async function runAll(): Promise<number> {
   const reportsDir = mkdtempSync(join(tmpdir(), "faultline-mutants-"));
   const progress = new Progress();
   const interrupt = new Interrupt(() => progress.say("this run is the last"));
-  const runs = new TrialRuns({ reportsDir, progress, interrupt, firstSeed: Number(values.base) });
+  const context = { progress, interruption: interrupt, environment: process.env };
+  const runs = new TrialRunner(new Series(context, { firstSeed: Number(values.base) }), {
+    registry: BUILT_IN,
+    reportsDir,
+  });
   const rows = [["server", "plan", "found", "by", "seconds a run"]];
   let missed = 0;
 

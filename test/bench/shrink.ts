@@ -13,12 +13,13 @@ import { parseArgs } from "node:util";
 import { parse } from "yaml";
 import { Interrupt } from "../../src/commands/shared/interrupt.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
-import { TrialRuns } from "../../src/commands/shared/trial-runs.ts";
-import { firstFailure, shrinkWith, shrunkText } from "../../src/commands/shrink.ts";
 import { PACKAGE_FOLDER } from "../../src/harness/host/package.ts";
 import type { Plan } from "../../src/harness/model/plan.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
+import { Series } from "../../src/harness/series/series.ts";
+import { firstFailure, shrinkWith, shrunkText } from "../../src/harness/series/shrink/shrink-run.ts";
+import { TrialRunner } from "../../src/harness/series/trials/runner.ts";
 
 const FOLDER = join(PACKAGE_FOLDER, "workloads", "bugs");
 const LINES_MAX = 10;
@@ -56,17 +57,11 @@ try {
   for (const name of names.filter((each) => positionals.length === 0 || positionals.includes(each))) {
     if (interrupt.by !== null) break;
     const plan = withNeedlessFaults(name);
-    const runs = new TrialRuns({ reportsDir, progress, interrupt, firstSeed: 1 });
+    const context = { progress, interruption: interrupt, environment: process.env };
+    const runs = new TrialRunner(new Series(context, { firstSeed: 1 }), { registry: BUILT_IN, reportsDir });
     const startMs = performance.now();
-    const failure = await firstFailure(plan, runs, interrupt);
-    const shrunk =
-      failure === null
-        ? null
-        : await shrinkWith(runs, {
-            ...{ plan, failure, runsMax: Number(values.runs) },
-            stopped: () => interrupt.by !== null,
-            say: (text) => progress.say(`${name}: ${text}`),
-          });
+    const failure = await firstFailure(plan, runs);
+    const shrunk = failure === null ? null : await shrinkWith(runs, { plan, failure, runsMax: Number(values.runs) });
     progress.end();
     const minutes = ((performance.now() - startMs) / 60_000).toFixed(0);
     if (failure === null || shrunk === null) {
@@ -74,7 +69,7 @@ try {
       console.log(`${name}: NOT SHRUNK: it did not fail, in ${minutes} minutes`);
       continue;
     }
-    const text = shrunkText(shrunk, failure);
+    const text = shrunkText(shrunk, failure, BUILT_IN);
     const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).length;
     const isMet = lines <= LINES_MAX && shrunk.stoppedBy === null;
     if (!isMet) missed++;

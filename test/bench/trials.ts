@@ -10,9 +10,11 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Interrupt } from "../../src/commands/shared/interrupt.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
-import { TrialRuns } from "../../src/commands/shared/trial-runs.ts";
 import { parseTarget } from "../../src/harness/plan/target.ts";
+import { BUILT_IN } from "../../src/harness/registry.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
+import { Series } from "../../src/harness/series/series.ts";
+import { TrialRunner } from "../../src/harness/series/trials/runner.ts";
 import { median } from "../../src/harness/stats/median.ts";
 
 const { values } = parseArgs({
@@ -34,7 +36,11 @@ let undecided = 0;
 let begun = 0;
 
 async function lane(number: number): Promise<void> {
-  const runs = new TrialRuns({ reportsDir, progress, interrupt, firstSeed: 1 + number * trials });
+  const context = { progress, interruption: interrupt, environment: process.env };
+  const runs = new TrialRunner(new Series(context, { firstSeed: 1 + number * trials }), {
+    registry: BUILT_IN,
+    reportsDir,
+  });
   while (begun < trials && interrupt.by === null) {
     begun++;
     const startMs = performance.now();

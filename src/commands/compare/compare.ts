@@ -4,26 +4,20 @@ import { join } from "node:path";
 import type { Command } from "commander";
 import { parseDurationMs } from "../../base/duration.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
-import { readThresholds } from "../../harness/metrics/thresholds.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../harness/model/outcome.ts";
-import type { Phase, Plan } from "../../harness/model/plan.ts";
 import { parseTarget, TARGET_FORMS, targetMistake } from "../../harness/plan/target.ts";
-import { BUILT_IN } from "../../harness/registry.ts";
 import { codeBlock } from "../../harness/report/markdown.ts";
-import { loadPlanFile, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { calibrate } from "../../harness/series/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../../harness/series/compare/compare.ts";
-import { readLimits, withDefaultLimits } from "../../harness/series/compare/limits.ts";
-import { comparedPhase, NO_COMPARED_PHASE, steadyPlan } from "../../harness/series/compare/load.ts";
 import { markdownOfComparison } from "../../harness/series/compare/markdown.ts";
-import type { AskedTarget, CompareOptions } from "../../harness/series/compare/options.ts";
+import type { AskedTarget } from "../../harness/series/compare/options.ts";
+import { loadComparedPlan, prepareComparison } from "../../harness/series/compare/prepare.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/series/compare/schedule.ts";
 import { CommandError } from "../shared/exit.ts";
-import { Interrupt } from "../shared/interrupt.ts";
 import { addTo, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { commandText } from "../shared/program-text.ts";
-import { Progress } from "../shared/progress.ts";
+import { withSeriesContext } from "../shared/series-context.ts";
 import { calibrationText, comparisonText } from "./text.ts";
 
 interface Options extends OutputOptions {
@@ -75,85 +69,53 @@ export function addCompare(program: Command, exit: (code: number) => void): void
 
 async function run(a: string, b: string, options: Options): Promise<number> {
   const seed = options.seed ?? drawSeed();
-  const { plan, phase } = await comparedPlan(options, seed);
-  const asked = {
+  const request = {
     a: askedTarget(a),
     b: askedTarget(b),
-    ...(await judgedBy(plan, phase, options)),
-    safety: (await loadPlanFile(options.safetyPlan, { target: { kind: "ts" }, seed })).plan,
-  };
-  const progress = new Progress();
-  const interrupt = new Interrupt((signal) => progress.say(`${signal}: stopping`));
-  const wanted: CompareOptions = {
-    ...asked,
-    plan,
-    phase,
+    ...(await prepareComparison(options, { seed })),
     label: options.label,
     durationMs: durationOf(options),
     budgetMs: budgetOf(options, COMPARE_MS),
     seed,
     reportsDir: options.out,
     command: commandText(["compare", a, b, ...argumentsOf(options), "--seed", String(seed)]),
-    runCommand: (folder, target) => commandText(["run", folder, "--target", target]),
-    registry: BUILT_IN,
+    runCommand: (folder: string, target: string) => commandText(["run", folder, "--target", target]),
     version: faultlineVersion(),
-    environment: process.env,
-    progress,
-    interruption: interrupt,
   };
-  try {
-    const comparison = await compare(wanted);
-    progress.end();
+  return await withSeriesContext("stopping", async (context) => {
+    const comparison = await compare({ ...request, ...context });
+    context.progress.end();
     const { run: name, outcome, headline, command } = comparison;
     const text = comparisonText(comparison, join(options.out, name, COMPARISON_FILES.page));
     const markdown = markdownOfComparison(comparison);
     return await publishResult({ name, outcome, headline, command, markdown, text, json: comparison }, options);
-  } finally {
-    progress.end();
-    interrupt.close();
-  }
+  });
 }
 
 /** `faultline compare --calibrate`. */
 async function measureMachine(options: Options): Promise<number> {
   const seed = options.seed ?? drawSeed();
-  const { plan, phase } = await comparedPlan(options, seed);
-  const progress = new Progress();
-  const interrupt = new Interrupt((signal) => progress.say(`${signal}: stopping`));
-  try {
+  const compared = await loadComparedPlan(options.plan, { seed });
+  return await withSeriesContext("stopping", async (context) => {
     const calibration = await calibrate({
-      plan,
-      registry: BUILT_IN,
-      phase,
+      ...compared,
+      ...context,
       seed,
       durationMs: durationOf(options),
       budgetMs: budgetOf(options, CALIBRATE_MS),
       reportsDir: options.out,
-      environment: process.env,
-      progress,
-      interruption: interrupt,
     });
-    progress.end();
+    context.progress.end();
     const [name, text] = ["calibration", calibrationText(calibration)];
     const summary = `Calibrated over ${calibration.rounds} rounds`;
     const evidence = { subject: name, kind: "pass", summary, durationMs: performance.now() } as const;
-    const outcome = decideOutcome([name], [evidence, ...interruptEvidence(name, interrupt.by)]);
+    const outcome = decideOutcome([name], [evidence, ...interruptEvidence(name, context.interruption.by)]);
     const headline = headlineOf(outcome, summary);
     return await publishResult(
       { name, outcome, headline, markdown: codeBlock(text), text, json: calibration },
       options,
     );
-  } finally {
-    progress.end();
-    interrupt.close();
-  }
-}
-
-async function comparedPlan(options: Options, seed: number): Promise<{ readonly plan: Plan; readonly phase: Phase }> {
-  const { plan } = await loadPlanFile(options.plan, { target: { kind: "ts" }, seed });
-  const phase = comparedPhase(plan);
-  if (phase !== null) return { plan, phase };
-  throw new CommandError(`${options.plan}: ${NO_COMPARED_PHASE}`);
+  });
 }
 
 function budgetOf({ budget }: Options, otherwise: number): number {
@@ -162,21 +124,6 @@ function budgetOf({ budget }: Options, otherwise: number): number {
 
 function durationOf({ duration }: Options): number | undefined {
   return duration === undefined ? undefined : (parseDurationMs(duration) as number);
-}
-
-/** The default limits, and the limits and thresholds of the command line. Throws `CommandError`. */
-async function judgedBy(
-  plan: Plan,
-  phase: Phase,
-  { limit: texts = [], thresholds: file }: Pick<Options, "limit" | "thresholds">,
-): Promise<Pick<CompareOptions, "limits" | "thresholds">> {
-  const compared = steadyPlan(plan, phase, 1, phase.durationMs);
-  const { limits, mistakes } = readLimits(texts, plan, phase);
-  if (mistakes.length > 0) throw new CommandError(mistakes.map(({ message }) => `--limit: ${message}`).join("\n"));
-  const read = readThresholds({ ...compared, thresholds: file === undefined ? [] : await readThresholdFile(file) });
-  if (read.errors.length > 0)
-    throw new CommandError(read.errors.map(({ message }) => `${file}: ${message}`).join("\n"));
-  return { limits: withDefaultLimits(phase, limits), thresholds: read.thresholds };
 }
 
 function askedTarget(text: string): AskedTarget {

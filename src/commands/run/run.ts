@@ -6,10 +6,12 @@ import type { StopSignal } from "../../harness/model/events.ts";
 import { interruptEvidence } from "../../harness/model/outcome.ts";
 import type { ProxyChoice, Runtime } from "../../harness/model/plan.ts";
 import { RUN_SUBJECT } from "../../harness/model/verdict.ts";
+import { scaleOf } from "../../harness/plan/scale.ts";
 import { TARGET_FORMS } from "../../harness/plan/target.ts";
 import { detailedOutcome, metricsMarkdown } from "../../harness/report/run-result.ts";
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
 import { type RunResult, runPlan } from "../../harness/run/run.ts";
+import { repeatRuns } from "../../harness/series/repeat.ts";
 import { Interrupt } from "../shared/interrupt.ts";
 import { addTo, checkTarget, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
 import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
@@ -19,8 +21,8 @@ import { commandText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
 import { proxyOption, runtimeOption } from "../shared/runtime-options.ts";
 import { type AccessOptions, accessArguments, accessOf, targetOf } from "./endpoints.ts";
-import { type RepeatableRun, repeatRuns } from "./repeat.ts";
-import { addScaleOptions, type ScaleOptions, scaleArguments, scaleOf } from "./scale-options.ts";
+import { repeatResult, runLines } from "./repeat.ts";
+import { addScaleOptions, type ScaleOptions, scaleArguments } from "./scale-options.ts";
 import { summaryText } from "./summary.ts";
 
 interface RunOptions extends AccessOptions, OutputOptions, PluginOptions, ScaleOptions {
@@ -101,15 +103,20 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
     });
   try {
     if (options.repeat !== undefined) {
-      const make = (index: number): RepeatableRun => {
-        const seed = (plan.seed + index) % Number.MAX_SAFE_INTEGER;
-        return { seed, command: commandLine(planArgument, options, seed), run: () => runOf(seed) };
-      };
-      const say = options.json ? async () => undefined : print;
-      return await publishResult(
-        await repeatRuns({ name: plan.name, times: options.repeat, make, interrupt, say }),
-        options,
+      const times = options.repeat;
+      const repeated = await repeatRuns(
+        {
+          times,
+          firstSeed: plan.seed,
+          run: runOf,
+          commandOf: (seed) => commandLine(planArgument, options, seed),
+          onRun: async (one, number) => {
+            if (!options.json) await print(runLines(one, number, times).join("\n"));
+          },
+        },
+        { progress, interruption: interrupt, environment: process.env },
       );
+      return await publishResult(repeatResult(plan.name, times, repeated), options);
     }
     const result = await runOf(plan.seed);
     return await publishResult(resultOf(result, interrupt.by), options);

@@ -1,7 +1,6 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { MEMBERS_MAX, RATE_MAX } from "../../harness/model/plan.ts";
-import type { Scale } from "../../harness/plan/scale.ts";
 
 const DURATION_MIN_MS = 1000;
 const DURATION_MAX_MS = 24 * 3_600_000;
@@ -19,13 +18,6 @@ export function addScaleOptions(command: Command): Command {
     .option("--rate <n>", "operations a second in the busiest open phase, the others in proportion", readRate)
     .option("--duration <time>", "of all open phases together, with the faults in them: 90s, 10m", checkDuration)
     .option("--members <n>", "size of the cluster: wins over the plan's", readMembers);
-}
-
-/** Undefined: nothing is asked for. */
-export function scaleOf({ rate, duration, members }: ScaleOptions): Scale | undefined {
-  if (rate === undefined && duration === undefined && members === undefined) return undefined;
-  const durationMs = duration === undefined ? undefined : (parseDurationMs(duration) ?? undefined);
-  return { ratePerSecond: rate, durationMs, members };
 }
 
 /** The options as they were given, for the command that repeats the run. */

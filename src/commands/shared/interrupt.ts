@@ -18,7 +18,6 @@ export class Interrupt {
   readonly #listeners: (readonly [StopSignal, () => void])[] = [];
   #firstMs: number | null = null;
   #by: StopSignal | null = null;
-  #insisted = false;
 
   /** `onFirst` runs at the first signal, `again` resolves at the next one a second or more later. */
   constructor(onFirst: (signal: StopSignal) => void) {
@@ -32,7 +31,6 @@ export class Interrupt {
             onFirst(signal);
             this.#controller.abort();
           } else if (nowMs - this.#firstMs > SAME_MS) {
-            this.#insisted = true;
             resolve(signal);
           }
         };
@@ -49,10 +47,6 @@ export class Interrupt {
 
   get by(): StopSignal | null {
     return this.#by;
-  }
-
-  get insisted(): boolean {
-    return this.#insisted;
   }
 
   /** Resolves when the person insists. */

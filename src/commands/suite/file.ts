@@ -1,20 +1,26 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
-import type { Plan } from "../../harness/model/plan.ts";
+import { EXIT } from "../../harness/model/exit.ts";
+import { scaleOf } from "../../harness/plan/scale.ts";
 import { noSuchSuite, shippedFile } from "../../harness/plan/shipped.ts";
 import { parseTarget } from "../../harness/plan/target.ts";
 import { PlanError } from "../../harness/plan/text.ts";
-import { loadPlanFile, readInputFile, readThresholdFile } from "../../harness/run/plan-file.ts";
+import {
+  type LoadedPlan,
+  type LoadPlanOptions,
+  loadPlanFile,
+  readInputFile,
+  readThresholdFile,
+} from "../../harness/run/plan-file.ts";
 import { type PlanFinder, type PlanWanted, parseSuite } from "../../harness/series/suite/parse.ts";
 import type { Suite } from "../../harness/series/suite/suite.ts";
 import { withThresholds } from "../../harness/series/suite/thresholds.ts";
 import { accessOf } from "../run/endpoints.ts";
-import { scaleOf } from "../run/scale-options.ts";
-import { CommandError } from "../shared/exit.ts";
+import { exitCodeOf } from "../shared/exit.ts";
 
 /** What a command line says about a suite. */
-export interface SuiteAsked {
+export interface SuiteAsked extends Pick<LoadPlanOptions, "registry" | "trust"> {
   readonly target?: readonly string[];
   readonly against?: string;
   /** Milliseconds. */
@@ -24,19 +30,19 @@ export interface SuiteAsked {
   readonly label?: string;
 }
 
-/** A suite from a file, from standard input ("-"), or by name from those that ship. Rejects with `CommandError`. */
+/** A suite from a file, from standard input ("-"), or by name from those that ship. Rejects with `PlanError`. */
 export async function loadSuite(argument: string, asked: SuiteAsked, known?: string): Promise<Suite> {
   const { target = null, against = null, budget, thresholds, label = null } = asked;
   const file = findSuite(argument);
-  if (file === null) throw new CommandError(noSuchSuite(argument));
-  const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file));
+  if (file === null) throw new PlanError(noSuchSuite(argument));
+  const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file), asked);
   const text = known ?? (await readInputFile(file));
   const parsed = await parseSuite(text, displayName(file), find, { targets: target, against });
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label };
   if (thresholds === undefined) return suite;
   const judged = withThresholds(suite, await readThresholdFile(thresholds));
   if (judged.mistakes.length === 0) return judged.suite;
-  throw new CommandError(judged.mistakes.map(({ message }) => `${displayName(thresholds)}: ${message}`).join("\n"));
+  throw new PlanError(judged.mistakes.map(({ message }) => `${displayName(thresholds)}: ${message}`).join("\n"));
 }
 
 function findSuite(argument: string): string | null {
@@ -46,31 +52,34 @@ function findSuite(argument: string): string | null {
 }
 
 /** Finds plans as `faultline run` does, and first those that lie beside the suite. */
-function finderIn(folder: string): PlanFinder {
+function finderIn(folder: string, asked: SuiteAsked): PlanFinder {
   return async (wanted) => {
     const beside = join(folder, wanted.argument);
     const argument = isFile(beside) ? beside : wanted.argument;
     try {
-      const [plan] = await Promise.all(wanted.targets.map((target) => load(argument, target, wanted)));
-      return plan === undefined ? "no target" : { plan, argument };
+      const [loaded] = await Promise.all(wanted.targets.map((target) => load(argument, target, wanted, asked)));
+      return loaded === undefined ? "no target" : { ...loaded, argument };
     } catch (error) {
-      if (error instanceof CommandError || error instanceof PlanError) return error.message.split("\n", 1)[0] as string;
+      if (exitCodeOf(error) === EXIT.usage) return (error as Error).message.split("\n", 1)[0] as string;
       throw error;
     }
   };
 }
 
 /** As it will run: what cannot is to be known now, and not in the middle of a night. */
-async function load(argument: string, target: string, { part, scale, against }: PlanWanted): Promise<Plan> {
+async function load(argument: string, target: string, wanted: PlanWanted, asked: SuiteAsked): Promise<LoadedPlan> {
+  const { part, scale, against } = wanted;
   const isUpgrade = part === "upgrades";
-  const { plan, registry } = await loadPlanFile(argument, {
+  const loaded = await loadPlanFile(argument, {
+    registry: asked.registry,
+    trust: asked.trust,
     target: parseTarget(isUpgrade && against !== null ? against : target),
     upgradeTo: isUpgrade ? target : undefined,
     seed: 0,
     scale: scaleOf(scale),
   });
-  accessOf({ plan, registry }, {});
-  return plan;
+  accessOf(loaded, {});
+  return loaded;
 }
 
 function isFile(path: string): boolean {

@@ -9,11 +9,10 @@ import { runOnce } from "../../harness/series/suite/run-once.ts";
 import { shareOf, UNSHARDED } from "../../harness/series/suite/shard.ts";
 import { runNight } from "../../harness/series/suite/suite-run.ts";
 import { CommandError } from "../shared/exit.ts";
-import { Interrupt } from "../shared/interrupt.ts";
 import { addTo, checkTarget, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { programText } from "../shared/program-text.ts";
-import { Progress } from "../shared/progress.ts";
+import { withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
 import { loadSuite } from "./file.ts";
 import { nightResult } from "./text.ts";
@@ -64,9 +63,7 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
   const suite = await loadSuite(argument, options);
   if (shareOf(suite, shard).entries.every(({ part }) => part === "mustFail"))
     throw new CommandError(`${argument}: has no \`search\`, and only that is spread over machines`);
-  const progress = new Progress();
-  const interrupt = new Interrupt((signal) => progress.say(`${signal}: the run that is under way is ended`));
-  try {
+  return await withSeriesContext("the run that is under way is ended", async (context) => {
     const here = {
       program: [process.execPath, ...process.execArgv, process.argv[1] ?? ""],
       environment: process.env,
@@ -81,17 +78,15 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
       anew: options.new === true,
       version: faultlineVersion(),
       program: programText(),
-      progress,
-      interruption: interrupt,
+      ...context,
       run: (wanted) => runOnce(wanted, here),
       probe: timeMachine,
     });
     const exitCode = await publishResult(nightResult(night, options.out), options);
-    if (interrupt.by !== null) progress.say("interrupted: the same command resumes from here, and --new starts over");
+    if (context.interruption.by !== null)
+      context.progress.say("interrupted: the same command resumes from here, and --new starts over");
     return exitCode;
-  } finally {
-    interrupt.close();
-  }
+  });
 }
 
 function readShard(text: string): Shard {

@@ -1,3 +1,4 @@
+import { parseDurationMs } from "../../base/duration.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 
 /** What somebody wants other than a plan says; absent: as it says. */
@@ -43,4 +44,19 @@ export function scaled(plan: Plan, { ratePerSecond, durationMs, members = plan.m
 
 function highestRate(loop: Phase["loop"]): number {
   return loop.kind === "open" ? Math.max(loop.ratePerSecond, loop.to ?? 0) : 0;
+}
+
+/** The scale that `--rate`, `--duration` and `--members`, or a suite's keys of those names, ask for. Undefined if none is set. */
+export function scaleOf({
+  rate,
+  duration,
+  members,
+}: {
+  readonly rate?: number;
+  readonly duration?: string;
+  readonly members?: number;
+}): Scale | undefined {
+  if (rate === undefined && duration === undefined && members === undefined) return undefined;
+  const durationMs = duration === undefined ? undefined : (parseDurationMs(duration) ?? undefined);
+  return { ratePerSecond: rate, durationMs, members };
 }

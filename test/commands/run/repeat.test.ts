@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type RepeatableRun, repeatRuns } from "../../../src/commands/run/repeat.ts";
-import { CommandError } from "../../../src/commands/shared/exit.ts";
+import { repeatResult, runLines } from "../../../src/commands/run/repeat.ts";
 import { combine } from "../../../src/harness/checks/verdict.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import { RunError } from "../../../src/harness/run/error.ts";
 import type { RunResult } from "../../../src/harness/run/run.ts";
+import { repeatRuns } from "../../../src/harness/series/repeat.ts";
+import { FakeContext } from "../../harness/series/context.ts";
 
 const KINDS = { 0: "valid", 1: "valid", 2: "invalid", 3: "unknown", 130: "unknown" } as const;
 
@@ -37,25 +39,31 @@ function result(code: keyof typeof KINDS): RunResult {
 async function repeat(ends: readonly End[], json = false, interruptIn = -1): Promise<Scene> {
   const seeds: number[] = [];
   const printed: string[] = [];
-  const interrupt = { by: null as "SIGINT" | null };
-  const make = (index: number): RepeatableRun => ({
-    seed: 100 + index,
-    command: `faultline run p --seed ${100 + index}`,
-    run: async () => {
-      seeds.push(100 + index);
-      if (index === interruptIn) interrupt.by = "SIGINT";
-      const end = ends[index] as End;
-      if (end instanceof Error) throw end;
-      return result(end);
+  const context = new FakeContext();
+  const times = ends.length;
+  const run = async (seed: number): Promise<RunResult> => {
+    seeds.push(seed);
+    if (seed - 100 === interruptIn) context.interruption.by = "SIGINT";
+    const end = ends[seed - 100] as End;
+    if (end instanceof Error) throw end;
+    return result(end);
+  };
+  const repeated = await repeatRuns(
+    {
+      times,
+      firstSeed: 100,
+      run,
+      commandOf: (seed) => `faultline run p --seed ${seed}`,
+      onRun: async (one, number) => void printed.push(runLines(one, number, times).join("\n")),
     },
-  });
-  const say = async (text: string) => void printed.push(text);
-  const { outcome, text, json: document } = await repeatRuns({ name: "p", times: ends.length, make, interrupt, say });
+    context,
+  );
+  const { outcome, text, json: document } = repeatResult("p", times, repeated);
   return { exitCode: outcome.exitCode, printed: json ? [JSON.stringify(document)] : [...printed, text], seeds };
 }
 
 test("the exit code is the first that occurred of 2, 1, 70, 69, 3, 0", async () => {
-  const environment = new CommandError("no such thing", 69);
+  const environment = new RunError("no such thing", "environment");
   assert.equal((await repeat([0, 0])).exitCode, 0);
   assert.equal((await repeat([0, 1, 0])).exitCode, 1);
   assert.equal((await repeat([1, 3, 0])).exitCode, 1);
@@ -80,7 +88,7 @@ test("one line a run, the failing one with the command that repeats it, then the
 });
 
 test("a first run that cannot begin is the last, and says why; a later one is counted", async () => {
-  const absent = new CommandError("etcd is not here", 69);
+  const absent = new RunError("etcd is not here", "environment");
   const first = await repeat([absent, 0]);
   assert.deepEqual([first.exitCode, first.seeds.length], [69, 1]);
   assert.match(first.printed[0] ?? "", /NO VERDICT \(69\) {2}etcd is not here$/);
@@ -97,7 +105,7 @@ test("Ctrl-C ends it after the run it came in; a broken promise still wins", asy
 });
 
 test("as JSON it is one document with every run", async () => {
-  const { printed } = await repeat([0, 2, new CommandError("full", 69)], true);
+  const { printed } = await repeat([0, 2, new RunError("full", "environment")], true);
   assert.equal(printed.length, 1);
   const { planned, exitCode, broken, runs } = JSON.parse(printed[0] ?? "");
   assert.deepEqual([planned, exitCode, broken], [3, 2, { lease: 1 }]);

@@ -45,7 +45,7 @@ test("what cannot run, or would judge nothing, is refused with its place before 
   );
   assert.match(
     await refusal(`${head}plans: [steady]\nthresholds: [put.stedy.p99 < 5ms]\n`),
-    /^4:14 thresholds\.0: no figure of these plans .* did you mean put\.steady\.p99/,
+    /^4:14 thresholds\.0: unknown metric "put\.stedy\.p99"; did you mean put\.steady\.p99/,
   );
   assert.match(
     await refusal(`${head}plans: [steady]\nfigures: [put.stedy.p99]\n`),

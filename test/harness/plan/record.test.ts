@@ -138,7 +138,12 @@ test("any plan reads back from its record and from its text, whatever it is call
   fc.assert(
     fc.property(fc.nat(), words, words, target, fc.boolean(), (seed, description, name, target, named) => {
       const drawn = JSON.stringify({
-        ...drawPlan(new Prng(seed), "drawn", { progress: false, starts: false, locks: false, operations: [] }),
+        ...drawPlan(
+          new Prng(seed),
+          "drawn",
+          { progress: false, starts: false, locks: false, operations: [] },
+          BUILT_IN,
+        ),
         description,
         seed,
       });

@@ -16,7 +16,7 @@ import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import { RUN_SUBJECT } from "../../model/verdict.ts";
-import { BUILT_IN } from "../../registry.ts";
+import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { livenessOptionsOf } from "../../run/evaluate.ts";
 import type { Interruption, Progress } from "../../run/hooks.ts";
@@ -41,16 +41,23 @@ export interface Loaded {
   readonly durationMs: number;
 }
 
+export interface BenchOptions {
+  readonly registry: Registry;
+  readonly interruption: Interruption;
+}
+
 /** One cluster at a time lives in the bench's folder, where a later start sweeps up what a killed one has left. */
 export class Bench {
   readonly folder: string;
   readonly #interruption: Interruption;
+  readonly #registry: Registry;
   #subject: SystemUnderTest | null = null;
   #journal: Journal | null = null;
 
-  constructor(folder: string, interruption: Interruption) {
+  constructor(folder: string, { interruption, registry }: BenchOptions) {
     this.folder = folder;
     this.#interruption = interruption;
+    this.#registry = registry;
   }
 
   /** Launches a new cluster, which is there until `end`. Rejects as `Runtime.launch` does, and with `RunError` when interrupted. */
@@ -80,7 +87,7 @@ export class Bench {
       journal,
       signal: this.#interruption.signal,
       progress: silent(show),
-      registry: BUILT_IN,
+      registry: this.#registry,
       diskFolder: this.folder,
     };
     let load: LoadResult;
@@ -111,10 +118,10 @@ export class Bench {
     const open = samplesOf({ ...measured, phases: phasesOf("open") }, operations, watchEvents);
     const closed = samplesOf({ ...measured, phases: phasesOf("closed") }, operations, watchEvents);
     const capacityPerSecond = capacityIn(closed);
-    const run = { header: headerOf("", plan, BUILT_IN, load.driver, subject), operations, events };
+    const run = { header: headerOf("", plan, this.#registry, load.driver, subject), operations, events };
     const options = livenessOptionsOf(
       plan,
-      BUILT_IN,
+      this.#registry,
       measuredIntervals(plan.phases, events, measured.durationNs),
       load.starvation,
     );

@@ -5,7 +5,9 @@ import { statusOf } from "../../model/outcome.ts";
 import type { LaunchedTarget } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
+import type { Progress } from "../../run/hooks.ts";
 import { isEnvironmental } from "../../run/runtime.ts";
+import { resultOf, Series } from "../series.ts";
 import { Bench, type Loaded, measuredIn } from "./bench.ts";
 import { type Calibration, calibrationOf, type Round } from "./calibration.ts";
 import { Duet } from "./duet.ts";
@@ -50,12 +52,12 @@ export async function calibrate(options: CalibrateOptions): Promise<Calibration>
 async function measureRounds(options: CalibrateOptions, folder: string, rounds: Round[]): Promise<void> {
   const { plan, phase, seed, progress, interruption, durationMs = MEASURED_MS, budgetMs } = options;
   const figure = cpuMetric(phase);
-  const startMs = performance.now();
+  const series = new Series(options, { budgetMs });
   const find = (text: string, target: LaunchedTarget): Promise<Found> => findBuild({ text, target }, options);
   const ts = await find("ts", { kind: "ts" });
   const slower = await find("mutant:slower", { kind: "mutant", name: "slower" });
-  const duet = new Duet(folder, interruption);
-  const bench = new Bench(folder, interruption);
+  const duet = new Duet(folder, options);
+  const bench = new Bench(folder, options);
   void interruption.again.then(() => {
     for (const one of [bench, duet]) one.kill();
   });
@@ -72,25 +74,23 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
     if (value === undefined) throw new RunError(`${figure} cannot be measured on this machine`, "environment");
     return value;
   };
-  const firstMs = performance.now();
-  while (rounds.length < ROUNDS_MAX) {
-    const done = rounds.length;
-    const roundMs = done === 0 ? ROUND_MS : (performance.now() - firstMs) / done;
-    const leftMs = budgetMs - (performance.now() - startMs);
-    if (leftMs < roundMs) return;
-    const left = Math.ceil(Math.min((ROUNDS_MAX - done) * roundMs, leftMs) / 60_000);
-    const changeTo = async (b: Found): Promise<number> => {
-      const played = await duet.play(
-        { a: ts, b },
-        { ...load, seed: prng.below(1_000_000) },
-        prng.pick(["a", "b"] as const),
-        (state) => progress.show(`round ${done + 1}, ${left} min left: ${b.text}, ${state}`),
-      );
-      return valueIn(played.b) / valueIn(played.a) - 1;
-    };
-    rounds.push({ unchanged: await changeTo(ts), slower: await changeTo(slower) });
+  const changeTo = async (b: Found, { show }: Progress): Promise<number> => {
+    const plan = { ...load, seed: prng.below(1_000_000) };
+    const first = prng.pick(["a", "b"] as const);
+    const pair = await duet.play({ a: ts, b }, plan, first, (state) => show(`${b.text}, ${state}`));
+    return valueIn(pair.b) / valueIn(pair.a) - 1;
+  };
+  const roundMs = (): number => (series.runs === 0 ? ROUND_MS : series.runningMs / series.runs);
+  for (const done of series.steps(ROUNDS_MAX, roundMs)) {
+    const left = Math.ceil(Math.min((ROUNDS_MAX - done) * roundMs(), series.leftMs) / 60_000);
+    const end = await series.run(`round ${done + 1}, ${left} min left`, async (status) => ({
+      unchanged: await changeTo(ts, status),
+      slower: await changeTo(slower, status),
+    }));
+    rounds.push(resultOf(end));
     writeFileSync(join(folder, FILE), `${JSON.stringify({ version: 1, figure, rate, rounds }, null, 2)}\n`);
   }
+  bench.throwIfInterrupted();
 }
 
 function unlessFailed(run: Loaded): Loaded {

@@ -1,4 +1,5 @@
 /** Leads a comparison: qualifies both builds, measures pairs until it is decided, and writes its folder. */
+
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
@@ -11,6 +12,7 @@ import type { ThresholdResult } from "../../model/threshold.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { isEnvironmental } from "../../run/runtime.ts";
+import { resultOf, Series } from "../series.ts";
 import { Bench, measuredIn } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { conclude, type Findings, isDecided } from "./conclude.ts";
@@ -44,13 +46,13 @@ export async function compare(options: CompareOptions): Promise<Comparison> {
 class Comparing {
   readonly #options: CompareOptions;
   readonly #startedAt = new Date();
-  readonly #startMs: number = performance.now();
+  /** Owns the budget, and runs the pairs. */
+  readonly #series: Series;
   readonly #prng: Prng;
   readonly #names: readonly [string, string];
   readonly #evidence: Evidence[] = [];
   readonly #pairs: Pair[] = [];
   readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
-  #pairsMs = 0;
   #discarded = 0;
   /** Of all figures that any run had. */
   readonly #units = new Map<string, MetricUnit>();
@@ -59,6 +61,7 @@ class Comparing {
 
   constructor(options: CompareOptions) {
     this.#options = options;
+    this.#series = new Series(options, { budgetMs: options.budgetMs });
     this.#prng = new Prng(options.seed);
     this.#names = namesOf({ a: { target: options.a.text }, b: { target: options.b.text } });
   }
@@ -70,8 +73,8 @@ class Comparing {
       const options = this.#options;
       const [a, b] = [await findBuild(options.a, options), await findBuild(options.b, options)];
       this.#run = makeRunFolder(reportsDir, `compare-${plan.name}`, this.#startedAt);
-      const bench = new Bench(this.#folder, interruption);
-      const duet = new Duet(this.#folder, interruption);
+      const bench = new Bench(this.#folder, options);
+      const duet = new Duet(this.#folder, options);
       this.#benches = [bench, duet];
       const know = async (found: Found, name: string, label?: string): Promise<Build> => {
         const { build, evidence } = await knowBuild({ ...found, name, label, seed: this.#drawSeed() }, bench, options);
@@ -85,6 +88,8 @@ class Comparing {
       const capacities = [builds.a, builds.b].map(({ capacityPerSecond }) => capacityPerSecond as number);
       const rate = fixedRate(this.#options.phase, capacities);
       await this.#measure(duet, { a, b }, rate);
+      // Only a failed pair, or a measured one, is worth reporting after an interrupt.
+      if (this.#pairs.length === 0 && this.#series.runs === this.#discarded) bench.throwIfInterrupted();
       return this.#end(builds, rate);
     } catch (error) {
       if (this.#run !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
@@ -102,29 +107,25 @@ class Comparing {
 
   /** Pair after pair, until the comparison is decided, a run fails or the budget is spent. */
   async #measure(duet: Duet, builds: Readonly<Record<"a" | "b", Found>>, rate: number): Promise<void> {
-    const { plan, phase, limits, durationMs, budgetMs, progress, interruption } = this.#options;
+    const { plan, phase, limits, durationMs, budgetMs, progress } = this.#options;
+    const series = this.#series;
     const looks = plannedLooks(budgetMs);
     const most = looks.at(-1) as number;
     const required = limits.filter(({ required }) => required).map(({ figure }) => figure);
     const load = pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, required));
-    const startMs = performance.now();
     progress.say(`up to ${most} pairs at ${rate} requests per second`);
-    for (let played = 0; this.#pairs.length < most; played++) {
+    const pairMs = (): number => (series.runs === 0 ? PAIR_MS : series.runningMs / series.runs);
+    // The first pair always runs. Any other starts if at least half of it fits into the budget.
+    for (const step of series.steps(Infinity, () => (series.runs === 0 ? -Infinity : pairMs() / 2))) {
       const done = this.#pairs.length;
-      const pairMs = played === 0 ? PAIR_MS : this.#pairsMs / played;
-      if (played > 0 && performance.now() - this.#startMs + pairMs / 2 > budgetMs) return;
-      const leftMs = Math.min((most - done) * pairMs, budgetMs - (performance.now() - this.#startMs));
-      const left = `${Math.ceil(Math.max(leftMs, pairMs) / 60_000)} min left`;
-      const show = (state: string): void => progress.show(`pair ${done + 1} of ${most}, ${left}: ${state}`);
-      try {
-        const end = await this.#pair(duet, builds, load, `pair ${played + 1}`, show);
-        if (end === "failed" || (end === "measured" && isDecided(this.#findings(), looks.includes(done + 1)))) return;
-      } catch (error) {
-        if (interruption.by === null || done === 0) throw error;
+      if (done === most) return;
+      const leftMs = Math.max(pairMs(), Math.min((most - done) * pairMs(), series.leftMs));
+      const label = `pair ${done + 1} of ${most}, ${Math.ceil(leftMs / 60_000)} min left`;
+      const end = await series.run(label, ({ show }) => this.#pair(duet, builds, load, `pair ${step + 1}`, show));
+      if (end.error !== null && series.isInterrupted && done > 0) return;
+      const result = resultOf(end);
+      if (result === "failed" || (result === "measured" && isDecided(this.#findings(), looks.includes(done + 1))))
         return;
-      } finally {
-        this.#pairsMs = performance.now() - startMs;
-      }
     }
   }
 
@@ -183,7 +184,7 @@ class Comparing {
       pairs: this.#pairs,
       thresholdRuns: this.#thresholdRuns,
       units: this.#units,
-      pairsMs: this.#pairsMs,
+      pairsMs: this.#series.runningMs,
     };
   }
 
@@ -195,7 +196,7 @@ class Comparing {
       run: this.#run,
       command,
       startedAt: this.#startedAt.toISOString(),
-      tookMs: Math.round(performance.now() - this.#startMs),
+      tookMs: Math.round(this.#series.elapsedMs),
       plan: plan.name,
       seed,
       ...builds,

@@ -1,9 +1,8 @@
 import { existsSync, readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import type { Interruption } from "../../run/hooks.ts";
 import type { Runtime } from "../../run/runtime.ts";
-import { Bench, type Loaded } from "./bench.ts";
+import { Bench, type BenchOptions, type Loaded } from "./bench.ts";
 
 export interface Player {
   readonly runtime: Runtime;
@@ -20,9 +19,9 @@ export class Duet {
   readonly #b: Bench;
 
   /** `folder`: there each has its own. */
-  constructor(folder: string, interruption: Interruption) {
-    this.#a = new Bench(join(folder, "a"), interruption);
-    this.#b = new Bench(join(folder, "b"), interruption);
+  constructor(folder: string, options: BenchOptions) {
+    this.#a = new Bench(join(folder, "a"), options);
+    this.#b = new Bench(join(folder, "b"), options);
   }
 
   /** `first`: whose turn it is where only one can be first. Rejects as `Bench` does; then nothing runs any more. */

@@ -3,10 +3,10 @@
 import type { LaunchedTarget, Phase, Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import type { Registry } from "../../registry.ts";
-import type { Interruption, Progress } from "../../run/hooks.ts";
+import type { SeriesContext } from "../series.ts";
 import type { Limit } from "./comparison.ts";
 
-export interface CompareOptions {
+export interface CompareOptions extends SeriesContext {
   /** The build that is known, and the one that is asked about: each as it was written, and what that means. */
   readonly a: AskedTarget;
   readonly b: AskedTarget;
@@ -33,9 +33,6 @@ export interface CompareOptions {
   readonly runCommand: (folder: string, target: string) => string;
   readonly registry: Registry;
   readonly version: string;
-  readonly environment: NodeJS.ProcessEnv;
-  readonly progress: Progress;
-  readonly interruption: Interruption;
 }
 
 export interface AskedTarget {

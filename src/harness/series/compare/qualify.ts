@@ -1,9 +1,11 @@
 /** Qualifies one build for a comparison: its capacity, the sync probe and the safety run. */
+
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { scaled } from "../../plan/scale.ts";
 import { memberFlags } from "../../run/extra-targets.ts";
-import { runPlan } from "../../run/run.ts";
+import type { Progress } from "../../run/hooks.ts";
+import { type RunResult, runPlan } from "../../run/run.ts";
 import { findRuntime, type Runtime } from "../../run/runtime.ts";
 import type { Bench, Loaded } from "./bench.ts";
 import type { Build } from "./comparison.ts";
@@ -44,7 +46,7 @@ export async function knowBuild(
   options: CompareOptions,
 ): Promise<{ readonly build: Build; readonly evidence: readonly Evidence[] }> {
   const { name, text, label, target, runtime, seed } = candidate;
-  const { plan, phase, durationMs = MEASURED_MS, progress, reportsDir, environment, interruption } = options;
+  const { plan, phase, durationMs = MEASURED_MS, progress } = options;
   const show = (state: string): void => progress.show(`${name}: ${state}`);
   progress.say(`${name} is ${runtime.label}: measuring its capacity, and whether it syncs`);
   const solo = await soloOf(bench, runtime, { ...capacityPlan(plan, phase, durationMs), target, seed }, show);
@@ -64,20 +66,17 @@ export async function knowBuild(
     return { build: { ...build, promises }, evidence: safety };
   }
   progress.say(`${name}: safety run (${safety.name}), to check that it keeps its promises under a fault`);
-  const { verdict, evidence } = await runSafety(name, (attempt) => {
-    const plan = { ...safety, target, seed: seed + attempt };
-    return runPlan({
-      plan,
-      registry: options.registry,
-      command: (folder) => options.runCommand(folder, text),
+  const command = (folder: string): string => options.runCommand(folder, text);
+  const attempt = (number: number, status: Progress): Promise<RunResult> =>
+    runPlan({
+      ...options,
+      plan: { ...safety, target, seed: seed + number },
+      command,
       label,
-      reportsDir,
       keep: false,
-      environment,
-      progress: { say: () => {}, show, end: () => {} },
-      interruption,
+      progress: status,
     });
-  });
+  const { verdict, evidence } = await runSafety(name, attempt, options);
   if (verdict.outcome.status !== "FAIL") bench.throwIfInterrupted();
   return { build: { ...build, promises: promisesOf(verdict, flushed) }, evidence };
 }

@@ -1,8 +1,11 @@
 /** The safety run: a build must pass the consistency and liveness checks under a fault before its speed counts. */
+
 import { type Evidence, evidenceOfPart } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { detailedOutcome } from "../../report/run-result.ts";
+import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/run.ts";
+import { resultOf, Series, type SeriesContext } from "../series.ts";
 import type { Promises } from "./comparison.ts";
 
 /** An attempt that proved nothing, because its fault had no effect for example, is repeated once. */
@@ -18,18 +21,20 @@ export function safetySubject(name: string): string {
  */
 export async function runSafety(
   name: string,
-  attempt: (number: number) => Promise<RunResult>,
+  attempt: (number: number, progress: Progress) => Promise<RunResult>,
+  context: SeriesContext,
 ): Promise<{ readonly verdict: Verdict; readonly evidence: readonly Evidence[] }> {
+  const series = new Series(context);
   const earlier: Evidence[] = [];
   for (let number = 1; ; number++) {
-    const startMs = performance.now();
-    const { verdict, samples, reportPath } = await attempt(number);
+    const end = await series.run(name, (progress) => attempt(number, progress));
+    const { verdict, samples, reportPath } = resultOf(end);
     const subject = safetySubject(name);
     const part = {
       subject,
       summary: `${subject}: ${verdict.headline}`,
       details: [`report: ${reportPath}`, `repeat this run: ${samples.command}`],
-      durationMs: performance.now() - startMs,
+      durationMs: end.tookMs,
     };
     if (number === ATTEMPTS_MAX || !mayRepeat(verdict))
       return { verdict, evidence: [...earlier, ...evidenceOfPart(part, detailedOutcome(verdict, samples))] };

@@ -1,34 +1,16 @@
-import type { Plan } from "../../model/plan.ts";
+import type { Series } from "../series.ts";
 import type { Shrunk } from "../shrink/shrink.ts";
 import type { Failure } from "../trials/failure.ts";
-import type { Trial } from "../trials/trial.ts";
-
-/** One run of a plan. */
-export interface Catch extends Trial {
-  readonly plan: Plan;
-  /** Each fault whose effect was not proven, with what was seen instead. */
-  readonly unproven: readonly string[];
-  /** The checks that had nothing to judge. */
-  readonly idle: readonly string[];
-  /** What else somebody has to look at (`odditiesOf`); a run without a verdict is odd, too. */
-  readonly odd: readonly string[];
-  /** Where its files are, when anything is. */
-  readonly folder: string;
-}
+import type { Catch } from "../trials/trial.ts";
 
 export interface HuntOptions {
-  /** From now on; shrinking included. */
-  readonly budgetMs: number;
   readonly plansMax: number;
-  readonly nowMs: () => number;
-  readonly stopped: () => boolean;
   /** Draws and runs the plan of that number, counted from 0. */
   readonly run: (number: number) => Promise<Catch>;
   /** Of a broken promise or a crash. Null: it did not come again. Ends soon after `stopped` says so. */
   readonly shrink: (found: Catch, failure: Failure, stopped: () => boolean) => Promise<Shrunk | null>;
   /** Removes the files of a run of which there are enough like it. */
   readonly discard: (found: Catch) => void;
-  readonly say: (text: string) => void;
 }
 
 /** Runs that failed alike: by what they broke first, or else by what was odd first. */
@@ -48,8 +30,8 @@ export interface Hunted {
   readonly idle: readonly string[];
 }
 
-/** Of the time, while there is something to shrink: the rest is for that. */
-const HUNTING_SHARE = 0.6;
+/** The share of the budget that is reserved for shrinking, once there is a failure to shrink. */
+const SHRINKING_SHARE = 0.4;
 /** A week on a broken store would fill any disk. */
 const KEPT_OF_A_KIND = 10;
 
@@ -57,18 +39,18 @@ const KEPT_OF_A_KIND = 10;
  * Runs drawn plans one after the other, groups those that fail by how they fail first, and makes the first of each kind smaller.
  * Rejects as `run` does.
  */
-export async function hunt(options: HuntOptions): Promise<Hunted> {
-  const { budgetMs, plansMax, nowMs, stopped, say } = options;
-  const startMs = nowMs();
+export async function hunt(series: Series, options: HuntOptions): Promise<Hunted> {
+  const say = (text: string): void => series.context.progress.say(text);
   const found = new Map<Failure, Pick<Kind, "first" | "count">>();
   /** By check: in how many more runs it was idle than not. */
   const idleness = new Map<string, number>();
   let [plans, passed] = [0, 0];
   // What is only odd cannot be looked for again.
   let toShrink = 0;
-  const isOver = (): boolean => nowMs() - startMs >= budgetMs * (toShrink > 0 ? HUNTING_SHARE : 1);
-  while (plans < plansMax && !stopped() && !isOver()) {
-    const one = await options.run(plans++);
+  const reserveMs = (): number => (toShrink > 0 ? series.budgetMs * SHRINKING_SHARE : 0);
+  for (const index of series.steps(options.plansMax, reserveMs)) {
+    const one = await options.run(index);
+    plans++;
     if (one.passed) passed++;
     for (const text of one.unproven) say(`${one.plan.name}: ${text}`);
     if (one.idle.length > 0) say(`${one.plan.name}: nothing to judge for ${one.idle.join(", ")}`);
@@ -86,12 +68,12 @@ export async function hunt(options: HuntOptions): Promise<Hunted> {
   }
   const kinds: Kind[] = [];
   for (const [failure, { first, count }] of found) {
-    const leftMs = budgetMs - (nowMs() - startMs);
+    const { leftMs, elapsedMs } = series;
     const isBroken = first.broken.includes(failure);
-    const untilMs = nowMs() + leftMs / toShrink;
+    const untilMs = elapsedMs + leftMs / toShrink;
     if (isBroken) toShrink--;
-    const canShrink = isBroken && leftMs > 0 && !stopped();
-    const shrunk = canShrink ? await options.shrink(first, failure, () => stopped() || nowMs() >= untilMs) : null;
+    const stopped = (): boolean => series.isInterrupted || series.elapsedMs >= untilMs;
+    const shrunk = isBroken && !stopped() ? await options.shrink(first, failure, stopped) : null;
     kinds.push({ failure, count, first, shrunk });
   }
   const idle = [...idleness].flatMap(([check, more]) => (more > 0 ? [check] : []));

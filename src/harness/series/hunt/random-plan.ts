@@ -1,10 +1,10 @@
 import type { Prng } from "../../../base/prng.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
-import { FAULT_KINDS } from "../../faults/catalogue.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { CORRUPT } from "../../faults/kinds/corrupt.ts";
 import { drawSettings } from "../../faults/random-settings.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../model/operations.ts";
+import type { Registry } from "../../registry.ts";
 
 type Mix = Partial<Record<OperationClass, number>>;
 
@@ -48,7 +48,7 @@ const LEASE_SECONDS = 6;
  * A plan of a few seconds as a person would write it, with few keys and many clients so that they meet: one, three or five members, any mix of
  * operations, leases, API servers, watchers and faults. It names no checks, and so has every one that it gives something to judge.
  */
-export function drawPlan(prng: Prng, name: string, known: Avoided): object {
+export function drawPlan(prng: Prng, name: string, known: Avoided, registry: Registry): object {
   const chance = (percent: number): boolean => prng.below(100) < percent;
   const members = prng.pick([1, 1, 3, 3, 3, 5]);
   const watchersPerMember = prng.below(3);
@@ -59,7 +59,7 @@ export function drawPlan(prng: Prng, name: string, known: Avoided): object {
   const progress = !avoided.progress && watchersPerMember > 0 && chance(50);
   const starts = !avoided.starts && watchersPerMember > 0 && chance(40);
   const compactions = !avoided.starts && chance(25);
-  const faults = chance(60) ? drawFaults(prng, members, avoided) : [];
+  const faults = chance(60) ? drawFaults(prng, drawableFaults(registry), members, avoided) : [];
   const phases = [
     ...(chance(50) ? [rush(prng, "rush", avoided)] : []),
     steady(prng, members, 1000 + (faults.length > 0 ? FAULT_MS.latestStart + FAULT_MS.most : 0), avoided),
@@ -146,12 +146,19 @@ function drawLocks(prng: Prng): object {
 }
 
 /** Without those that start members with other programs: these need not be on this machine. */
-export const DRAWN_FAULTS: readonly FaultKind[] = FAULT_KINDS.filter(({ programs }) => programs === undefined);
+export function drawableFaults({ faults }: Registry): readonly FaultKind[] {
+  return faults.filter(({ programs }) => programs === undefined);
+}
 
 /** One or two, one after the other or at once. */
-function drawFaults(prng: Prng, members: number, { builds, faults = [] }: Avoided): object[] {
+function drawFaults(
+  prng: Prng,
+  kinds: readonly FaultKind[],
+  members: number,
+  { builds, faults = [] }: Avoided,
+): object[] {
   const drawn = Array.from({ length: 1 + prng.below(2) }, () => {
-    const kind = prng.pick(DRAWN_FAULTS);
+    const kind = prng.pick(kinds);
     const written = drawSettings(prng, kind);
     if (members < (kind.minMembers?.(kind.settings.parse(written)) ?? 1)) return [];
     const [at, duration] = [prng.below(FAULT_MS.latestStart), prng.below(FAULT_MS.most - FAULT_MS.least)];

@@ -1,16 +1,10 @@
-import type { StopSignal } from "../../model/events.ts";
-import { EXIT } from "../../model/exit.ts";
-import {
-  decideOutcome,
-  type Evidence,
-  evidenceOfPart,
-  interruptEvidence,
-  kindOfExitCode,
-  type Outcome,
-} from "../../model/outcome.ts";
+/** Runs the read-modes benchmark, one cluster after the other, and collects its metrics. */
+import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
+import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { formatDuration } from "../../report/format.ts";
-import { RunError } from "../../run/error.ts";
+import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/run.ts";
+import { evidenceOfRun, Series, type SeriesContext } from "../series.ts";
 import { figuresOfRun, type ModeFigures } from "./metrics.ts";
 import { clusterText, type Question, type Setting, settingsOf } from "./options.ts";
 import { type PlanWords, planOf } from "./plan.ts";
@@ -18,17 +12,6 @@ import { totalMs } from "./time.ts";
 
 /** Of the driver's own starts: a tenth of most p99 would hide in it. */
 const LAG_MAX_NS = 2e6;
-
-export interface SeriesOptions {
-  readonly question: Question;
-  /** Launches, measures and judges; rejects as `runPlan` does. */
-  readonly run: (plan: PlanWords) => Promise<RunResult>;
-  /** Who wants it to stop; null: nobody. */
-  readonly stoppedBy: () => StopSignal | null;
-  /** Called before each run. */
-  readonly onRun: (next: { readonly setting: Setting; readonly place: number; readonly leftMs: number }) => void;
-  readonly nowMs: () => number;
-}
 
 /** One run, as it went. */
 export interface RunOutcome extends Pick<Setting, "target" | "members"> {
@@ -54,59 +37,59 @@ export interface SeriesResult {
  * Measures one setting after the other. A run that fails does not end the others; the figures of a store that broke a promise are left
  * out, because an answer that may be wrong is easy to give fast.
  */
-export async function measureReadModes(options: SeriesOptions): Promise<SeriesResult> {
-  const { question, run, stoppedBy, onRun, nowMs } = options;
+export async function measureReadModes(
+  question: Question,
+  run: (plan: PlanWords, progress: Progress) => Promise<RunResult>,
+  context: SeriesContext,
+): Promise<SeriesResult> {
   const settings = settingsOf(question);
+  const series = new Series(context);
   const figures: ModeFigures[] = [];
   const runs: RunOutcome[] = [];
   const evidence: Evidence[] = [];
   let machine: SeriesResult["machine"] = null;
   let lagNs = 0;
-  const beganMs = nowMs();
-  for (const [place, setting] of settings.entries()) {
-    if (stoppedBy() !== null) break;
-    // As much slower or faster than expected as it was until now.
-    const done = totalMs(settings.slice(0, place));
-    const pace = done === 0 ? 1 : (nowMs() - beganMs) / done;
-    onRun({ setting, place, leftMs: totalMs(settings.slice(place)) * pace });
+  for (const index of series.steps(settings.length)) {
+    const setting = settings[index] as Setting;
+    // Scale the estimate by how much slower or faster than expected the runs have been so far.
+    const slowdown = index === 0 ? 1 : series.elapsedMs / totalMs(settings.slice(0, index));
+    const left = timeText(totalMs(settings.slice(index)) * slowdown);
+    context.progress.say(`${index + 1} of ${settings.length}: ${settingText(setting)}; ${left} left`);
     const { target, members } = setting;
-    const [subject, startMs] = [clusterText(setting), nowMs()];
-    try {
-      const { samples, verdict, reportPath } = await run(planOf(setting));
-      const { exitCode, headline } = verdict;
-      runs.push({ target, members, exitCode, said: headline, report: reportPath, command: samples.command });
-      machine ??= samples.environment;
-      lagNs = Math.max(lagNs, samples.startLag.p99Ns ?? 0);
-      const measured = exitCode === EXIT.safety ? [] : figuresOfRun(setting, samples, verdict);
-      figures.push(...measured);
-      const part = {
-        subject,
-        summary: headline,
-        details: [`repeat: ${samples.command}`],
-        durationMs: nowMs() - startMs,
-      };
-      evidence.push(...evidenceOfPart(part, verdict.outcome));
-      if (exitCode === EXIT.pass && measured.length === 0)
-        evidence.push({ subject, kind: "inconclusive", summary: `${subject}: nothing was measured` });
-    } catch (error) {
-      const { exitCode, said } = explained(error);
-      runs.push({ target, members, exitCode, said, report: null, command: null });
-      const [cause, ...details] = said.split("\n");
-      const durationMs = nowMs() - startMs;
-      evidence.push({ subject, kind: kindOfExitCode(exitCode), summary: `${subject}: ${cause}`, details, durationMs });
+    const subject = clusterText(setting);
+    const end = await series.run(`${index + 1}/${settings.length}`, (progress) => run(planOf(setting), progress));
+    if (end.error !== null) {
+      // An interrupted run is recorded as inconclusive. The interrupt itself is added to the evidence once, below.
+      const isSignal = Object.values<number>(SIGNAL_EXITS).includes(end.error.exitCode);
+      const error = isSignal ? { ...end.error, exitCode: EXIT.inconclusive } : end.error;
+      runs.push({ target, members, exitCode: error.exitCode, said: error.text, report: null, command: null });
+      evidence.push(...evidenceOfRun(subject, { ...end, error }, null));
+      continue;
     }
+    const { samples, verdict, reportPath } = end.result;
+    const { exitCode, headline } = verdict;
+    runs.push({ target, members, exitCode, said: headline, report: reportPath, command: samples.command });
+    machine ??= samples.environment;
+    lagNs = Math.max(lagNs, samples.startLag.p99Ns ?? 0);
+    const measured = exitCode === EXIT.safety ? [] : figuresOfRun(setting, samples, verdict);
+    figures.push(...measured);
+    evidence.push(...evidenceOfRun(subject, end, samples.command));
+    if (exitCode === EXIT.pass && measured.length === 0)
+      evidence.push({ subject, kind: "inconclusive", summary: `${subject}: nothing was measured` });
   }
-  const outcome = decideOutcome(settings.map(clusterText), [...evidence, ...interruptEvidence("bench", stoppedBy())]);
+  evidence.push(...interruptEvidence("bench", context.interruption.by));
+  const outcome = decideOutcome(settings.map(clusterText), evidence);
   const indicativeOnly =
     lagNs > LAG_MAX_NS ? `the machine was busy: reads were started up to ${formatDuration(lagNs)} late (p99)` : null;
-  return { outcome, figures, runs, interrupted: stoppedBy() !== null, machine, indicativeOnly };
+  return { outcome, figures, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
 }
 
-function explained(error: unknown): Pick<RunOutcome, "exitCode" | "said"> {
-  // Of a bug the whole stack: nothing else will tell where it was.
-  if (!(error instanceof RunError)) return { exitCode: EXIT.bug, said: String((error as Error).stack ?? error) };
-  return {
-    exitCode: error.kind in EXIT ? EXIT[error.kind as keyof typeof EXIT] : EXIT.inconclusive,
-    said: error.message,
-  };
+function settingText(setting: Setting): string {
+  return setting.members === 1
+    ? clusterText(setting)
+    : `${clusterText(setting)}, ${setting.delaysMs.join(", ")} ms apart`;
+}
+
+function timeText(ms: number): string {
+  return ms < 90_000 ? `about ${Math.ceil(ms / 10_000) * 10} s` : `about ${Math.round(ms / 60_000)} min`;
 }

@@ -1,3 +1,4 @@
+import { RunError } from "../../run/error.ts";
 import { type Question, type Setting, settingsOf } from "./options.ts";
 import { expectedMs } from "./plan.ts";
 
@@ -10,4 +11,17 @@ export function totalMs(settings: readonly Setting[]): number {
 export function paceWithin(budgetMs: number, question: Omit<Question, "pace">): number {
   const [once = 0, twice = 0] = [1, 2].map((pace) => totalMs(settingsOf({ ...question, pace })));
   return 1 + (budgetMs - once) / (twice - once);
+}
+
+/** Throws `RunError` where the budget is too small. */
+export function withinBudget(asked: Omit<Question, "pace">, budgetMs: number | undefined): Question {
+  const shortest = { ...asked, pace: 1 };
+  if (budgetMs === undefined) return shortest;
+  const pace = paceWithin(budgetMs, asked);
+  if (pace >= 1) return { ...asked, pace };
+  const least = Math.ceil(totalMs(settingsOf(shortest)) / 60_000);
+  throw new RunError(
+    `all of this takes ${least}m at least: a larger --budget, or fewer targets, members or delays`,
+    "usage",
+  );
 }

@@ -1,7 +1,8 @@
 /** Matches a run's violations and crashes against the suite's known failures. Nothing else can be known. */
-import { CHECK_KINDS } from "../../checks/catalogue.ts";
+
 import type { Evidence } from "../../model/outcome.ts";
 import { checkSubject, RUN_SUBJECT } from "../../model/verdict.ts";
+import type { Registry } from "../../registry.ts";
 import type { Attempt } from "./attempt.ts";
 import type { KnownFailure } from "./suite.ts";
 
@@ -19,8 +20,8 @@ const RULES_OF_ISSUE: ReadonlyMap<string, readonly string[]> = new Map([
 const LOSS_RULES: readonly string[] = ["Reliable", "Resumable"];
 
 /** The rules of a check; none where the check is a single rule. */
-export function rulesOfCheck(check: string): readonly string[] {
-  return CHECK_KINDS.find(({ name }) => name === check)?.rules ?? [];
+export function rulesOfCheck(check: string, { checks }: Registry): readonly string[] {
+  return checks.find(({ name }) => name === check)?.rules ?? [];
 }
 
 /** The suite's entries for one plan on one target. */
@@ -37,11 +38,11 @@ export function knownText({ check, crash, issue }: KnownFailure): string {
 }
 
 /** The run's evidence, with each violation and crash that the entries cover in full turned into a known failure. */
-export function withKnown(attempt: Attempt, known: readonly KnownFailure[]): readonly Evidence[] {
+export function withKnown(attempt: Attempt, known: readonly KnownFailure[], registry: Registry): readonly Evidence[] {
   const entries = knownOf(known, attempt);
   const crash = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((one): readonly Evidence[] => {
-    if (one.kind === "violation") return judgeViolation(one, attempt, entries);
+    if (one.kind === "violation") return judgeViolation(one, attempt, entries, registry);
     if (crash === null) return [one];
     if (one.kind === "crash") return [asKnown(one, crash)];
     // A dead member can neither take a fault nor be checked: without this, no run with a known crash could pass.
@@ -58,18 +59,24 @@ function knownCrashes({ crashes }: Attempt, entries: readonly KnownFailure[]): r
   return crashes.length > 0 && matches.length === crashes.length ? matches : null;
 }
 
-function judgeViolation(violation: Evidence, attempt: Attempt, all: readonly KnownFailure[]): readonly Evidence[] {
+function judgeViolation(
+  violation: Evidence,
+  attempt: Attempt,
+  all: readonly KnownFailure[],
+  registry: Registry,
+): readonly Evidence[] {
   const check = attempt.broken.find((name) => checkSubject(name) === violation.subject);
   const entries = all.filter((one) => one.check === check);
   if (check === undefined || entries.length === 0) return [violation];
-  if (rulesOfCheck(check).length === 0) return [asKnown(violation, entries)];
-  const violated = attempt.rules[check] ?? rulesOfCheck(check);
-  const unlisted = violated.filter((rule) => !entries.some((one) => rulesCovered(one).includes(rule)));
+  const rules = rulesOfCheck(check, registry);
+  if (rules.length === 0) return [asKnown(violation, entries)];
+  const violated = attempt.rules[check] ?? rules;
+  const unlisted = violated.filter((rule) => !entries.some((one) => rulesCovered(one, rules).includes(rule)));
   if (unlisted.length > 0) {
     const summary = `Consistency violation (${check}: ${unlisted.join(", ")}), which is not listed as known`;
     return [{ ...violation, summary, details: [violation.summary, ...(violation.details ?? [])] }];
   }
-  const matches = entries.filter((one) => rulesCovered(one).some((rule) => violated.includes(rule)));
+  const matches = entries.filter((one) => rulesCovered(one, rules).some((rule) => violated.includes(rule)));
   const advice = `The known failure of ${check} names no rule and may hide other bugs: add \`rule: [${violated.join(", ")}]\``;
   const isVague = matches.some((one) => rulesNamed(one) === undefined);
   const warnings = isVague ? [{ subject: violation.subject, kind: "warning", summary: advice } as const] : [];
@@ -81,8 +88,8 @@ function rulesNamed({ rules, issue }: KnownFailure): readonly string[] | undefin
   return rules.length > 0 ? rules : RULES_OF_ISSUE.get(/\d+$/.exec(issue ?? "")?.[0] ?? "");
 }
 
-function rulesCovered(entry: KnownFailure): readonly string[] {
-  return rulesNamed(entry) ?? rulesOfCheck(entry.check ?? "").filter((rule) => !LOSS_RULES.includes(rule));
+function rulesCovered(entry: KnownFailure, all: readonly string[]): readonly string[] {
+  return rulesNamed(entry) ?? all.filter((rule) => !LOSS_RULES.includes(rule));
 }
 
 function asKnown(failure: Evidence, entries: readonly KnownFailure[]): Evidence {

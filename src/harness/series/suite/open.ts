@@ -6,7 +6,7 @@ import { filesystemOf, inspectMachine } from "../../host/environment.ts";
 import type { Shard } from "../../model/suite-run.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
-import type { Interruption, Progress } from "../../run/hooks.ts";
+import type { SeriesContext } from "../series.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { beginNight, leadNight, type NightFile, type NightHeader, nightFiles } from "./journal.ts";
@@ -16,7 +16,7 @@ import type { Suite } from "./suite.ts";
 /** For so long after its last run a night is gone on with; an older one has seen other builds. */
 const GOES_ON_MS = 12 * 3_600_000;
 
-export interface NightOptions {
+export interface NightOptions extends SeriesContext {
   /** The whole suite, of which `shard` runs its share. */
   readonly suite: Suite;
   readonly reportsDir: string;
@@ -31,8 +31,6 @@ export interface NightOptions {
   readonly version: string;
   /** How faultline is called here, for people. */
   readonly program: string;
-  readonly progress: Progress;
-  readonly interruption: Interruption;
   readonly run: (wanted: RunWanted) => Promise<Attempt>;
   /** Measures the machine with what lies in this folder. */
   readonly probe: (folder: string) => ProbeTimes;
@@ -78,7 +76,7 @@ export function openNight(options: NightOptions): OpenNight {
 
 /** A hash of all that decides what runs and what passes. The budget and the paths of plans may differ between machines. */
 export function digestOf({ entries, against, known, failsOnRegression, accepted }: Suite): string {
-  const plans = entries.map(({ argument: _, ...entry }) => entry);
+  const plans = entries.map(({ argument: _, registry: __, ...entry }) => entry);
   const text = JSON.stringify([plans, against, known, failsOnRegression, accepted]);
   return createHash("sha256").update(text).digest("hex").slice(0, 16);
 }

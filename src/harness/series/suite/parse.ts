@@ -9,7 +9,7 @@ import { mistakesInSuite } from "./validate.ts";
 export type PlanWanted = Pick<SuitePlan, "part" | "argument" | "scale" | "targets"> & Pick<Suite, "against">;
 
 /** A plan, and the argument by which `faultline run` finds it from here; or, as a text, why there is none. */
-export type PlanFinder = (wanted: PlanWanted) => Promise<Pick<SuitePlan, "plan" | "argument"> | string>;
+export type PlanFinder = (wanted: PlanWanted) => Promise<Pick<SuitePlan, "plan" | "registry" | "argument"> | string>;
 
 /** CPU tells builds apart, and machines: it counts what was done, however long others took. */
 const REFERENCE = { plan: "steady", duration: "4s", figures: ["request.steady.cpu"] } as const;

@@ -1,4 +1,5 @@
 /** Leads a suite run: picks each next run, records how it ended, and adds the result to the history. */
+
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "../../history/run-files.ts";
@@ -7,6 +8,7 @@ import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { interruptEvidence, statusOf } from "../../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../../model/suite-run.ts";
 import { writeIndex } from "../../report/dashboard/write.ts";
+import { resultOf, Series } from "../series.ts";
 import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { runsOfNight } from "./history-lines.ts";
@@ -61,7 +63,7 @@ class Lead {
   readonly #attempts: Attempt[];
   readonly #probes: ProbeTimes[];
   readonly #folder: string;
-  readonly #startedMs: number;
+  readonly #series: Series;
 
   constructor(options: NightOptions, opened: OpenNight) {
     this.#options = options;
@@ -73,7 +75,8 @@ class Lead {
     this.#attempts = [...opened.attempts];
     this.#probes = [...opened.probes];
     this.#folder = join(options.reportsDir, opened.night);
-    this.#startedMs = performance.now() - this.#attempts.reduce((sum, { tookMs }) => sum + tookMs, 0);
+    const spentMs = this.#attempts.reduce((sum, { tookMs }) => sum + tookMs, 0);
+    this.#series = new Series(options, { budgetMs: options.suite.budgetMs, spentMs });
   }
 
   async go(): Promise<DecidedNight> {
@@ -87,17 +90,17 @@ class Lead {
   }
 
   async #runAll(): Promise<void> {
-    const { interruption } = this.#options;
+    const series = this.#series;
     if (this.#probes.length === 0) this.#probe();
-    while (interruption.by === null) {
-      const pair = nextRun(this.#share, this.#attempts, this.#leftMs());
+    for (const _ of series.steps()) {
+      const pair = nextRun(this.#share, this.#attempts, this.#series.leftMs);
       if (pair === null) break;
-      const attempt = this.#judged(await this.#run(pair));
-      const kept = interruption.by !== null && wasCutShort(attempt) ? salvaged(attempt) : attempt;
+      const attempt = this.#judged(await this.#run(pair), pair);
+      const kept = series.isInterrupted && wasCutShort(attempt) ? salvaged(attempt) : attempt;
       if (kept === null) this.#forget(attempt);
       else await this.#add(kept);
     }
-    if (interruption.by === null) this.#probe();
+    if (!series.isInterrupted) this.#probe();
   }
 
   #probe(): void {
@@ -107,13 +110,13 @@ class Lead {
   }
 
   /** Adds what only the suite knows: its known failures, and its thresholds on the baseline. */
-  #judged(attempt: Attempt): Attempt {
+  #judged(attempt: Attempt, { entry }: Pair): Attempt {
     if (OWN_CHECKS.includes(attempt.part)) return attempt;
     const { suite, startedAt, machine } = this.#opened.header;
     const night = { suite, startedAt, machine: { ...machine, probes: [] }, runs: [] };
     return {
       ...attempt,
-      evidence: withKnown(attempt, this.#share.known),
+      evidence: withKnown(attempt, this.#share.known, entry.registry),
       missed: [...attempt.missed, ...missedAgainstBaseline(attempt, night, this.#gate, this.#history)],
     };
   }
@@ -136,7 +139,7 @@ class Lead {
       seed,
       startedAt,
       endedAt: now().toISOString(),
-      tookMs: this.#tookMs(),
+      tookMs: Math.round(this.#series.elapsedMs),
       faultlineVersion,
       shard,
       digest: digestOf(suite),
@@ -157,14 +160,13 @@ class Lead {
   }
 
   async #run(pair: Pair): Promise<Attempt> {
-    const { suite, shard, program, progress, interruption, run } = this.#options;
+    const { suite, shard, program, interruption, run } = this.#options;
     const seed = seedOf(this.#opened.header.seed, pair, shard);
     const words = wordsOf(pair, suite, seed);
-    const far = howFar(this.#share, this.#attempts, this.#leftMs());
-    return await run({
-      ...{ pair, seed, words, command: commandLine(program, words), folder: this.#folder, interruption },
-      show: (text) => progress.show(`${far}: ${pair.entry.name} on ${pair.target}: ${text}`),
-    });
+    const far = howFar(this.#share, this.#attempts, this.#series.leftMs);
+    const request = { pair, seed, words, command: commandLine(program, words), folder: this.#folder, interruption };
+    const label = `${far}: ${pair.entry.name} on ${pair.target}`;
+    return resultOf(await this.#series.run(label, ({ show }) => run({ ...request, show })));
   }
 
   async #add(attempt: Attempt): Promise<void> {
@@ -183,13 +185,5 @@ class Lead {
 
   #forget({ folder }: Attempt): void {
     if (folder !== null) rmSync(join(this.#folder, folder), { recursive: true, force: true });
-  }
-
-  #tookMs(): number {
-    return Math.round(performance.now() - this.#startedMs);
-  }
-
-  #leftMs(): number {
-    return this.#options.suite.budgetMs - this.#tookMs();
   }
 }

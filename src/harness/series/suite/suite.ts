@@ -1,5 +1,6 @@
 import type { Plan } from "../../model/plan.ts";
 import type { Acceptance } from "../../model/suite-run.ts";
+import type { Registry } from "../../registry.ts";
 
 /**
  * What a run is there for, in the order of a night. `before` and `after`: the machine's own check, with one fixed build. `mustFail`: a
@@ -41,6 +42,8 @@ export interface SuitePlan {
   readonly scale: PlanScale;
   /** As it will run on any target, with the suite's thresholds. */
   readonly plan: Plan;
+  /** The registry that `plan` was parsed with. */
+  readonly registry: Registry;
   /** As on the command line. */
   readonly targets: readonly string[];
   /** The suite's, beside the plan's own. */

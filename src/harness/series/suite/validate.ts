@@ -96,7 +96,7 @@ function knownMistakes(all: readonly SuitePlan[], { known }: Suite, otherTargets
     return [
       ...(otherTargets ? [] : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets)),
       ...(check === null ? [] : notOneOf(["known", i, "check"], "check of that plan", check, entry.plan.checks)),
-      ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? ""))),
+      ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? "", entry.registry))),
     ];
   });
 }

@@ -1,5 +1,8 @@
+import type { Plan, Target } from "../../model/plan.ts";
+import { RunError } from "../../run/error.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, mayStillHide, type Rate, runsToSee } from "../../stats/binomial.ts";
 import type { Failure } from "./failure.ts";
+import type { TrialRunner } from "./runner.ts";
 import { SILENT_MAX, type Trial } from "./trial.ts";
 
 export interface FixedOptions {
@@ -28,6 +31,27 @@ export interface FixedAnswer {
 /** How often each conclusion may be wrong: one time in a hundred. */
 const ERROR = 0.01;
 const OLD_RUNS = 15;
+
+/** Runs `askWhetherFixed` on real clusters. Rejects with `RunError`, also when it is interrupted. */
+export function verifyFix(
+  plan: Plan,
+  targets: { readonly old: Target; readonly new: Target },
+  known: Pick<FixedOptions, "failure" | "was">,
+  trials: TrialRunner,
+): Promise<FixedAnswer> {
+  const { progress, interruption } = trials.series.context;
+  const runOn = (target: Target) => async (): Promise<Trial> => {
+    const trial = await trials.run({ ...plan, target });
+    if (interruption.by !== null) throw new RunError("interrupted before there was an answer", interruption.by);
+    return trial;
+  };
+  return askWhetherFixed({
+    ...known,
+    old: runOn(targets.old),
+    new: runOn(targets.new),
+    say: (text) => progress.say(text),
+  });
+}
 
 /**
  * Whether a new build no longer breaks what an old one does. The old one has to break it here, too; how often it does says how many clean

@@ -9,6 +9,19 @@ export interface Trial {
   readonly passed: boolean;
 }
 
+/** One run of a plan. */
+export interface Catch extends Trial {
+  readonly plan: Plan;
+  /** Each fault whose effect was not proven, with what was seen instead. */
+  readonly unproven: readonly string[];
+  /** The checks that had nothing to judge. */
+  readonly idle: readonly string[];
+  /** What else somebody has to look at (`odditiesOf`); a run without a verdict is odd, too. */
+  readonly odd: readonly string[];
+  /** Where its files are, when anything is. */
+  readonly folder: string;
+}
+
 /** Runs a plan once, with a fresh seed. Rejects when no run can begin at all. */
 export type RunTrial = (plan: Plan) => Promise<Trial>;
 

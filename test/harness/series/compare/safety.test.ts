@@ -1,9 +1,11 @@
 /** Which results of a safety run are repeated. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { combine, type VerdictInput } from "../../../../src/harness/checks/verdict.ts";
 import type { RunResult } from "../../../../src/harness/run/run.ts";
 import { runSafety } from "../../../../src/harness/series/compare/safety.ts";
+import { FakeContext } from "../context.ts";
 
 function result(input: Partial<VerdictInput>): RunResult {
   const check = { check: "watch", verdict: "valid", summary: "", findings: [], findingsTotal: 0, tookMs: 0 } as const;
@@ -29,14 +31,14 @@ function result(input: Partial<VerdictInput>): RunResult {
 
 /** The kinds of evidence when the first attempt ends so and a second one would pass. */
 async function kindsAfter(first: Partial<VerdictInput>): Promise<readonly string[]> {
-  const { evidence } = await runSafety("B", async (attempt) => result(attempt === 1 ? first : {}));
+  const { evidence } = await runSafety("B", async (attempt) => result(attempt === 1 ? first : {}), new FakeContext());
   return evidence.map(({ kind }) => kind);
 }
 
 test("an inconclusive attempt is repeated once, and remains as a warning", async () => {
   const doubts = ["the fault had no effect"];
   assert.deepEqual(await kindsAfter({ doubts }), ["warning", "pass"]);
-  const { evidence } = await runSafety("B", async () => result({ doubts }));
+  const { evidence } = await runSafety("B", async () => result({ doubts }), new FakeContext());
   assert.deepEqual(
     evidence.map(({ kind }) => kind),
     ["warning", "inconclusive"],

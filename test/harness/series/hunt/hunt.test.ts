@@ -3,9 +3,12 @@ import { test } from "node:test";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { type Catch, type Hunted, hunt } from "../../../../src/harness/series/hunt/hunt.ts";
+import { type Hunted, hunt } from "../../../../src/harness/series/hunt/hunt.ts";
 import { outcomeOfHunt } from "../../../../src/harness/series/hunt/outcome.ts";
+import { Series } from "../../../../src/harness/series/series.ts";
 import { odditiesOf } from "../../../../src/harness/series/trials/failure.ts";
+import type { Catch } from "../../../../src/harness/series/trials/trial.ts";
+import { FakeContext } from "../context.ts";
 
 const plan = parsePlan(
   "{ name: p, phases: [{ name: p, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }], checks: [watch] }",
@@ -31,14 +34,12 @@ async function hunted(
   shrunk: string[] = [],
   told: string[] = [],
 ): Promise<Hunted> {
-  let nowMs = 0;
-  return await hunt({
-    budgetMs,
+  const context = new FakeContext();
+  context.progress.say = (text) => void told.push(text);
+  return await hunt(new Series(context, { budgetMs }), {
     plansMax: 100,
-    nowMs: () => nowMs,
-    stopped: () => false,
     run: async (number) => {
-      nowMs += 1000;
+      context.clockMs += 1000;
       return {
         plan,
         broken: [],
@@ -51,12 +52,11 @@ async function hunted(
       };
     },
     shrink: async ({ folder }, failure, stopped) => {
-      while (!stopped()) nowMs += 1000;
-      shrunk.push(`${failure} of ${folder} until ${nowMs / 1000} s`);
+      while (!stopped()) context.clockMs += 1000;
+      shrunk.push(`${failure} of ${folder} until ${context.clockMs / 1000} s`);
       return null;
     },
     discard: ({ folder }) => told.push(`${folder} is removed`),
-    say: (text) => told.push(text),
   });
 }
 

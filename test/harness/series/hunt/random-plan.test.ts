@@ -13,10 +13,10 @@ import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { type Avoided, DRAWN_FAULTS, drawPlan } from "../../../../src/harness/series/hunt/random-plan.ts";
+import { type Avoided, drawableFaults, drawPlan } from "../../../../src/harness/series/hunt/random-plan.ts";
 
 function draw(seed: number, avoided: Avoided = { progress: false, starts: false, locks: false, operations: [] }): Plan {
-  const written = stringify(drawPlan(new Prng(seed), `drawn-${seed}`, avoided));
+  const written = stringify(drawPlan(new Prng(seed), `drawn-${seed}`, avoided, BUILT_IN));
   return parsePlan(written, "drawn.yaml", () => 1, BUILT_IN);
 }
 
@@ -27,7 +27,7 @@ test("every drawn plan is taken, and the same seed draws the same", () => {
   for (const members of [1, 3, 5]) some(`${members} members`, (plan) => plan.members === members);
   for (const check of CHECK_NAMES) some(check, (plan) => plan.checks.includes(check));
   for (const one of OPERATION_CLASSES) some(one, ({ phases }) => phases.some(({ mix }) => (mix[one] ?? 0) > 0));
-  for (const kind of DRAWN_FAULTS)
+  for (const kind of drawableFaults(BUILT_IN))
     some(kind.name, ({ faults }) => faults.some(({ fault }) => fault.kind === kind.name));
   for (const kind of WORKLOAD_KINDS) some(kind.name, (plan) => settingsOf(plan, kind) !== null);
   some("leases that are replaced", (plan) => settingsOf(plan, LEASES)?.replaceEveryMs !== undefined);

@@ -20,6 +20,7 @@ import { tableOf } from "../../../../src/harness/series/read-modes/table.ts";
 import { paceWithin, totalMs } from "../../../../src/harness/series/read-modes/time.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { onlyOwnScripts } from "../../report/scripts-of-page.ts";
+import { FakeContext } from "../context.ts";
 
 const QUESTION: Question = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], delaysMs: [0, 5], pace: 1 };
 
@@ -88,17 +89,14 @@ function runOf(words: PlanWords, exitCode: number): RunResult {
 /** What becomes of each run, in their order. */
 async function measured(ends: readonly (number | Error)[], question = QUESTION): Promise<SeriesResult> {
   let place = 0;
-  return measureReadModes({
-    question,
-    run: async (plan) => {
-      const end = ends[place++] as number | Error;
-      if (end instanceof Error) throw end;
-      return runOf(plan, end);
-    },
-    stoppedBy: () => (place >= ends.length && place < settingsOf(question).length ? "SIGINT" : null),
-    onRun: () => undefined,
-    nowMs: () => 0,
-  });
+  const context = new FakeContext();
+  const run = async (plan: PlanWords): Promise<RunResult> => {
+    const end = ends[place++] as number | Error;
+    if (place >= ends.length && place < settingsOf(question).length) context.interruption.by = "SIGINT";
+    if (end instanceof Error) throw end;
+    return runOf(plan, end);
+  };
+  return measureReadModes(question, run, context);
 }
 
 test("targets take turns, and one run that fails does not end the others", async () => {

@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
-import { shrunkText } from "../../../../src/commands/shrink.ts";
 import { DEFAULT_KEYS, type Plan } from "../../../../src/harness/model/plan.ts";
 import { checksByDefault } from "../../../../src/harness/plan/checks.ts";
 import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type Shrunk, shrinkPlan } from "../../../../src/harness/series/shrink/shrink.ts";
+import { shrunkText } from "../../../../src/harness/series/shrink/shrink-run.ts";
 
 const TEXT = `
 name: hurt
@@ -67,7 +67,7 @@ test("what a failure needs is left, and nothing else", async () => {
   assert.equal(shrunk.without.length, 1);
   assert.deepEqual(shrunk.without[0]?.rate, { failed: 0, runs: 3 });
   assert.ok(shrunk.runs <= 200, `${shrunk.runs} runs`);
-  const text = shrunkText(shrunk, "lease");
+  const text = shrunkText(shrunk, "lease", BUILT_IN);
   assert.ok(text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).length <= 10, text);
   assert.deepEqual({ ...parsePlan(text, "small", () => 1, BUILT_IN), seed: 1 }, { ...small, seed: 1 });
 });
@@ -118,6 +118,6 @@ test("a step that was kept by luck is taken back, and the plan still names no ch
     return count === 64 || (count === 8 && lucky-- > 0) ? 1 : 0;
   });
   assert.ok(shrunk !== null && lucky < 0);
-  assert.match(shrunkText(shrunk, "lease"), /count: 64/);
-  assert.doesNotMatch(shrunkText(shrunk, "lease"), /checks:/);
+  assert.match(shrunkText(shrunk, "lease", BUILT_IN), /count: 64/);
+  assert.doesNotMatch(shrunkText(shrunk, "lease", BUILT_IN), /checks:/);
 });

@@ -8,5 +8,5 @@ import type { PlanFinder } from "../../../../src/harness/series/suite/parse.ts";
 export const findShipped: PlanFinder = async ({ argument }) => {
   const file = shippedFile(argument);
   if (file === null) return `there is no ${argument}`;
-  return { argument, plan: parsePlan(readFileSync(file, "utf8"), argument, () => 1, BUILT_IN) };
+  return { argument, registry: BUILT_IN, plan: parsePlan(readFileSync(file, "utf8"), argument, () => 1, BUILT_IN) };
 };

@@ -75,6 +75,7 @@ export class PuppetNights {
       anew,
       version,
       program: "faultline",
+      environment: {},
       progress: { say: (text) => void this.said.push(text), show: () => undefined, end: () => undefined },
       interruption: {
         signal: controller.signal,

@@ -1,0 +1,19 @@
+/** The terminal and the signals of a command that runs a series. */
+import type { SeriesContext } from "../../harness/series/series.ts";
+import { Interrupt } from "./interrupt.ts";
+import { Progress } from "./progress.ts";
+
+/** Calls `body` with progress on standard error and with signal handlers installed. The first signal prints `notice`. */
+export async function withSeriesContext<Result>(
+  notice: string,
+  body: (context: SeriesContext) => Promise<Result>,
+): Promise<Result> {
+  const progress = new Progress();
+  const interruption = new Interrupt((signal) => progress.say(`${signal}: ${notice}`));
+  try {
+    return await body({ progress, interruption, environment: process.env });
+  } finally {
+    progress.end();
+    interruption.close();
+  }
+}

@@ -1,0 +1,54 @@
+/** Loads and validates the plans, limits and thresholds of a comparison, before anything is launched. */
+import { readThresholds } from "../../metrics/thresholds.ts";
+import { RunError } from "../../run/error.ts";
+import { type LoadPlanOptions, loadPlanFile, readThresholdFile } from "../../run/plan-file.ts";
+import { readLimits, withDefaultLimits } from "./limits.ts";
+import { comparedPhase, NO_COMPARED_PHASE, steadyPlan } from "./load.ts";
+import type { CompareOptions } from "./options.ts";
+
+/** What the command line names. Plans are named as `loadPlanFile` expects. */
+export interface ComparisonSources {
+  readonly plan: string;
+  readonly safetyPlan: string;
+  readonly limit?: readonly string[];
+  /** A file of thresholds. */
+  readonly thresholds?: string;
+}
+
+type LoadOptions = Pick<LoadPlanOptions, "seed" | "registry" | "trust">;
+type ComparedPlan = Pick<CompareOptions, "plan" | "phase" | "registry">;
+
+/** The plan that supplies the load, and its measured phase. Rejects with `PlanError` or `RunError`. */
+export async function loadComparedPlan(argument: string, options: LoadOptions): Promise<ComparedPlan> {
+  const { plan, registry } = await loadPlanFile(argument, { ...options, target: { kind: "ts" } });
+  const phase = comparedPhase(plan);
+  if (phase === null) throw new RunError(`${argument}: ${NO_COMPARED_PHASE}`, "usage");
+  return { plan, phase, registry };
+}
+
+/** Rejects with `PlanError` or `RunError`. The returned registry has the kinds of both plans. */
+export async function prepareComparison(
+  sources: ComparisonSources,
+  options: LoadOptions,
+): Promise<ComparedPlan & Pick<CompareOptions, "safety" | "limits" | "thresholds">> {
+  const { plan, phase, registry } = await loadComparedPlan(sources.plan, options);
+  const { limits, mistakes } = readLimits(sources.limit ?? [], plan, phase);
+  refuse("--limit", mistakes);
+  const file = sources.thresholds;
+  const texts = file === undefined ? [] : await readThresholdFile(file);
+  const read = readThresholds({ ...steadyPlan(plan, phase, 1, phase.durationMs), thresholds: texts });
+  refuse(String(file), read.errors);
+  const safety = await loadPlanFile(sources.safetyPlan, { ...options, registry, target: { kind: "ts" } });
+  return {
+    plan,
+    phase,
+    registry: safety.registry,
+    safety: safety.plan,
+    limits: withDefaultLimits(phase, limits),
+    thresholds: read.thresholds,
+  };
+}
+
+function refuse(source: string, errors: readonly { readonly message: string }[]): void {
+  if (errors.length > 0) throw new RunError(errors.map(({ message }) => `${source}: ${message}`).join("\n"), "usage");
+}

@@ -1,0 +1,94 @@
+/** Runs a hunt on real clusters of one target. */
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { stringify } from "yaml";
+import { Prng } from "../../../base/prng.ts";
+import type { DiskFaultType } from "../../cluster/disk-faults.ts";
+import { whyNoTrouble } from "../../cluster/disks/process-disks.ts";
+import { findProgram } from "../../cluster/targets/resolve.ts";
+import type { LaunchedTarget, Plan } from "../../model/plan.ts";
+import { parsePlan } from "../../plan/plan.ts";
+import { RunError } from "../../run/error.ts";
+import { isEnvironmental } from "../../run/runtime.ts";
+import { Series, type SeriesContext } from "../series.ts";
+import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
+import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
+import type { Catch } from "../trials/trial.ts";
+import { type Hunted, hunt } from "./hunt.ts";
+import { type Avoided, drawPlan } from "./random-plan.ts";
+
+/** A random plan's name is this prefix followed by its seed. */
+export const PLAN_NAME_PREFIX = "drawn-";
+const SHRINK_RUNS_MAX = 200;
+
+export interface HuntRequest {
+  readonly target: LaunchedTarget;
+  /** The target as the user wrote it. */
+  readonly targetText: string;
+  /** The seed of the first plan. Each further plan uses the next one. */
+  readonly seed: number;
+  /** Includes shrinking. */
+  readonly budgetMs: number;
+  /** Default: unlimited. */
+  readonly plansMax?: number | undefined;
+}
+
+/** Rejects with `RunError` if the target cannot be found or the first run cannot start. */
+export async function huntTarget(request: HuntRequest, options: TrialOptions, context: SeriesContext): Promise<Hunted> {
+  const { target, targetText, seed, budgetMs, plansMax = Infinity } = request;
+  const { registry } = options;
+  const avoided = await avoidedOn(target, context);
+  context.progress.say(`drawn plans on ${targetText}, from seed ${seed}`);
+  const series = new Series(context, { budgetMs, firstSeed: seed });
+  const trials = new TrialRunner(series, options);
+  const run = (plan: Plan, what: string): Promise<Catch> =>
+    trials.run(plan, `${what}, ${Math.max(0, Math.ceil(series.leftMs / 60_000))} min left`);
+  return await hunt(series, {
+    plansMax,
+    run: (index) => {
+      const name = `${PLAN_NAME_PREFIX}${seed + index}`;
+      const text = stringify(drawPlan(new Prng(seed + index), name, avoided, registry));
+      return run({ ...parsePlan(text, name, () => seed + index, registry), target }, `plan ${index + 1}`);
+    },
+    shrink: async ({ plan, folder }, failure, stopped) => {
+      context.progress.say(`making ${plan.name} smaller: ${failure}`);
+      const runCandidate = (candidate: Plan): Promise<Catch> => run(candidate, plan.name);
+      const shrunk = await shrinkWith(trials, { plan, failure, runsMax: SHRINK_RUNS_MAX, stopped, run: runCandidate });
+      // If time ran out before the original failure rate was measured, nothing has been shrunk.
+      if (shrunk === null || shrunk.before.runs === 0) return null;
+      writeFileSync(join(folder, SHRUNK_FILE), shrunkText(shrunk, failure, registry));
+      return shrunk;
+    },
+    discard: ({ folder }) => {
+      if (folder !== "") rmSync(folder, { recursive: true, force: true });
+    },
+  });
+}
+
+/** The bugs that the target is known to have, and that would be found all the time. */
+async function avoidedOn(target: LaunchedTarget, context: SeriesContext): Promise<Avoided> {
+  const { progress, interruption, environment } = context;
+  const options = { environment, say: (text: string) => progress.say(text), signal: interruption.signal };
+  const program = await findProgram(target, options).catch((error: unknown) => {
+    if (interruption.by !== null) throw new RunError("interrupted before the first run", interruption.by);
+    throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
+  });
+  const builds = {
+    initial: program,
+    others: new Map(),
+    whyNoDiskFault: (trouble: DiskFaultType) => whyNoTrouble(program, trouble),
+  };
+  if (program.kind !== "etcd") return { progress: false, starts: false, locks: false, operations: [], builds };
+  const [, minor = 0, patch = 0] = program.version.split(".").map(Number);
+  /** `fixedIn`: the patch release of each minor one that needed it; before the first of them nothing was fixed. */
+  const has = (fixedIn: Readonly<Record<number, number>>): boolean => minor < 4 || patch < (fixedIn[minor] ?? 0);
+  return {
+    progress: has({ 4: 31, 5: 13 }),
+    starts: has({ 4: 38, 5: 22, 6: 2 }),
+    locks: minor < 5,
+    // Only the look back is fixed, in 3.7.0.
+    operations: minor < 7 ? ["look-back", "rewrite"] : ["rewrite"],
+    faults: ["grow", "corrupt"],
+    builds,
+  };
+}

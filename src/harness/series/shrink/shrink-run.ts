@@ -1,0 +1,121 @@
+/** Shrinks a plan on real clusters: picks the failure to preserve, runs the search, and writes the smaller plan. */
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { RUN_FILES } from "../../history/run-files.ts";
+import type { Plan } from "../../model/plan.ts";
+import { checksByDefault } from "../../plan/checks.ts";
+import { planText, validatePlan } from "../../plan/plan.ts";
+import type { Registry } from "../../registry.ts";
+import { RunError } from "../../run/error.ts";
+import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
+import { recordedFailures, type TrialRunner } from "../trials/runner.ts";
+import { rateText, type ShrinkOptions, type Shrunk, shrinkPlan } from "./shrink.ts";
+
+/** The name of the smaller plan in the folder of the original run. */
+export const SHRUNK_FILE = "shrunk.yaml";
+
+/** A plan without a recorded verdict must fail within this many runs. */
+const FIRST_RUNS = 20;
+
+export interface ShrinkRequest {
+  /** The run folder or plan file that `plan` was loaded from. */
+  readonly source: string;
+  readonly plan: Plan;
+  /** Selects among several failures; see `isWanted`. Default: the first one. */
+  readonly wanted: string | undefined;
+  readonly runsMax: number;
+}
+
+/** What `shrink --json` prints. `text` is the smaller plan as YAML. */
+export type ShrinkResult = Shrunk & { readonly failure: Failure; readonly text: string };
+
+/**
+ * Returns null if it is interrupted before the search begins. Rejects with `RunError` if the plan does not fail in the
+ * wanted way.
+ */
+export async function shrinkRun(request: ShrinkRequest, trials: TrialRunner): Promise<ShrinkResult | null> {
+  const { source, plan, wanted, runsMax } = request;
+  const { series, options } = trials;
+  if (wanted !== undefined) validateWanted(wanted, options.registry);
+  const failure = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
+  if (series.isInterrupted) return null;
+  if (failure === null) throw new RunError(`${source}: nothing failed in ${FIRST_RUNS} runs`, "inconclusive");
+  series.context.progress.say(`looking for the smallest plan with this failure: ${failure}`);
+  const shrunk = await shrinkWith(trials, { plan, failure, runsMax });
+  if (shrunk === null) throw new RunError(`${source}: ${failure}: no fresh run of this plan failed so`, "inconclusive");
+  const text = shrunkText(shrunk, failure, options.registry);
+  // The search may have taken hours, so its result should outlive the terminal.
+  if (existsSync(join(source, RUN_FILES.plan))) writeFileSync(join(source, SHRUNK_FILE), text);
+  return { failure, ...shrunk, text };
+}
+
+/** Runs `shrinkPlan` on real clusters. By default only an interrupt stops it early. */
+export function shrinkWith(
+  trials: TrialRunner,
+  options: Pick<ShrinkOptions, "plan" | "failure" | "runsMax"> & Partial<Pick<ShrinkOptions, "run" | "stopped">>,
+): Promise<Shrunk | null> {
+  const { series } = trials;
+  const { registry } = trials.options;
+  return shrinkPlan({
+    run: (candidate) => trials.run(candidate),
+    stopped: () => series.isInterrupted,
+    say: (text) => series.context.progress.say(text),
+    isPlan: (candidate) => validatePlan(candidate, registry).length === 0,
+    loads: registry.workloads.map(({ name }) => name),
+    checksOf: (candidate) => checksByDefault(candidate, registry.checks),
+    ...options,
+  });
+}
+
+/** Runs the plan until it fails in the wanted way. Returns null if it does not within `FIRST_RUNS` runs. */
+export async function firstFailure(plan: Plan, trials: TrialRunner, wanted?: string): Promise<Failure | null> {
+  for (const _ of trials.series.steps(FIRST_RUNS)) {
+    const { broken } = await trials.run(plan);
+    const failure = broken.find((each) => isWanted(each, wanted));
+    if (failure !== undefined) return failure;
+  }
+  return null;
+}
+
+/** Returns null if `source` has no verdict. Throws `RunError` if its verdict lacks the wanted failure. */
+function recordedFailure(source: string, wanted: string | undefined): Failure | null {
+  const failures = recordedFailures(source);
+  if (failures === null) return null;
+  if (failures.length === 0)
+    throw new RunError(`${source} broke no promise, and no member crashed: there is nothing to shrink`, "usage");
+  const found = failures.find((failure) => isWanted(failure, wanted));
+  if (found !== undefined) return found;
+  throw new RunError(`${source} did not fail by "${wanted}", but by ${failures.join(", ")}`, "usage");
+}
+
+/** `wanted`: its whole name, the check that found it, or the beginning of a crash signature. */
+function isWanted(failure: Failure, wanted: string | undefined): boolean {
+  if (wanted === undefined || wanted === failure || wanted === checkOf(failure)) return true;
+  return isCrashFailure(failure) && failure.startsWith(wanted.replace(/(?:\.{3})?\)$/, ""));
+}
+
+/** Rejects a misspelt name at once, instead of after twenty runs that cannot match it. */
+function validateWanted(wanted: string, { checks }: Registry): void {
+  const names = checks.map(({ name }) => name);
+  if (!names.includes(checkOf(wanted)) && !isCrashFailure(wanted))
+    throw new RunError(
+      `--promise ${wanted}: it begins with crash or the name of a check: ${names.join(", ")}`,
+      "usage",
+    );
+}
+
+/** A plan file whose first lines say what is known of it. */
+export function shrunkText(shrunk: Shrunk, failure: Failure, registry: Registry): string {
+  const { plan, runs, before, after, without, stoppedBy } = shrunk;
+  const lines = [
+    isCrashFailure(failure) ? `A member ends by itself: ${failure}.` : `Breaks a promise: ${failure}.`,
+    after === null
+      ? // It was ended before that had been counted to its end.
+        `As it was: ${before.runs === 0 ? "how often it fails is not known yet" : rateText(before)}.`
+      : `This plan ${rateText(after)}; as it was: ${rateText(before)}.`,
+    ...without.map(({ fault, rate }) => `Without ${fault}: ${rateText(rate)}.`),
+    ...(stoppedBy === null ? [] : [`Perhaps it can be smaller: ${stoppedBy}.`]),
+    `Found with ${runs} runs.`,
+  ];
+  return planText(plan, registry, { comment: lines.join("\n"), seeded: false });
+}
