@@ -1,19 +1,20 @@
+/** Measures a fault's effect on the cluster as a whole: the time to a new leader and the longest write outage. */
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
-import type { FaultMetric, RunEvent } from "../model/events.ts";
+import { type FaultMetric, type RunEvent } from "../model/events.ts";
 
 const SAMPLE_INTERVAL_MS = 10;
-/** After a fault, for writes to go on. */
-const LATE_MS = 10_000;
+/** Maximum wait for writes to resume after a fault has healed. */
+const RECOVERY_TIMEOUT_MS = 10_000;
 
 export interface Witness {
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;
-  /** The revision of the newest change that the load knows of. */
+  /** The highest revision of a change that the load has observed. */
   readonly newestChange: () => number;
 }
 
-/** What a fault did to the cluster as a whole: when another leader came, and for how long nothing was written. */
+/** Starts measuring when it is constructed, and holds a timer until `end` is called. */
 export class Consequences {
   readonly #witness: Witness;
   readonly #sinceNs: number;
@@ -24,36 +25,38 @@ export class Consequences {
   #longestNs = 0;
   #hasWrites = false;
 
-  /** From now on. */
-  constructor(witness: Witness) {
-    this.#witness = witness;
-    this.#sinceNs = witness.nowNs();
+  constructor(progress: Witness) {
+    this.#witness = progress;
+    this.#sinceNs = progress.nowNs();
     this.#changedNs = this.#sinceNs;
-    this.#newest = witness.newestChange();
-    this.#timer = setInterval(() => this.#look(), SAMPLE_INTERVAL_MS);
+    this.#newest = progress.newestChange();
+    this.#timer = setInterval(() => this.#poll(), SAMPLE_INTERVAL_MS);
   }
 
   happened(event: RunEvent): void {
     if (event.kind === "leader" && event.atNs > this.#sinceNs) this.#leaderNs ??= event.atNs;
   }
 
-  /** The fault has been healed: waits until something is written, at most until the load is `over` or some seconds have passed. */
+  /**
+   * Called once the fault has healed. Waits until a write succeeds, `over` aborts or a timeout passes; returns the
+   * metrics.
+   */
   async end(over: AbortSignal): Promise<readonly FaultMetric[]> {
     const healedNs = this.#witness.nowNs();
     try {
-      const isDone = (): boolean => this.#changedNs >= healedNs || this.#witness.nowNs() >= healedNs + LATE_MS * 1e6;
+      const isDone = (): boolean => this.#changedNs >= healedNs || this.#witness.nowNs() >= healedNs + RECOVERY_TIMEOUT_MS * 1e6;
       await pollUntil(isDone, { clock: nodeClock, intervalMs: SAMPLE_INTERVAL_MS, signal: over });
     } finally {
       clearInterval(this.#timer);
     }
-    const figures: FaultMetric[] = [];
+    const metrics: FaultMetric[] = [];
     if (this.#leaderNs !== null)
-      figures.push({ name: "new leader after", value: this.#leaderNs - this.#sinceNs, unit: "ns" });
-    if (this.#hasWrites) figures.push({ name: "longest without a write", value: this.#longestNs, unit: "ns" });
-    return figures;
+      metrics.push({ name: "new leader after", value: this.#leaderNs - this.#sinceNs, unit: "ns" });
+    if (this.#hasWrites) metrics.push({ name: "longest without a write", value: this.#longestNs, unit: "ns" });
+    return metrics;
   }
 
-  #look(): void {
+  #poll(): void {
     const [nowNs, newest] = [this.#witness.nowNs(), this.#witness.newestChange()];
     if (newest === this.#newest) return;
     this.#hasWrites = true;

@@ -1,29 +1,31 @@
+/** Schedules the faults of each phase around that phase's load. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { RunEvent } from "../model/events.ts";
 import type { Phase, PlannedFault } from "../model/plan.ts";
 import { type FaultResult, Injection, type InjectionOptions } from "./injection.ts";
 import { Moments } from "./moments.ts";
 
-/** Runs a plan's faults against one cluster and writes down what it does. */
+/** Injects and heals a plan's faults on one cluster, and records each step as an event. */
 export class FaultController {
   readonly #options: InjectionOptions;
-  readonly #present = new Set<Injection>();
-  readonly #moments = new Moments();
+  readonly #active = new Set<Injection>();
+  readonly #triggers = new Moments();
 
   constructor(options: InjectionOptions) {
     this.#options = options;
   }
 
-  /** To be told of the run's events: what faults did is partly known by them. */
+  /** Must receive every event of the run: events trigger `after:` faults and time leader changes. */
   happened(event: RunEvent): void {
-    this.#moments.happened(event);
-    for (const injection of this.#present) injection.happened(event);
+    this.#triggers.happened(event);
+    for (const injection of this.#active) injection.happened(event);
   }
 
   /**
-   * Runs a phase's load with the phase's faults. One that lasts as long as the phase is in place before the load begins, and until all of
-   * it has ended; the others come at their times, for their durations, side by side. Resolves when all have healed. An abort heals at
-   * once and injects no more. Rejects as the load does; a fault that cannot be injected, proven or healed is told in its result.
+   * Runs a phase's load together with its faults, and resolves when all faults have healed. A fault that spans the
+   * whole phase is injected before the load starts and healed after its last request; the others run concurrently on
+   * their own schedules. An abort heals at once and injects nothing more. Rejects only if `load` does: a failure to
+   * inject, verify or heal a fault is reported in its result.
    */
   async runPhase(
     phase: Phase,
@@ -34,9 +36,9 @@ export class FaultController {
     const whole = planned.filter(
       ({ atMs, durationMs, after }) => after === undefined && atMs === 0 && durationMs === phase.durationMs,
     );
-    const lasting = await Promise.all(whole.map((fault) => this.#begin(fault, signal)));
+    const phaseLong = await Promise.all(whole.map((fault) => this.#begin(fault, signal)));
     const over = new AbortController();
-    const passing = planned
+    const scheduled = planned
       .filter((fault) => !whole.includes(fault))
       .map((fault) => this.#runOne(fault, signal, over.signal));
     let healed: readonly FaultResult[] = [];
@@ -44,16 +46,16 @@ export class FaultController {
       await load();
     } finally {
       over.abort();
-      healed = await Promise.all(lasting.map((injection) => this.#end(injection, over.signal)));
+      healed = await Promise.all(phaseLong.map((injection) => this.#end(injection, over.signal)));
     }
-    return [...healed, ...(await Promise.all(passing))];
+    return [...healed, ...(await Promise.all(scheduled))];
   }
 
   async #runOne(planned: PlannedFault, signal: AbortSignal, over: AbortSignal): Promise<FaultResult> {
     const { name, after, atMs, durationMs } = planned;
-    // Nobody knows when a moment comes: what follows it ends with the load at the latest.
+    // A trigger can fire at any time, so a triggered fault ends with the load at the latest.
     const until = after === undefined ? signal : AbortSignal.any([signal, over]);
-    if (after !== undefined) await this.#moments.next(after, until);
+    if (after !== undefined) await this.#triggers.next(after, until);
     await sleep(atMs, until);
     if (until.aborted) return this.#missed(name, after, signal);
     const injection = await this.#begin(planned, signal);
@@ -63,7 +65,7 @@ export class FaultController {
 
   #missed(fault: string, after: string | undefined, signal: AbortSignal): FaultResult {
     const reason =
-      after === undefined || signal.aborted ? "the run ended before it" : `the load ended before ${after} came`;
+      after === undefined || signal.aborted ? "the run ended before it was injected" : `the load ended before its trigger (after: ${after})`;
     const { nowNs, record } = this.#options;
     if (!signal.aborted) record({ atNs: nowNs(), kind: "fault-unproven", fault, reason });
     return { fault, members: [], unproven: reason, healed: true };
@@ -71,16 +73,16 @@ export class FaultController {
 
   async #begin(planned: PlannedFault, signal: AbortSignal): Promise<Injection> {
     const injection = await Injection.begin(planned, this.#options, signal);
-    this.#present.add(injection);
+    this.#active.add(injection);
     return injection;
   }
 
   async #end(injection: Injection, over: AbortSignal): Promise<FaultResult> {
-    return await injection.end(over).finally(() => this.#present.delete(injection));
+    return await injection.end(over).finally(() => this.#active.delete(injection));
   }
 }
 
-/** Ends early, without an error, when the signal aborts. */
+/** Resolves early, without an error, when the signal aborts. */
 async function sleep(ms: number, signal: AbortSignal): Promise<void> {
   await delay(ms, undefined, { signal }).catch(() => undefined);
 }

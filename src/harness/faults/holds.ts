@@ -1,27 +1,28 @@
 /**
- * Faults that overlap may want the same thing: a member down or frozen, a proxy closed. It lasts until the last of them lets go, so that
- * healing one never heals another.
+ * Reference counts for states that overlapping faults share, such as a member being down or a proxy being closed. A
+ * state lasts until its last holder releases it, so healing one fault never heals another.
  */
 import type { LaunchedCluster } from "../cluster/cluster.ts";
 
-/** What a member is held in; "closed" is of a proxy. */
+/** A state of a member or, for "closed", of a proxy. */
 export type State = "down" | "paused" | "full" | "slow" | "forgetful" | "closed";
 
-/** Lets go. May be called more than once, and tries again where it has failed. */
+/** Releases a hold. May be called more than once; a call after a failure retries. */
 export type Release = () => Promise<void>;
 
 interface Held {
   readonly holders: Set<symbol>;
-  /** Settles when the last holder has ended the state; null while nobody is at that. */
+  /** The pending reversal of the state, started by its last holder. Null if none is in progress. */
   ending: Promise<void> | null;
 }
 
-/** By cluster, then by name and state. */
+/** The holds of each cluster, keyed by name and state. */
 const HELD = new WeakMap<LaunchedCluster, Map<string, Held>>();
 
 /**
- * Holds members or proxies in a state, which the caller then brings about. The release calls `end` for each that nobody else holds, and
- * rejects as that does. Waits for ends that are under way: they would take back what the caller does.
+ * Takes a hold on a state of these members or proxies; the caller then puts them into that state. The returned release
+ * calls `end` for each name that has no other holder, and rejects if `end` does. Waits for a reversal in progress
+ * first, which would otherwise undo the caller's change.
  */
 export async function hold(
   cluster: LaunchedCluster,
@@ -33,7 +34,7 @@ export async function hold(
   return async () => void (await Promise.all(releases.map((release) => release())));
 }
 
-/** Also while the last holder is ending it. */
+/** Whether the state has a holder or is still being reversed. */
 export function isHeld(cluster: LaunchedCluster, name: string, state: State): boolean {
   const { holders, ending } = heldOf(cluster, name, state);
   return holders.size > 0 || ending !== null;

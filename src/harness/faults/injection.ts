@@ -1,3 +1,4 @@
+/** The life cycle of one fault: inject it, verify its effect, heal it, and record each step. */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
@@ -11,39 +12,39 @@ export interface InjectionOptions extends Pick<FaultContext, "cluster" | "toxipr
   readonly kinds: readonly FaultKind[];
   /** Absent if no history is recorded. */
   readonly recordCustom?: FaultContext["record"];
-  /** Of the run: each fault draws from it by its own name. */
+  /** The run's seed. Each fault derives its own PRNG from this seed and its name. */
   readonly seed: number;
   readonly record: (event: RunEvent) => void;
 }
 
-/** When is its injector's matter. */
+/** A planned fault without its schedule, which is up to the caller. */
 type Injected = Pick<PlannedFault, "name" | "fault" | "durationMs">;
 
-/** How one planned fault went. */
+/** The outcome of one planned fault. */
 export interface FaultResult {
   readonly fault: string;
-  /** Empty when it was not injected. */
+  /** The affected members. Empty if the fault was not injected. */
   readonly members: readonly string[];
-  /** Null: its effect was seen. Otherwise why nothing should be concluded from the run having withstood it. */
+  /** Why the fault's effect could not be verified, so that surviving it proves nothing. Null if it was verified. */
   readonly unproven: string | null;
   readonly healed: boolean;
 }
 
-/** One fault at work, from `begin` to `end`. Neither rejects: what went wrong is written down and told in the result. */
+/** One injected fault. `begin` and `end` never reject: failures are recorded as events and returned in the result. */
 export class Injection {
   readonly #options: InjectionOptions;
   readonly #fault: string;
   readonly #interrupted: AbortSignal;
-  readonly #done = new UndoList();
-  readonly #figures = new Map<string, FaultMetric>();
+  readonly #undoSteps = new UndoList();
+  readonly #metrics = new Map<string, FaultMetric>();
   readonly #ended = new AbortController();
   #effect: ActiveFault | null = null;
   #consequences: Consequences | null = null;
-  #inner: Injection | null = null;
-  /** What was seen of its effect: null, that it took; undefined, nothing yet. */
-  #seen: string | null | undefined = undefined;
-  /** Why a step of what it goes on doing went wrong, or null. */
-  #going: Promise<string | null> = Promise.resolve(null);
+  #nested: Injection | null = null;
+  /** The result of `verify`: null if the fault took effect, the reason if not, undefined while there is no result. */
+  #verified: string | null | undefined = undefined;
+  /** The result of `sustain`: its error message, or null. */
+  #sustained: Promise<string | null> = Promise.resolve(null);
 
   private constructor(options: InjectionOptions, fault: string, interrupted: AbortSignal) {
     this.#options = options;
@@ -51,56 +52,61 @@ export class Injection {
     this.#interrupted = interrupted;
   }
 
-  /** Resolves when it is in place; its effect is looked at from then on. `interrupted`: nothing is owed any more but to heal it. */
+  /**
+   * Resolves once the fault is in place; verification continues in the background. After `interrupted` aborts, only
+   * healing is still done.
+   */
   static async begin(planned: Injected, options: InjectionOptions, interrupted: AbortSignal): Promise<Injection> {
     const injection = new Injection(options, planned.name, interrupted);
     await injection.#inject(planned);
     return injection;
   }
 
-  /** Of the run's events, those that others write down. */
+  /** Receives the run's events that other components record, such as leader changes. */
   happened(event: RunEvent): void {
     this.#consequences?.happened(event);
-    this.#inner?.happened(event);
+    this.#nested?.happened(event);
   }
 
-  /** Heals it, and waits until its consequences are known, no longer than the load lasts. */
+  /**
+   * Heals the fault, then waits for writes to resume in order to measure its impact, at most until `loadOver` aborts.
+   */
   async end(loadOver: AbortSignal): Promise<FaultResult> {
     const { nowNs, record } = this.#options;
     const fault = this.#fault;
     this.#ended.abort();
-    const unproven = (await this.#going) ?? (await this.#whyUnproven());
-    const cut = this.#interrupted.aborted;
-    if (unproven !== null && !cut) record({ atNs: nowNs(), kind: "fault-unproven", fault, reason: unproven });
-    const failures = await this.#done.run();
+    const unproven = (await this.#sustained) ?? (await this.#whyUnproven());
+    const isInterrupted = this.#interrupted.aborted;
+    if (unproven !== null && !isInterrupted) record({ atNs: nowNs(), kind: "fault-unproven", fault, reason: unproven });
+    const failures = await this.#undoSteps.run();
     for (const failure of failures)
       record({ atNs: nowNs(), kind: "note", text: `${fault}: could not be healed: ${failure}` });
     const healed = failures.length === 0;
     if (healed && this.#effect !== null) {
       record({ atNs: nowNs(), kind: "fault-healed", fault });
-      if (!cut) await this.#effect.afterHeal?.();
+      if (!isInterrupted) await this.#effect.afterHeal?.();
     }
     const consequences = (await this.#consequences?.end(loadOver)) ?? [];
-    const figures = [...this.#figures.values(), ...consequences];
+    const figures = [...this.#metrics.values(), ...consequences];
     if (figures.length > 0) record({ atNs: nowNs(), kind: "fault-measured", fault, figures });
     return { fault, members: this.#effect?.members ?? [], unproven, healed };
   }
 
-  /** Null: its effect is proven. */
+  /** Returns null if the fault's effect was verified. */
   async #whyUnproven(): Promise<string | null> {
-    const seen = this.#seen;
+    const seen = this.#verified;
     if (this.#effect === null || this.#interrupted.aborted) return seen ?? null;
-    const lasted = await (this.#effect.verifyAtEnd?.() ?? Promise.resolve(undefined)).catch(unseen);
+    const lasted = await (this.#effect.verifyAtEnd?.() ?? Promise.resolve(undefined)).catch(verificationError);
     if (typeof seen === "string") return seen;
     if (lasted !== undefined) return lasted;
     if (seen === null) return null;
-    const isLooked = this.#effect.verify !== undefined;
-    return isLooked ? "it ended before its effect could be seen" : "this proxy does not say what it held back";
+    const hasVerify = this.#effect.verify !== undefined;
+    return hasVerify ? "it ended before its effect could be verified" : "this proxy does not report the traffic that it blocked";
   }
 
   async #inject({ fault, durationMs }: Injected): Promise<void> {
     const kind = this.#options.kinds.find(({ name }) => name === fault.kind);
-    assert(kind !== undefined, "a plan asks for faults of the catalogue", { fault });
+    assert(kind !== undefined, "a validated plan names only registered faults", { fault });
     const { cluster, toxiproxy, putLarge, seed, nowNs, record } = this.#options;
     const name = this.#fault;
     let atNs: number | null = null;
@@ -115,13 +121,13 @@ export class Injection {
         record: this.#options.recordCustom ?? (() => undefined),
         prng: namedPrng(seed, name),
         undo: (step) => {
-          // What came before its first step changed nothing.
+          // The fault starts with its first undoable step: nothing before that changed the cluster.
           atNs ??= nowNs();
           this.#consequences ??= new Consequences(this.#options);
-          this.#done.add(step);
+          this.#undoSteps.add(step);
         },
-        metric: (figure) => this.#figures.set(figure.name, figure),
-        injectNested: (planned, ended) => this.#also(planned, ended),
+        metric: (metric) => this.#metrics.set(metric.name, metric),
+        injectNested: (planned, ended) => this.#injectNested(planned, ended),
         log: (text) => record({ atNs: nowNs(), kind: "note", text }),
         recordRefusal: (member, reason) =>
           record({
@@ -137,36 +143,36 @@ export class Injection {
           record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),
       });
     } catch (error) {
-      this.#seen = `it could not be injected: ${message(error)}`;
+      this.#verified = `it could not be injected: ${message(error)}`;
       return;
     }
     const { members, description } = this.#effect;
     record({ atNs: atNs ?? nowNs(), kind: "fault-injected", fault: name, members, description });
     const { signal } = this.#ended;
-    this.#going = this.#effect.sustain?.(signal).then(() => null, message) ?? this.#going;
-    void this.#prove(this.#effect);
+    this.#sustained = this.#effect.sustain?.(signal).then(() => null, message) ?? this.#sustained;
+    void this.#verify(this.#effect);
   }
 
-  async #also(planned: Injected, ended: AbortSignal): Promise<void> {
-    const inner = await Injection.begin(planned, this.#options, this.#interrupted);
-    this.#inner = inner;
+  async #injectNested(planned: Injected, ended: AbortSignal): Promise<void> {
+    const nested = await Injection.begin(planned, this.#options, this.#interrupted);
+    this.#nested = nested;
     await delay(planned.durationMs, undefined, { signal: ended }).catch(() => undefined);
-    await inner.end(ended);
-    this.#inner = null;
+    await nested.end(ended);
+    this.#nested = null;
   }
 
-  /** A look that takes longer than the fault proves nothing. */
-  async #prove(effect: ActiveFault): Promise<void> {
+  /** A verification that finishes after the fault has ended is ignored. */
+  async #verify(effect: ActiveFault): Promise<void> {
     const { signal } = this.#ended;
     const seen = await (
       effect.verify?.(signal) ?? Promise.resolve(effect.verifyAtEnd === undefined ? null : undefined)
-    ).catch(unseen);
-    if (!signal.aborted) this.#seen = seen;
+    ).catch(verificationError);
+    if (!signal.aborted) this.#verified = seen;
   }
 }
 
-function unseen(error: unknown): string {
-  return `its effect could not be looked at: ${message(error)}`;
+function verificationError(error: unknown): string {
+  return `its effect could not be verified: ${message(error)}`;
 }
 
 function message(error: unknown): string {

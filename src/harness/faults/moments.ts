@@ -1,33 +1,34 @@
+/** The triggers that a fault can wait for with `after`. */
 import type { RunEvent } from "../model/events.ts";
 import { LEADER_CHANGE, SNAPSHOT } from "../model/plan.ts";
 
-/** What faults wait for, by the run's events. */
+/** Turns the run's events into triggers: a leader change, a snapshot transfer, or the healing of a named fault. */
 export class Moments {
-  readonly #waiting = new Set<{ readonly moment: string; readonly came: () => void }>();
+  readonly #waiting = new Set<{ readonly trigger: string; readonly fire: () => void }>();
   #hasLeader = false;
 
   happened(event: RunEvent): void {
-    const moment = this.#momentOf(event);
-    for (const each of this.#waiting) if (each.moment === moment) each.came();
+    const trigger = this.#triggerOf(event);
+    for (const each of this.#waiting) if (each.trigger === trigger) each.fire();
   }
 
-  /** Resolves when it comes for the next time, or the signal aborts. */
-  async next(moment: string, signal: AbortSignal): Promise<void> {
+  /** Resolves when the trigger next fires, or when the signal aborts. */
+  async next(trigger: string, signal: AbortSignal): Promise<void> {
     if (signal.aborted) return;
-    const waiting = { moment, came: (): void => undefined };
+    const waiting = { trigger, fire: (): void => undefined };
     await new Promise<void>((resolve) => {
-      waiting.came = resolve;
+      waiting.fire = resolve;
       this.#waiting.add(waiting);
       signal.addEventListener("abort", () => resolve(), { once: true });
     });
     this.#waiting.delete(waiting);
   }
 
-  #momentOf(event: RunEvent): string | null {
+  #triggerOf(event: RunEvent): string | null {
     if (event.kind === "fault-healed") return event.fault;
     if (event.kind === "snapshot-sent") return SNAPSHOT;
     if (event.kind !== "leader") return null;
-    // The first one of a run is no change.
+    // The run's first leader is not a leader change.
     const isChange = this.#hasLeader;
     this.#hasLeader = true;
     return isChange ? LEADER_CHANGE : null;

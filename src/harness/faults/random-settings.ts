@@ -1,15 +1,19 @@
+/** Generates random settings for a fault from its JSON schema, for the nemesis and `hunt`. */
 import { z } from "zod";
 import type { Prng } from "../../base/prng.ts";
 import type { FaultSpec } from "../plan/faults.ts";
 
-/** Settings of a kind of fault as a person would write them, as its schema allows. That does not say how settings go together: so until they do. */
+/**
+ * Returns settings in plan syntax. JSON Schema cannot express constraints between settings, so this retries until the
+ * fault's own schema accepts them. Throws if it never does.
+ */
 export function drawSettings(prng: Prng, { name, settings }: FaultSpec): object {
   const schema = z.toJSONSchema(settings, { io: "input" });
   for (let tries = 0; tries < 100; tries++) {
     const written = drawValue(prng, schema) as object;
     if (settings.safeParse(written).success) return written;
   }
-  throw new Error(`no settings of ${name} could be drawn: drawValue has to learn what ${JSON.stringify(schema)} is`);
+  throw new Error(`cannot generate valid settings for the fault ${name}; add \`examples\` to its schema: ${JSON.stringify(schema)}`);
 }
 
 function drawValue(prng: Prng, schema: z.core.JSONSchema._JSONSchema): unknown {
@@ -20,7 +24,7 @@ function drawValue(prng: Prng, schema: z.core.JSONSchema._JSONSchema): unknown {
   if (anyOf !== undefined) return drawValue(prng, prng.pick(anyOf));
   if (type === "integer" || type === "number") return minimum + prng.below(maximum - minimum + 1);
   if (type === "boolean") return prng.below(2) === 0;
-  // Text that is no word of a list is a duration.
+  // A string without `enum` or `examples` is taken for a duration.
   if (type === "string") return prng.pick(["5ms", "50ms", "300ms"]);
   if (type !== "object") return null;
   const wanted = Object.entries(properties).filter(([name]) => required.includes(name) || prng.below(2) === 0);

@@ -1,11 +1,11 @@
+/** The undo steps of one fault, run with retries. */
 import { setTimeout as delay } from "node:timers/promises";
 
 const ATTEMPTS = 5;
 const RETRY_MS = 200;
-/** A step that fails so late has been patient enough by itself. */
+/** A step that fails after this long has done its own waiting, and is not retried. */
 const RETRY_WITHIN_MS = 20_000;
 
-/** What one fault did to the cluster, as steps back. */
 export class UndoList {
   readonly #steps: (() => Promise<void>)[] = [];
 
@@ -14,8 +14,8 @@ export class UndoList {
   }
 
   /**
-   * Takes the steps, the last first, each more than once where it fails: a fault that stays would spoil all that follows. Resolves
-   * with why steps could not be taken; one that could not does not keep the others from it.
+   * Runs the steps in reverse order and retries each on failure, since an unhealed fault would spoil the rest of the
+   * run. A failed step does not stop the others. Resolves with the error messages of the steps that failed.
    */
   async run(): Promise<readonly string[]> {
     const failures: string[] = [];

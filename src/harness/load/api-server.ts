@@ -1,3 +1,4 @@
+/** Simulates the list, watch-progress and compaction traffic of one Kubernetes API server. */
 import type { Clock } from "../../env/clock.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import {
@@ -16,35 +17,35 @@ import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 import type { Watcher } from "./watch.ts";
 
-/** Kubernetes' events live for an hour: longer than any phase should last, and nothing of a run goes by itself. */
+/** Kubernetes' events live for an hour. These leases last a day, so that no key expires during a run. */
 const LEASE_SECONDS = 24 * 3600;
-/** A revision that no store of a run reaches. */
+/** Added to the current revision to get one that no run reaches. */
 const FUTURE_REVISIONS = 1_000_000_000;
-/** The API server asks again as often while it waits for its watch to have caught up with a read. */
+/** The interval at which Kubernetes requests progress while it waits for its watch cache to catch up with a read. */
 const PROGRESS_EVERY_MS = 100;
 const POLL_MS = 20;
 const decoder = new TextDecoder();
 
 /**
- * API servers that, while the phases run, list in pages at one revision and as a stream, count, ask for progress and compact. The last
- * key of the run is what they agree on compaction by (Kubernetes' `compact_rev_key`), and the load leaves it alone.
+ * The settings of the `kubernetes` workload. The run's last key serves as Kubernetes' `compact_rev_key`, and the
+ * operation mix does not touch it.
  */
 export interface KubernetesPlan {
-  /** One on each member in turn. */
+  /** The number of API servers, assigned to the members round-robin. */
   readonly apiServers: number;
   readonly pageKeys: number;
   readonly listEveryMs: number;
   readonly compactEveryMs: number;
-  /** So many writes of the load share a lease, which outlives the run. */
+  /** The number of the mix's transactional puts that share one lease. The leases outlive the run. */
   readonly keysPerLease: number;
 }
 
 export interface ApiServerOptions {
   readonly plan: KubernetesPlan;
-  /** Its place among the API servers: the first alone takes leases. */
+  /** The index of this API server. Only the first one grants leases. */
   readonly index: number;
   readonly member: string;
-  /** The number under which its transactions stand in the history: of a client of the same member. */
+  /** The client number under which its transactions are recorded: that of a client of the same member. */
   readonly client: number;
   readonly link: Omit<LinkOptions, "opened">;
   readonly clock: Clock;
@@ -53,24 +54,24 @@ export interface ApiServerOptions {
   readonly keys: Keys;
   readonly kv: KvWorkload;
   readonly recorder: Recorder;
-  /** A watch of all keys on the same member; null: there is none. */
+  /** A watcher of all keys on the same member, or null if there is none. */
   readonly watcher: Watcher | null;
-  /** Told what the member cannot do and is not asked any more. */
+  /** Reports that the member lacks a feature, which is then no longer used. */
   readonly note: (text: string) => void;
 }
 
 /**
- * One of Kubernetes' API servers as its store sees it, but for the writes of single objects, which are the load's: it lists in pages at one
- * revision while others write, then as one stream, counts, reads and asks its watch for progress up to there, reads what is compacted
- * and what is still to come, and compacts by a transaction on the last key, which of several API servers one wins.
+ * A Kubernetes API server as etcd sees it, except for single-object writes, which come from the operation mix. It lists
+ * in pages at one revision, lists as a stream, counts, requests watch progress up to a list's revision, and reads
+ * compacted and future revisions. API servers compete for each compaction with a transaction on the last key.
  */
 export class ApiServer {
   readonly #options: ApiServerOptions;
   readonly #link: Link;
-  /** The member knows no RangeStream: it is asked no more. */
-  #streamless = false;
-  /** The newest revision at the time of the last compaction: where the next one goes. */
-  #remembered = 0;
+  /** Set once the member has responded that it does not implement RangeStream. */
+  #lacksRangeStream = false;
+  /** The revision at the previous compaction round, which is the target of the next compaction. */
+  #nextCompaction = 0;
   #newest = 0;
   #compacted = 0;
   #phase = 0;
@@ -81,7 +82,7 @@ export class ApiServer {
     this.#link = new Link(options.link);
   }
 
-  /** Works until `ended`; resolves when its last request is over. */
+  /** Runs until `ended` aborts, and resolves when its last request has finished. */
   async run(phase: number, ended: AbortSignal): Promise<void> {
     this.#phase = phase;
     this.#running = !ended.aborted;
@@ -105,12 +106,12 @@ export class ApiServer {
     while (this.#running) {
       const { connection } = this.#link;
       if (connection !== null) await work(connection);
-      // A turn without a connection is not lost: the first comes before the dial has ended.
+      // Retry soon without a connection: the first iteration runs before the dial completes.
       await this.#pause(connection === null ? POLL_MS : everyMs);
     }
   }
 
-  /** Ends early when the phase does. */
+  /** Resolves early when the phase ends. */
   async #pause(ms: number): Promise<void> {
     const untilNs = this.#options.nowNs() + ms * 1e6;
     while (this.#running && this.#options.nowNs() < untilNs) await this.#wait(Math.min(ms, POLL_MS));
@@ -125,15 +126,18 @@ export class ApiServer {
     const first = keys.text(0);
     const revision = await this.#pages(connection, first, plan.pageKeys);
     if (revision !== null && watcher !== null) await this.#catchUp(watcher, revision);
-    await this.#range(connection, { from: first, limit: 0, revision: 0, countOnly: false, stream: !this.#streamless });
+    await this.#range(connection, { from: first, limit: 0, revision: 0, countOnly: false, stream: !this.#lacksRangeStream });
     await this.#range(connection, { from: first, limit: 0, revision: 0, countOnly: true, stream: false });
-    const odd = { from: first, limit: plan.pageKeys, countOnly: false, stream: !this.#streamless };
-    if (this.#compacted > 1) await this.#range(connection, { ...odd, revision: this.#compacted - 1 });
+    const outOfRange = { from: first, limit: plan.pageKeys, countOnly: false, stream: !this.#lacksRangeStream };
+    if (this.#compacted > 1) await this.#range(connection, { ...outOfRange, revision: this.#compacted - 1 });
     if (this.#newest > 0)
-      await this.#range(connection, { ...odd, revision: this.#newest + FUTURE_REVISIONS, stream: false });
+      await this.#range(connection, { ...outOfRange, revision: this.#newest + FUTURE_REVISIONS, stream: false });
   }
 
-  /** All keys, page by page, as of the first page. Answers its revision; null: something went wrong on the way. */
+  /**
+   * Lists all keys in pages at the first page's revision. Returns that revision, or null on an error or at the phase's
+   * end.
+   */
   async #pages(connection: Connection, first: string, limit: number): Promise<number | null> {
     let from = first;
     let revision = 0;
@@ -144,12 +148,14 @@ export class ApiServer {
       const last = outcome.kvs.at(-1);
       if (!outcome.more || last === undefined) return revision;
       from = `${last.key}\0`;
-      // So that writes come between: a list is read by somebody.
+      // Pause between pages, as a real consumer does, so that writes interleave.
       await this.#wait(1);
     }
   }
 
-  /** What the API server does to answer a consistent read from its cache. */
+  /**
+   * Requests progress until the watch reaches `revision`, as the API server does for a consistent read from its cache.
+   */
   async #catchUp(watcher: Watcher, revision: number): Promise<void> {
     const untilNs = this.#options.nowNs() + this.#options.deadlineMs * 1e6;
     while (this.#running && watcher.open && watcher.seenRevision < revision && this.#options.nowNs() < untilNs) {
@@ -158,42 +164,42 @@ export class ApiServer {
     }
   }
 
-  async #range(connection: Connection, asked: Omit<ListRecord["request"], "to">): Promise<ListRecord["outcome"]> {
+  async #range(connection: Connection, query: Omit<ListRecord["request"], "to">): Promise<ListRecord["outcome"]> {
     const { keys, nowNs, recorder, member } = this.#options;
     const rangeEnd = keys.rangeEnd();
-    const request = { ...asked, to: decoder.decode(rangeEnd) };
+    const request = { ...query, to: decoder.decode(rangeEnd) };
     const startNs = nowNs();
     const message = RangeRequest.create({
-      key: new TextEncoder().encode(asked.from),
+      key: new TextEncoder().encode(query.from),
       rangeEnd,
-      limit: asked.limit,
-      revision: asked.revision,
-      countOnly: asked.countOnly,
+      limit: query.limit,
+      revision: query.revision,
+      countOnly: query.countOnly,
     });
-    const answer = await (asked.stream ? this.#stream(connection, message) : this.#unary(connection, message));
-    const outcome = this.#outcome(answer);
+    const result = await (query.stream ? this.#stream(connection, message) : this.#unary(connection, message));
+    const outcome = this.#outcome(result);
     if (outcome.kind === "ok") this.#newest = Math.max(this.#newest, outcome.revision);
-    if (answer instanceof GrpcError && asked.stream && answer.code === StatusCode.UNIMPLEMENTED) {
-      if (!this.#streamless)
-        this.#options.note(`${member} knows no RangeStream (new in etcd 3.7): there is no list as a stream from it`);
-      this.#streamless = true;
-      return await this.#range(connection, { ...asked, stream: false });
+    if (result instanceof GrpcError && query.stream && result.code === StatusCode.UNIMPLEMENTED) {
+      if (!this.#lacksRangeStream)
+        this.#options.note(`${member} does not implement RangeStream (new in etcd 3.7); listing with Range instead`);
+      this.#lacksRangeStream = true;
+      return await this.#range(connection, { ...query, stream: false });
     }
     recorder.other({ type: "list", member, request, startNs, endNs: nowNs(), outcome });
     return outcome;
   }
 
-  #outcome(answer: RangeResponse | GrpcError): ListRecord["outcome"] {
-    if (answer instanceof GrpcError) return { kind: outcomeOf(answer), reason: reasonOf(answer) };
+  #outcome(result: RangeResponse | GrpcError): ListRecord["outcome"] {
+    if (result instanceof GrpcError) return { kind: outcomeOf(result), reason: reasonOf(result) };
     const { kv, recorder } = this.#options;
-    const kvs = answer.kvs.map(({ key, value, createRevision, modRevision, version }) => ({
+    const kvs = result.kvs.map(({ key, value, createRevision, modRevision, version }) => ({
       key: decoder.decode(key),
       value: recorder.valueText(kv.valueCode(value)),
       createRevision,
       modRevision,
       version,
     }));
-    return { kind: "ok", revision: answer.header?.revision ?? 0, count: answer.count, more: answer.more, kvs };
+    return { kind: "ok", revision: result.header?.revision ?? 0, count: result.count, more: result.more, kvs };
   }
 
   #unary(connection: Connection, request: RangeRequest): Promise<RangeResponse | GrpcError> {
@@ -204,7 +210,7 @@ export class ApiServer {
     });
   }
 
-  /** All parts as one answer: header, count and more come with the last. */
+  /** Merges the stream's messages into one response. Header, count and `more` come from the last message. */
   #stream(connection: Connection, request: RangeRequest): Promise<RangeResponse | GrpcError> {
     return new Promise((resolve) => {
       const parts: RangeResponse[] = [];
@@ -218,7 +224,7 @@ export class ApiServer {
           closed: (error) => {
             const last = parts.at(-1);
             if (error !== null) resolve(error);
-            else if (last === undefined) resolve(new GrpcError(StatusCode.INTERNAL, "a stream without any answer"));
+            else if (last === undefined) resolve(new GrpcError(StatusCode.INTERNAL, "the stream ended without a response"));
             else resolve({ ...last, kvs: parts.flatMap(({ kvs }) => kvs) });
           },
         },
@@ -228,27 +234,30 @@ export class ApiServer {
     });
   }
 
-  /** Who finds `compact_rev_key` as it saw it last compacts to what was newest then; the others learn that somebody has. */
+  /**
+   * One round of Kubernetes' compactor: the API server that wins the compare-and-swap on `compact_rev_key` compacts to
+   * the revision of its previous round.
+   */
   async #compact(connection: Connection): Promise<void> {
     const { keys, client, nowNs, recorder, kv, deadlineMs } = this.#options;
     if (recorder.full) return;
     const key = keys.count - 1;
     const startNs = nowNs();
     const id = recorder.begin(this.#phase, client, UPDATE, key, startNs, startNs);
-    const answer = await new Promise<TxnResponse | GrpcError>((resolve) => {
+    const result = await new Promise<TxnResponse | GrpcError>((resolve) => {
       const operation = { kind: UPDATE, key, id, target: "version" } as const;
       kv.transact(connection, operation, { timeoutMs: deadlineMs }, (error, response) =>
         resolve(error ?? (response as TxnResponse)),
       );
     });
-    if (answer instanceof GrpcError) {
-      recorder.fail(id, nowNs(), outcomeOf(answer), reasonOf(answer));
+    if (result instanceof GrpcError) {
+      recorder.fail(id, nowNs(), outcomeOf(result), reasonOf(result));
       return;
     }
-    kv.record(UPDATE, key, id, nowNs(), answer);
-    const revision = this.#remembered;
-    this.#remembered = answer.header?.revision ?? 0;
-    if (answer.succeeded && revision > this.#compacted) await this.#compactTo(connection, revision);
+    kv.record(UPDATE, key, id, nowNs(), result);
+    const revision = this.#nextCompaction;
+    this.#nextCompaction = result.header?.revision ?? 0;
+    if (result.succeeded && revision > this.#compacted) await this.#compactTo(connection, revision);
   }
 
   async #compactTo(connection: Connection, revision: number): Promise<void> {
@@ -263,7 +272,7 @@ export class ApiServer {
     recorder.other({ type: "compaction", member, revision, startNs, endNs: nowNs(), outcome });
   }
 
-  /** Objects share a lease until it has enough of them. */
+  /** Grants a new lease once the current one has `keysPerLease` keys. */
   async #renewLease(connection: Connection): Promise<void> {
     const { plan, kv, deadlineMs } = this.#options;
     if (kv.lease !== 0n && kv.leased < plan.keysPerLease) return;

@@ -1,3 +1,4 @@
+/** Tracks the operations in flight: starts them, enforces their deadline, and records their outcomes. */
 import type { GrpcError } from "../../grpc/status.ts";
 import type { Recorder } from "../history/recorder.ts";
 import { DEADLINE_REASON } from "../model/history.ts";
@@ -7,20 +8,20 @@ import type { Connection, Link } from "./link.ts";
 import { SpaceRefusals } from "./no-space.ts";
 import { lacksSpace, outcomeOf, reasonOf } from "./outcomes.ts";
 
-/** More in flight than this and the driver measures its own queue. */
+/** With more operations in flight, the load generator would mostly measure its own queue. */
 export const IN_FLIGHT_MAX = 10_000;
 
 const CONNECT = OPERATION_CLASSES.indexOf("connect");
-const TAKES_ROOM = OPERATION_CLASSES.map((name) => OPERATIONS[name].request === "put");
+const NEEDS_SPACE = OPERATION_CLASSES.map((name) => OPERATIONS[name].request === "put");
 const NOT_CONNECTED = "not connected";
 
-/** Told when an operation is over. `sent` false: it never left, because the connection was gone. */
+/** Called when an operation has finished. `sent` is false if it was never sent because there was no connection. */
 export type CallEnded = (lane: number, endNs: number, sent: boolean) => void;
 
-/** As the lane of an operation that belongs to none: nothing follows it. */
+/** The lane of an operation outside any lane: no other operation is started when it finishes. */
 export const NO_LANE = -1;
 
-/** How operations ended so far. */
+/** The number of operations so far, by outcome. */
 export interface Tally {
   ok: number;
   failed: number;
@@ -35,7 +36,7 @@ interface Call {
   readonly lane: number;
   readonly startNs: number;
   handle: CallHandle | null;
-  /** Made for this call, and ended with it; null: it shares its client's. */
+  /** A dedicated connection that is closed with this call. Null if the call uses its client's connection. */
   own: Connection | null;
   open: boolean;
   older: Call | null;
@@ -51,21 +52,21 @@ export interface CallsOptions {
 }
 
 /**
- * The operations in flight. Each begins, and ends exactly once: with its answer, its error or its deadline, whichever comes
- * first; what comes later is ignored. A list from oldest to newest, because with one deadline for all the oldest ends first.
+ * The operations in flight. Each finishes exactly once, with its response, its error or its deadline, whichever comes
+ * first. They form a linked list in start order: all have the same timeout, so the oldest expires first.
  */
 export class Calls {
   readonly tally: Tally = { ok: 0, failed: 0, unknown: 0 };
-  /** Set for the phase that runs. */
+  /** Set by the loop of the running phase. */
   ended: CallEnded = () => {};
-  /** One for all calls in flight: changed only while there are none. */
+  /** The timeout of all calls. May be changed only while none is in flight. */
   deadlineNs: number;
   readonly #options: CallsOptions;
   readonly #refusals = new SpaceRefusals();
   #oldest: Call | null = null;
   #newest: Call | null = null;
   #inFlight = 0;
-  #besideLanes = 0;
+  #outsideLanes = 0;
 
   constructor(options: CallsOptions) {
     this.#options = options;
@@ -76,21 +77,24 @@ export class Calls {
     return this.#inFlight;
   }
 
-  /** Of those, how many belong to no lane. */
+  /** The number of operations in flight that belong to no lane. */
   get besideLanes(): number {
-    return this.#besideLanes;
+    return this.#outsideLanes;
   }
 
-  /** Whether another operation may begin; if not it counts as unsent. */
+  /** Whether another operation may start. If not, an open loop counts it as dropped. */
   get room(): boolean {
     return this.#inFlight < IN_FLIGHT_MAX && !this.#options.recorder.full;
   }
 
-  /** Starts an operation now. `intendedNs` null: it was due now. `ended` may be called before this returns. */
+  /**
+   * Starts an operation. `intendedNs` is its scheduled start, or null for now. `ended` may be called before this
+   * returns.
+   */
   begin(phase: number, client: number, kind: number, key: number, intendedNs: number | null, lane: number): void {
     const { recorder, links, workload, nowNs } = this.#options;
     const startNs = nowNs();
-    if (lane === NO_LANE) this.#besideLanes++;
+    if (lane === NO_LANE) this.#outsideLanes++;
     const id = recorder.begin(phase, client, kind, key, intendedNs ?? startNs, startNs);
     const link = links[client];
     const own = kind === CONNECT ? (link?.another() ?? null) : null;
@@ -98,7 +102,7 @@ export class Calls {
     if (connection === null) {
       recorder.fail(id, startNs, "failed", NOT_CONNECTED);
       this.tally.failed++;
-      this.#tellEnded(lane, startNs, false);
+      this.#notifyEnded(lane, startNs, false);
       return;
     }
     const call: Call = {
@@ -118,10 +122,10 @@ export class Calls {
     else this.#newest.newer = call;
     this.#newest = call;
     this.#inFlight++;
-    call.handle = workload.send(connection, kind, key, id, (error, answer) => this.#over(call, error, answer));
+    call.handle = workload.send(connection, kind, key, id, (error, response) => this.#finish(call, error, response));
   }
 
-  /** Ends what is past its deadline, as unknown: the effect may be there, or still come. */
+  /** Times out overdue operations. Their outcome is unknown: they may have taken effect, or still may. */
   expire(): void {
     const { recorder, nowNs } = this.#options;
     const { deadlineNs } = this;
@@ -131,21 +135,21 @@ export class Calls {
       recorder.fail(call.id, endNs, "unknown", DEADLINE_REASON);
       this.tally.unknown++;
       call.handle?.cancel();
-      this.#tellEnded(call.lane, endNs, true);
+      this.#notifyEnded(call.lane, endNs, true);
     }
   }
 
-  #over(call: Call, error: GrpcError | null, answer: Answer | null): void {
+  #finish(call: Call, error: GrpcError | null, response: Answer | null): void {
     if (!call.open) return;
     const { recorder, workload, nowNs } = this.#options;
     const endNs = nowNs();
     this.#remove(call);
-    if (error === null && answer !== null && answer.header !== null) {
-      workload.record(call.kind, call.key, call.id, endNs, answer);
-      if (TAKES_ROOM[call.kind] === true) this.#refusals.accepted();
+    if (error === null && response !== null && response.header !== null) {
+      workload.record(call.kind, call.key, call.id, endNs, response);
+      if (NEEDS_SPACE[call.kind] === true) this.#refusals.accepted();
       this.tally.ok++;
     } else if (error === null) {
-      recorder.fail(call.id, endNs, "unknown", "an answer without a header");
+      recorder.fail(call.id, endNs, "unknown", "response without a header");
       this.tally.unknown++;
     } else {
       const isRefused = lacksSpace(error) && this.#refusals.refused(call.client, call.startNs, endNs);
@@ -153,11 +157,11 @@ export class Calls {
       recorder.fail(call.id, endNs, outcome, reasonOf(error));
       this.tally[outcome]++;
     }
-    this.#tellEnded(call.lane, endNs, error === null || error.reached);
+    this.#notifyEnded(call.lane, endNs, error === null || error.reached);
   }
 
-  #tellEnded(lane: number, endNs: number, sent: boolean): void {
-    if (lane === NO_LANE) this.#besideLanes--;
+  #notifyEnded(lane: number, endNs: number, sent: boolean): void {
+    if (lane === NO_LANE) this.#outsideLanes--;
     else this.ended(lane, endNs, sent);
   }
 
@@ -169,7 +173,7 @@ export class Calls {
     else call.older.newer = call.newer;
     if (call.newer === null) this.#newest = call.older;
     else call.newer.older = call.older;
-    // A finished call must not keep its neighbours alive while the connection still knows it.
+    // Unlink, so that a finished call that the connection still references does not retain its neighbours.
     call.older = null;
     call.newer = null;
   }

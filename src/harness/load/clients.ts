@@ -1,4 +1,4 @@
-/** Which client sends an operation. */
+/** Chooses the client that sends each operation. */
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Link } from "./link.ts";
@@ -6,19 +6,19 @@ import type { ClientPicker } from "./loops.ts";
 
 export interface Client {
   readonly member: string;
-  /** Its member belongs to the cluster for a part of the run at most. */
+  /** The client's member is a spare, which belongs to the cluster for at most a part of the run. */
   readonly isOfSpare: boolean;
   readonly link: Pick<Link, "connection">;
 }
 
-/** Whether the phase asks who leads, or the others. */
+/** Whether the phase sends any operation only to the leader or only to followers. */
 export function asksByRole({ ask = "any" }: Pick<Phase, "ask">): boolean {
   return (typeof ask === "string" ? [ask] : Object.values(ask)).some((one) => one !== "any");
 }
 
 /**
- * Takes those that fit the phase's `ask` in turn; all of them where `leader` is null. While a spare's client has no connection, a
- * founder's takes its turn: that a member is not there yet is no outage.
+ * Picks round-robin among the clients that the phase's `via` allows, or among all if `leader` is null. A spare's client
+ * without a connection is replaced by an initial member's: a member that has not joined is not an outage.
  */
 export function clientPicker(
   clients: readonly Client[],
@@ -29,13 +29,13 @@ export function clientPicker(
   const leads = (client: number): boolean => clients[client]?.member === leader;
   const of = leader === null ? null : { any: all, leader: all.filter(leads), follower: all.filter((i) => !leads(i)) };
   const fitting = OPERATION_CLASSES.map((one) => of?.[typeof ask === "string" ? ask : (ask[one] ?? "any")] ?? all);
-  const founders = fitting.map((those) => those.filter((client) => clients[client]?.isOfSpare === false));
-  return (kind, place) => {
-    const those = fitting[kind] as readonly number[];
-    const client = those[place % those.length] as number;
+  const initial = fitting.map((candidates) => candidates.filter((client) => clients[client]?.isOfSpare === false));
+  return (kind, index) => {
+    const candidates = fitting[kind] as readonly number[];
+    const client = candidates[index % candidates.length] as number;
     const { isOfSpare, link } = clients[client] as Client;
     if (!isOfSpare || link.connection !== null) return client;
-    const instead = founders[kind] as readonly number[];
-    return instead[place % instead.length] ?? client;
+    const instead = initial[kind] as readonly number[];
+    return instead[index % instead.length] ?? client;
   };
 }

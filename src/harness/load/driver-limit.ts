@@ -1,10 +1,11 @@
+/** Detects phases in which the load generator, not the cluster, was the bottleneck. */
 import type { Phase } from "../model/plan.ts";
 import type { PhaseRun } from "./driver.ts";
 
-/** A thread that waits for less than the rest has no time left for more. */
+/** The event loop utilization at which the load generator counts as saturated. */
 const BUSY_SHARE = 0.95;
 
-/** A line for each measured phase in which the load driver, and not the cluster, decided how much was done. */
+/** Returns a warning for each measured phase in which the load generator was saturated. */
 export function driverLimits(
   phases: readonly Phase[],
   runs: readonly Pick<PhaseRun, "phase" | "busy">[],
@@ -14,6 +15,6 @@ export function driverLimits(
     .filter(({ phase, busy }) => measured.has(phase) && busy >= BUSY_SHARE)
     .map(
       ({ phase, busy }) =>
-        `${phase}: the load driver itself was the limit, busy for ${Math.floor(busy * 100)} % of the time; the members may do more than the figures say`,
+        `${phase}: the load generator was the bottleneck (${Math.floor(busy * 100)} % busy); the cluster may be faster than measured`,
     );
 }

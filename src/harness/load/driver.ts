@@ -1,3 +1,4 @@
+/** The load generator: owns the clients, watchers and workloads of a run, and drives them through its phases. */
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
@@ -27,77 +28,81 @@ import { Values } from "./values.ts";
 import { type WatchedKeys, Watcher } from "./watch.ts";
 import { Workloads } from "./workloads.ts";
 
-/** Reads in flight on each member while every key is read at the end. */
+/** Concurrent reads per member during the final reads. */
 const FINAL_LANES_PER_MEMBER = 16;
 const FINAL_DEADLINE_NS = 5e9;
-/** However well they get on. */
-const FINAL_MOST_MS = 120_000;
+/** Upper bound for the final reads, even if they keep making progress. */
+const FINAL_TIMEOUT_MS = 120_000;
 const POLL_MS = 10;
-/** A store that drops events may drop a fence's, too. Each fence gives a late watcher more to catch up on. */
+/**
+ * A store that drops events may drop a fence's event too. Fences are limited, since each adds to a slow watcher's
+ * backlog.
+ */
 const FENCES_MAX = 3;
 const LARGE_IN_FLIGHT_MAX = 2;
-/** For a phase that asks who leads, or the others. */
-const LEADER_LIMIT_MS = 5000;
+/** Maximum wait for a leader at the start of a phase that routes operations by role. */
+const LEADER_TIMEOUT_MS = 5000;
 
 export interface LoadOptions {
   readonly members: readonly LoadMember[];
-  /** Those that may join: they are sent operations while they answer, and nothing else. */
+  /** Members that may join later. They get operations while they respond, but no watchers, workloads or final reads. */
   readonly spares?: readonly LoadMember[];
-  /** With what goes on beside the operations, by the names of its kinds. */
+  /** Includes the workloads' settings, under their names. */
   readonly plan: Pick<Plan, "keys" | "clients" | "phases"> & Readonly<Record<string, unknown>>;
   /** The kinds of workload that the plan may name. */
   readonly workloads: readonly WorkloadKind[];
-  /** As whom clients call, in turn, and who may do everything. Absent: nobody asks. */
+  /** The users that the clients log in as, round-robin, and root. Absent if authentication is off. */
   readonly logins?: { readonly clients: readonly Login[]; readonly operator: Login } | undefined;
   readonly network: StreamNetwork;
   readonly clock: Clock;
-  /** `clock.monotonicMs()` when the run began: all recorded times count from it. */
+  /** `clock.monotonicMs()` when the run began: the origin of all recorded times. */
   readonly originMs: number;
   readonly prng: Prng;
-  /** Stops the load: nothing starts any more, and what is in flight ends by its deadline at the latest. */
+  /** Stops the load: no new operation starts, and those in flight finish by their deadline. */
   readonly signal: AbortSignal;
-  /** Receives `phase-started` and `phase-ended`, at their instants. */
+  /** Receives `phase-started`, `phase-ended` and the workloads' events as they happen. */
   readonly onEvent: (event: RunEvent) => void;
-  /** Who leads just now; null: nobody known. Absent: nobody ever is. */
+  /** Returns the current leader, or null if none is known. Default: always null. */
   readonly leader?: () => Promise<string | null>;
-  /** How long `open` waits for every member and every watch. */
+  /** Timeout for connecting to all members and creating all watches. Default: 10 s. */
   readonly openMs?: number;
 }
 
 export interface CatchUpOptions {
-  /** Default: `idleMs`. */
+  /** Timeout for the whole wait. Default: `idleMs`. */
   readonly mostMs?: number;
-  /** After so long without an event, a key of each lagging watcher is written. Default: never. */
+  /** After this long without an event, a key of each lagging watcher is written. Default: never. */
   readonly fenceAfterMs?: number;
 }
 
-/** One phase as it went. From `startNs` to `stopNs` operations were started; by `endNs` all of them had ended. */
+/** The record of one phase. Operations started between `startNs` and `stopNs`, and all had finished by `endNs`. */
 export interface PhaseRun {
   readonly phase: string;
   readonly startNs: number;
   readonly stopNs: number;
   readonly endNs: number;
-  /** Due, but not started because too many were in flight. */
+  /** Dropped requests: due, but not sent because too many were in flight. */
   readonly unsent: number;
-  /** Of this process, user and system, from start to stop. */
+  /** This process's user and system CPU time between start and stop. */
   readonly clientCpuMicros: number;
-  /** Of the same time, the share in which this thread had something to do. */
+  /** The event loop's utilization between start and stop, from 0 to 1. */
   readonly busy: number;
 }
 
 export interface LoadProgress extends Readonly<Tally> {
-  /** Null between phases. */
+  /** The running phase, or null between phases. */
   readonly phase: string | null;
   readonly elapsedMs: number;
   readonly durationMs: number;
   readonly inFlight: number;
-  /** Operations answered a second, since the last look. */
+  /** Successful operations per second since the previous call of `progress`. */
   readonly perSecond: number;
 }
 
 /**
- * Puts a cluster under load as its plan says, and records every request (D6, D9, D11, D12). Clients are numbered member by
- * member in turn, `connectionsPerMember` of them on each, one connection a client, and stay with their member. Those of spares follow.
+ * Generates a plan's load and records every request (D6, D9, D11, D12). Each client has one connection and is pinned to
+ * one member. Clients are numbered round-robin over the members, `connectionsPerMember` each, followed by the spares'
+ * clients.
  */
 export class LoadDriver {
   readonly recorder: Recorder;
@@ -105,30 +110,30 @@ export class LoadDriver {
   readonly #keys: Keys;
   readonly #workload: KvWorkload;
   readonly #clients: (Client & { readonly link: Link })[] = [];
-  /** Of the clients of `members`. */
+  /** The links of the initial members' clients. */
   readonly #links: readonly Link[];
   readonly #watchers: Watcher[] = [];
   readonly #workloads = new Workloads();
   readonly #calls: Calls;
   readonly #pick: KeyPicker;
-  /** Those of the operations. */
+  /** The number of keys that the operation mix uses: all but those that workloads reserve. */
   readonly #ordinaryKeys: number;
   readonly #phasePrngs: readonly Prng[];
   readonly #values: Values;
   readonly #linkPrng: Prng;
-  /** Of what else is drawn: the last fork, so that what the others draw stays as it is. */
-  readonly #chance: Prng;
+  /** The PRNG for everything else. It is forked last, so that it does not shift the other streams. */
+  readonly #otherPrng: Prng;
   #initialRevision = 0;
   #running: { readonly name: string; readonly startNs: number; readonly durationMs: number } | null = null;
-  /** The running phase still starts operations; afterwards it only waits for those in flight. */
+  /** Whether the running phase still starts operations. Afterwards it only waits for those in flight. */
   #isStarting = false;
   #largePuts = 0;
   #hasDroppedCustom = false;
-  #looked: { readonly atNs: number; readonly ok: number } = { atNs: 0, ok: 0 };
+  #lastProgress: { readonly atNs: number; readonly ok: number } = { atNs: 0, ok: 0 };
 
   /**
-   * Connects to every member, makes sure that no key is there, starts the watchers and what the plan has go on beside its operations.
-   * Rejects with `LoadError` when that does not succeed, the first three within `openMs`; nothing stays open then.
+   * Connects to every member, verifies that the key prefix is empty, creates the watches and opens the workloads.
+   * Rejects with `LoadError` on failure, or if the first three steps exceed `openMs`; nothing stays open then.
    */
   static async open(options: LoadOptions): Promise<LoadDriver> {
     const driver = new LoadDriver(options);
@@ -147,7 +152,7 @@ export class LoadDriver {
     this.#options = options;
     this.#keys = new Keys(plan.keys);
     this.#linkPrng = prng.fork();
-    // One stream for each phase of the plan, so that one phase's length does not shift another's numbers.
+    // One stream per phase, so that the length of one phase does not shift the random numbers of another.
     this.#phasePrngs = plan.phases.map(() => prng.fork());
     const ownKeys = options.workloads.reduce(
       (sum, kind) => sum + (settingsOf(plan, kind) === null ? 0 : (kind.reservedKeys ?? 0)),
@@ -155,23 +160,23 @@ export class LoadDriver {
     );
     this.#ordinaryKeys = plan.keys.count - ownKeys;
     this.#pick = keyPicker(this.#ordinaryKeys, plan.keys.distribution);
-    const inTurn = (perMember: number, count = members.length, first = 0): number[] =>
+    const roundRobin = (perMember: number, count = members.length, first = 0): number[] =>
       Array.from({ length: perMember * count }, (_, i) => first + (i % count));
     const { connectionsPerMember } = plan.clients;
     const all = [...members, ...spares];
-    const clients = [...inTurn(connectionsPerMember), ...inTurn(connectionsPerMember, spares.length, members.length)];
+    const clients = [...roundRobin(connectionsPerMember), ...roundRobin(connectionsPerMember, spares.length, members.length)];
     this.recorder = new Recorder({
       members: all.map(({ name }) => name),
       clients,
-      watchers: inTurn(plan.clients.watchersPerMember),
+      watchers: roundRobin(plan.clients.watchersPerMember),
       phases: [...plan.phases.map(({ name }) => name), FINAL_PHASE],
       keyText: (key) => this.#keys.text(key),
     });
-    this.#chance = prng.fork();
+    this.#otherPrng = prng.fork();
     this.#values = new Values(plan.keys.valueBytes);
     this.#workload = new KvWorkload(this.#keys, this.#values, this.recorder, {
       perRange: plan.keys.perRange,
-      chance: this.#chance.fork(),
+      prng: this.#otherPrng.fork(),
     });
     for (const [client, member] of clients.entries()) {
       const { name, address, scheme = "http" } = all[member] as LoadMember;
@@ -197,12 +202,12 @@ export class LoadDriver {
     this.#options.onEvent({ atNs: endNs, kind: "harness-broke", reason: CUSTOM_LIMIT_TEXT });
   };
 
-  /** Revision of the store before the first operation. */
+  /** The store's revision before the first operation. */
   get initialRevision(): number {
     return this.#initialRevision;
   }
 
-  /** Runs one phase of the plan; one at a time. Resolves when everything it started has ended. */
+  /** Runs one phase of the plan, and resolves when all its operations have finished. Phases must not overlap. */
   async runPhase(phase: Phase): Promise<PhaseRun> {
     const index = this.#options.plan.phases.indexOf(phase);
     assert(index >= 0, "the phase is one of the plan's");
@@ -212,7 +217,7 @@ export class LoadDriver {
     const { loop } = phase;
     const clientFor = await this.#clientsFor(phase);
     const ended = new AbortController();
-    const beside = this.#workloads.during(index, ended.signal);
+    const workloads = this.#workloads.during(index, ended.signal);
     const run = this.#measure(phase.name, index, phase.durationMs, async (options) => {
       if (loop.kind === "open") {
         const arrivals = new Arrivals(loop, phase.durationMs * 1e6, arrivalsPrng);
@@ -237,24 +242,23 @@ export class LoadDriver {
       return await run;
     } finally {
       ended.abort();
-      await beside;
+      await workloads;
     }
   }
 
-  /** Where nobody is known to lead, all members are asked. */
+  /** Resolves the phase's `via` to clients. Falls back to all members if no leader is known. */
   async #clientsFor(phase: Phase): Promise<ClientPicker> {
     const { leader = async () => null, onEvent, clock, signal } = this.#options;
     if (!asksByRole(phase)) return clientPicker(this.#clients, phase, null);
-    const leading = await pollUntil(leader, { clock, intervalMs: POLL_MS, timeoutMs: LEADER_LIMIT_MS, signal });
+    const leading = await pollUntil(leader, { clock, intervalMs: POLL_MS, timeoutMs: LEADER_TIMEOUT_MS, signal });
     if (this.#clients.some(({ member }) => member === leading)) return clientPicker(this.#clients, phase, leading);
-    onEvent({ atNs: this.#nowNs(), kind: "note", text: `${phase.name}: nobody leads, so all members are asked` });
+    onEvent({ atNs: this.#nowNs(), kind: "note", text: `${phase.name}: no leader is known, so requests go to all members` });
     return clientPicker(this.#clients, phase, null);
   }
 
   /**
-   * Sends one put more than the plan has, with a large value, so that the store grows sooner than by its load alone. It is recorded and
-   * judged as all others. False: no phase of the plan starts anything just now, or some of these are still
-   * unanswered: the store is to be filled, not to be buried.
+   * Sends one extra put with a large value to fill the store; it is recorded and checked like any other. Returns false
+   * if no phase is starting operations, or if too many such puts are in flight, which would overload the store.
    */
   putLarge(): boolean {
     const { plan } = this.#options;
@@ -268,12 +272,15 @@ export class LoadDriver {
     return true;
   }
 
-  /** After the last phase: what goes on beside the operations comes to its end. */
+  /** Lets the workloads finish, after the last phase. */
   async finish(): Promise<void> {
     await this.#workloads.finish();
   }
 
-  /** Takes back what would stay, beside the run's keys, in a store that goes on without the run; also after an abort. */
+  /**
+   * Removes what the workloads would leave in an external cluster outside the run's key prefix. Also works after an
+   * abort.
+   */
   async cleanUp(): Promise<void> {
     for (const prefix of await this.#workloads.cleanUp())
       this.#options.onEvent({
@@ -284,8 +291,8 @@ export class LoadDriver {
   }
 
   /**
-   * Reads every key once through each member, or each of those named, linearizably, as operations of phase "final". When nothing has been
-   * answered for `idleMs`, the rest stays unread.
+   * Reads every key linearizably through each member in `through` (default: all), as phase "final". Gives up after
+   * `idleMs` without a successful read.
    */
   async finalReads(
     idleMs: number,
@@ -293,19 +300,19 @@ export class LoadDriver {
   ): Promise<PhaseRun> {
     const members = this.#options.members.length;
     const keys = this.#keys.count;
-    const isAsked = (member: number): boolean => through.includes((this.#options.members[member] as LoadMember).name);
-    const next = Array.from({ length: members }, (_, member) => (isAsked(member) ? 0 : keys));
+    const isIncluded = (member: number): boolean => through.includes((this.#options.members[member] as LoadMember).name);
+    const next = Array.from({ length: members }, (_, member) => (isIncluded(member) ? 0 : keys));
     const { clock } = this.#options;
-    const patience = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs: FINAL_MOST_MS });
+    const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs: FINAL_TIMEOUT_MS });
     const source: LaneSource = {
       client: 0,
       kind: GET_LINEARIZABLE,
       key: 0,
       next: (lane) => {
         const nowMs = clock.monotonicMs();
-        patience.observe(this.#calls.tally.ok, nowMs);
-        if (patience.isExpired(nowMs)) return false;
-        // A member that is done leaves its lanes to the others.
+        deadline.observe(this.#calls.tally.ok, nowMs);
+        if (deadline.isExpired(nowMs)) return false;
+        // The lanes of a member that has finished move on to the other members.
         for (let turn = 0; turn < members; turn++) {
           const member = (lane + turn) % members;
           if ((next[member] as number) >= keys) continue;
@@ -317,25 +324,25 @@ export class LoadDriver {
         return false;
       },
     };
-    // A plan's deadline may be too short for anything to be answered: these reads must be.
+    // The plan's deadline may be too short for any response, and these reads must succeed.
     this.#calls.deadlineNs = Math.max(this.#calls.deadlineNs, FINAL_DEADLINE_NS);
     return this.#measure(FINAL_PHASE, this.#options.plan.phases.length, idleMs, async (options) => {
-      // What broke may not have been dialled again yet; a member that is gone leaves half of the time to the others.
-      const isThere = ({ connection }: Link, i: number): boolean => connection !== null || !isAsked(i % members);
-      await this.#until(idleMs / 2, () => this.#links.every(isThere));
+      // Wait for broken connections to be redialled, but leave half of the time for reading in case a member is gone.
+      const isConnected = ({ connection }: Link, i: number): boolean => connection !== null || !isIncluded(i % members);
+      await this.#until(idleMs / 2, () => this.#links.every(isConnected));
       await runLanes(options, FINAL_LANES_PER_MEMBER * members, source, Number.POSITIVE_INFINITY);
       return 0;
     });
   }
 
-  /** The revision of the newest change of the run's keys that any answer showed; 0 before the first. */
+  /** The highest revision at which any response showed a change of the run's keys, or 0 before the first. */
   get newestChange(): number {
     return this.#workload.newestChange;
   }
 
   /**
-   * Waits until every watcher has seen the newest change of its keys, but for none on the members that are `down`; true
-   * when all have. Gives up after `idleMs` without an event, and after `mostMs` altogether.
+   * Waits until every watcher, except those on `down` members, has received the latest change of its keys. Gives up
+   * after `idleMs` without an event. Returns whether all watchers have caught up.
    */
   async watchersCaughtUp(
     idleMs: number,
@@ -350,7 +357,7 @@ export class LoadDriver {
     const untilMs = clock.monotonicMs() + mostMs;
     let reached = 0;
     let fences = 0;
-    // Counted in polls, not read from the clock: time in which this process did not run is not the store's silence.
+    // Counted in polls rather than by the clock, so that a stall of this process is not blamed on the store.
     for (let silentMs = 0; lagging().length > 0; silentMs += POLL_MS) {
       const seen = this.#watchers.reduce((sum, { seenRevision }) => sum + seenRevision, 0);
       if (seen > reached) [reached, silentMs] = [seen, 0];
@@ -365,8 +372,8 @@ export class LoadDriver {
   }
 
   /**
-   * Puts a key of each of these watchers. Silence does not tell a late event from a dropped one, but a later event does:
-   * it arrives either after the missing ones, or over a gap that the watch check reports.
+   * Writes one key of each of these watchers. Silence cannot tell a late event from a dropped one, but a later event
+   * can: it arrives either after the missing ones, or across a gap that the watch check reports.
    */
   async #fence(watchers: readonly number[]): Promise<void> {
     const { members, plan } = this.#options;
@@ -380,13 +387,13 @@ export class LoadDriver {
     }
   }
 
-  /** For a progress display; call it as often as it is shown. */
+  /** The current counters, for a progress display. Each call starts a new interval for `perSecond`. */
   progress(): LoadProgress {
     const now = this.#nowNs();
     const { ok, failed, unknown } = this.#calls.tally;
-    const seconds = (now - this.#looked.atNs) / 1e9;
-    const perSecond = seconds > 0 ? (ok - this.#looked.ok) / seconds : 0;
-    this.#looked = { atNs: now, ok };
+    const seconds = (now - this.#lastProgress.atNs) / 1e9;
+    const perSecond = seconds > 0 ? (ok - this.#lastProgress.ok) / seconds : 0;
+    this.#lastProgress = { atNs: now, ok };
     return {
       phase: this.#running?.name ?? null,
       elapsedMs: this.#running === null ? 0 : (now - this.#running.startNs) / 1e6,
@@ -399,7 +406,7 @@ export class LoadDriver {
     };
   }
 
-  /** Ends watchers and connections. No phase may be running. */
+  /** Closes the workloads, watchers and connections. No phase may be running. */
   close(): void {
     assert(this.#running === null, "a driver is closed between phases");
     this.#workloads.close();
@@ -442,13 +449,13 @@ export class LoadDriver {
     }
   }
 
-  async #connect(limitMs: number): Promise<void> {
+  async #connect(timeoutMs: number): Promise<void> {
     const { members, plan, clock, network } = this.#options;
-    const until = clock.monotonicMs() + limitMs;
+    const until = clock.monotonicMs() + timeoutMs;
     const left = (): number => until - clock.monotonicMs();
     if (!(await this.#until(left(), () => this.#links.every((link) => link.connection !== null)))) {
       const missing = members.filter((_, i) => this.#links[i]?.connection === null).map(({ name }) => name);
-      throw new LoadError(`no connection to ${missing.join(", ")} within ${limitMs} ms`);
+      throw new LoadError(`no connection to ${missing.join(", ")} within ${timeoutMs} ms`);
     }
     this.#initialRevision = await this.#readInitialRevision(left);
     for (let watcher = 0; watcher < plan.clients.watchersPerMember * members.length; watcher++) {
@@ -463,8 +470,9 @@ export class LoadDriver {
           workload: this.#workload,
           recorder: this.recorder,
           fromRevision: this.#initialRevision + 1,
-          // On each member every second watches half the keys only, and over all members every second asks for what was before.
-          range: this.#drawWatched() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),
+          // On each member, every second watcher covers only half of the keys. Overall, every second one requests
+          // `prev_kv`.
+          range: this.#randomWatchedKeys() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),
           start: plan.clients.watchFrom ?? "next",
           prevKv: watcher % 2 === 1,
           progressEveryMs: plan.clients.progressEveryMs ?? null,
@@ -473,21 +481,21 @@ export class LoadDriver {
       );
     }
     if (!(await this.#until(left(), () => this.#watchers.every((watcher) => watcher.open))))
-      throw new LoadError(`not every watch was confirmed within ${limitMs} ms`);
+      throw new LoadError(`not all watches were created within ${timeoutMs} ms`);
   }
 
-  /** Each user calls every member, if there are enough connections. */
+  /** Assigns users so that each user calls every member, given enough connections. */
   #loginOf(client: number): Login | undefined {
     const { logins, members } = this.#options;
     return logins?.clients[Math.floor(client / members.length) % logins.clients.length];
   }
 
-  /** Null: the plan does not say how many keys. */
-  #drawWatched(): WatchedKeys | null {
+  /** A random range of `watchedKeys` keys, or null if the plan does not set that. */
+  #randomWatchedKeys(): WatchedKeys | null {
     const { keys, clients } = this.#options.plan;
     const watched = Math.min(clients.watchedKeys ?? 0, keys.count);
     if (watched === 0) return null;
-    return { first: this.#chance.below(keys.count - watched + 1), count: watched };
+    return { first: this.#otherPrng.below(keys.count - watched + 1), count: watched };
   }
 
   async #openWorkloads(): Promise<void> {
@@ -508,16 +516,19 @@ export class LoadDriver {
     }));
   }
 
-  /** A cluster that has just started may still refuse: asked again until the time is up. */
+  /**
+   * Reads the store's revision and verifies that the prefix is empty. Retries, since a cluster that has just started
+   * may fail.
+   */
   async #readInitialRevision(leftMs: () => number): Promise<number> {
     const request = RangeRequest.create({
       key: this.#keys.prefixBytes,
       rangeEnd: this.#keys.rangeEnd(),
       countOnly: true,
     });
-    let reason = "no answer";
+    let reason = "no response";
     while (leftMs() > 0 && !this.#options.signal.aborted) {
-      const answer = await new Promise<RangeResponse | null>((resolve) => {
+      const range = await new Promise<RangeResponse | null>((resolve) => {
         const connection = this.#links[0]?.connection ?? null;
         if (connection === null) return resolve(null);
         connection.unary(KV.Range, request, { timeoutMs: leftMs() }, (error, response) => {
@@ -525,19 +536,19 @@ export class LoadDriver {
           resolve(response);
         });
       });
-      if (answer?.header != null) {
-        if (answer.count > 0)
-          throw new LoadError(`${answer.count} keys with the run's prefix are there already: a run starts without any`);
-        return answer.header.revision;
+      if (range?.header != null) {
+        if (range.count > 0)
+          throw new LoadError(`${range.count} keys already exist under the run's key prefix, which must be empty`);
+        return range.header.revision;
       }
       await this.#pause();
     }
-    throw new LoadError(`the store's revision could not be read: ${reason}`);
+    throw new LoadError(`cannot read the store's revision: ${reason}`);
   }
 
-  async #until(limitMs: number, condition: () => boolean): Promise<boolean> {
+  async #until(timeoutMs: number, condition: () => boolean): Promise<boolean> {
     const { clock, signal } = this.#options;
-    return (await pollUntil(condition, { clock, intervalMs: POLL_MS, timeoutMs: limitMs, signal })) !== null;
+    return (await pollUntil(condition, { clock, intervalMs: POLL_MS, timeoutMs, signal })) !== null;
   }
 
   #pause(): Promise<void> {

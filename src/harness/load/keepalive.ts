@@ -1,3 +1,4 @@
+/** A LeaseKeepAlive stream that reopens itself and reports the outcome of each keepalive. */
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ClientStream } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
@@ -7,22 +8,25 @@ import type { LeaseRecord } from "../model/history.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 
-/** A stream that ends while its connection lives is opened again after this. */
+/** Delay before reopening a stream that ended while its connection stayed up. */
 const REOPEN_MS = 100;
 
 export interface KeepAliveOptions {
   readonly link: Omit<LinkOptions, "opened">;
   readonly clock: Clock;
   readonly nowNs: () => number;
-  /** A keepalive without an answer by then is of unknown outcome, and its stream with all the others on it is given up. */
+  /**
+   * The timeout of a keepalive. When it passes, the stream is cancelled and all keepalives on it have an unknown
+   * outcome.
+   */
   readonly deadlineNs: number;
-  /** One keepalive is over. */
+  /** Called when a keepalive has finished. */
   readonly ended: (lease: bigint, startNs: number, endNs: number, outcome: LeaseRecord["outcome"]) => void;
 }
 
 /**
- * One stream of keepalives to one member, on a connection of its own, opened again whenever it breaks. The member answers in the
- * order of the requests, so one that waits for a leader holds up all behind it: after the deadline the stream is given up.
+ * One keepalive stream to one member, on a dedicated connection. The member responds in request order, so a keepalive
+ * that waits for a leader blocks all later ones; the stream is therefore cancelled and reopened on a timeout.
  */
 export class KeepAliveStream {
   readonly #options: KeepAliveOptions;
@@ -30,7 +34,10 @@ export class KeepAliveStream {
   #stream: ClientStream<LeaseKeepAliveRequest> | null = null;
   #reopen: Timer | null = null;
   #closed = false;
-  /** When each keepalive in flight began, oldest first: one for a lease at most, so an answer belongs to the one in flight. */
+  /**
+   * The start time of each keepalive in flight, oldest first. At most one per lease, so responses can be matched by
+   * lease id.
+   */
   readonly #inFlight = new Map<bigint, number>();
 
   constructor(options: KeepAliveOptions) {
@@ -38,7 +45,7 @@ export class KeepAliveStream {
     this.#link = new Link({ ...options.link, opened: (connection) => this.#open(connection) });
   }
 
-  /** Starts a keepalive, unless the last one of this lease is still in flight. */
+  /** Sends a keepalive, unless the lease already has one in flight. */
   keep(lease: bigint): void {
     if (this.#inFlight.has(lease)) return;
     const { nowNs, ended } = this.#options;
@@ -51,21 +58,21 @@ export class KeepAliveStream {
     this.#stream.send(LeaseKeepAliveRequest.create({ id: lease }));
   }
 
-  /** Whether a keepalive of this lease has not been answered yet. */
+  /** Whether the lease has a keepalive in flight. */
   isAsking(lease: bigint): boolean {
     return this.#inFlight.has(lease);
   }
 
-  /** Gives the stream up when its oldest keepalive is past the deadline. */
+  /** Cancels the stream if its oldest keepalive has timed out. */
   expire(): void {
     const { nowNs, deadlineNs } = this.#options;
     const [oldestNs] = this.#inFlight.values();
-    if (oldestNs !== undefined && nowNs() - oldestNs >= deadlineNs) this.#giveUp("no answer by the deadline");
+    if (oldestNs !== undefined && nowNs() - oldestNs >= deadlineNs) this.#cancel("no answer by the deadline");
   }
 
   close(): void {
     this.#closed = true;
-    this.#giveUp("the load is over");
+    this.#cancel("the load is over");
     this.#reopen?.cancel();
     this.#link.close();
   }
@@ -77,33 +84,36 @@ export class KeepAliveStream {
       {},
       {
         message: ({ id, ttl }) => {
-          if (this.#stream === stream) this.#answered(id, ttl);
+          if (this.#stream === stream) this.#onResponse(id, ttl);
         },
         closed: (error: GrpcError | null) => {
           if (this.#stream !== stream) return;
-          if (error === null) this.#over({ kind: "unknown", reason: "ended by the member" });
-          else this.#over({ kind: outcomeOf(error), reason: reasonOf(error) });
+          if (error === null) this.#onStreamEnd({ kind: "unknown", reason: "ended by the member" });
+          else this.#onStreamEnd({ kind: outcomeOf(error), reason: reasonOf(error) });
         },
       },
     );
     this.#stream = stream;
   }
 
-  #answered(lease: bigint, ttlSeconds: number): void {
+  #onResponse(lease: bigint, ttlSeconds: number): void {
     const startNs = this.#inFlight.get(lease);
     if (startNs === undefined) return;
     this.#inFlight.delete(lease);
     this.#options.ended(lease, startNs, this.#options.nowNs(), { kind: "ok", ttlSeconds });
   }
 
-  #giveUp(reason: string): void {
+  #cancel(reason: string): void {
     const stream = this.#stream;
-    this.#over({ kind: "unknown", reason });
+    this.#onStreamEnd({ kind: "unknown", reason });
     stream?.cancel();
   }
 
-  /** The stream is over; the link dials again by itself if the connection is gone, too. */
-  #over(outcome: LeaseRecord["outcome"]): void {
+  /**
+   * Finishes all keepalives in flight with `outcome` and schedules a new stream. If the connection broke too, the link
+   * redials.
+   */
+  #onStreamEnd(outcome: LeaseRecord["outcome"]): void {
     const { clock, nowNs, ended } = this.#options;
     this.#stream = null;
     const lost = [...this.#inFlight];

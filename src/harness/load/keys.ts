@@ -1,3 +1,4 @@
+/** The key space of a run, and the distributions by which operations pick keys from it. */
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { KeySpace } from "../model/plan.ts";
@@ -5,7 +6,7 @@ import type { KeySpace } from "../model/plan.ts";
 const encoder = new TextEncoder();
 const DIGIT_ZERO = 48;
 
-/** The keys of a run: the prefix, then the key's index in as many digits as the last one needs. */
+/** Each key is the prefix followed by its index, zero-padded to the width of the last index. */
 export class Keys {
   readonly count: number;
   readonly prefixBytes: Uint8Array;
@@ -35,7 +36,7 @@ export class Keys {
     return out;
   }
 
-  /** The index of a key of this run, -1 for any other key. */
+  /** The index of a key of this run, or -1 for any other key. */
   indexOf(bytes: Uint8Array): number {
     const start = this.prefixBytes.length;
     if (bytes.length !== start + this.#digits) return -1;
@@ -44,13 +45,16 @@ export class Keys {
     return index < this.count ? index : -1;
   }
 
-  /** The first key after all keys with the prefix, as etcd writes a prefix range; "\0" where there is none. */
+  /** The `range_end` that selects all keys with the prefix. */
   rangeEnd(): Uint8Array {
     return prefixEnd(this.prefixBytes);
   }
 }
 
-/** The first key after all keys that start with `prefix`; a single zero byte, etcd's "no end", if there is none. */
+/**
+ * The first key after all keys that start with `prefix`. If there is none, a single zero byte, which means "no end" in
+ * etcd.
+ */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   const end = prefix.slice();
   for (let at = end.length - 1; at >= 0; at--) {
@@ -61,7 +65,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   return new Uint8Array(1);
 }
 
-/** The number that these digits write, -1 when one of them is none. */
+/** Parses the bytes from `start` to `end` as a decimal number. Returns -1 if one is not a digit. */
 export function decimal(bytes: Uint8Array, start: number, end: number): number {
   let number = 0;
   for (let at = start; at < end; at++) {
@@ -72,40 +76,40 @@ export function decimal(bytes: Uint8Array, start: number, end: number): number {
   return number;
 }
 
-/** Draws the key of a phase's operation, which is one of this place from 0 on. */
-export type KeyPicker = (prng: Prng, place: number) => number;
+/** Picks the key index for a phase's operation. `sequence` counts the phase's operations from 0. */
+export type KeyPicker = (prng: Prng, sequence: number) => number;
 
-/** Zipf's exponent as YCSB sets it (Cooper et al., SoCC 2010). */
+/** YCSB's Zipfian exponent (Cooper et al., SoCC 2010). */
 const ZIPF_EXPONENT = 0.99;
-/** Of the keys and of the operations, as YCSB's hotspot has it by itself. */
+/** The defaults of YCSB's hotspot distribution. */
 const HOT_KEYS_SHARE = 0.2;
 const HOT_OPERATIONS_SHARE = 0.8;
 
 /**
- * Uniform; one after the other, and again from the first; hot: the first fifth of the keys gets four of five operations; or Zipfian: key i
- * is drawn in proportion to 1 / (i + 1)^0.99.
+ * `sequential` cycles through the keys in order. `hot` sends 80 % of the operations to the first 20 % of the keys.
+ * `zipfian` picks key i in proportion to 1 / (i + 1)^0.99.
  */
 export function keyPicker(count: number, distribution: KeySpace["distribution"]): KeyPicker {
   if (distribution === "uniform") return (prng) => prng.below(count);
-  if (distribution === "sequential") return (_, place) => place % count;
+  if (distribution === "sequential") return (_, sequence) => sequence % count;
   if (distribution === "hot") {
     const hot = Math.ceil(count * HOT_KEYS_SHARE);
     return (prng) =>
       hot === count || prng.float() < HOT_OPERATIONS_SHARE ? prng.below(hot) : hot + prng.below(count - hot);
   }
-  const upTo = new Float64Array(count);
+  const cumulative = new Float64Array(count);
   let total = 0;
   for (let i = 0; i < count; i++) {
     total += (i + 1) ** -ZIPF_EXPONENT;
-    upTo[i] = total;
+    cumulative[i] = total;
   }
   return (prng) => {
-    const drawn = prng.float() * total;
+    const point = prng.float() * total;
     let low = 0;
     let high = count - 1;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((upTo[middle] as number) > drawn) high = middle;
+      if ((cumulative[middle] as number) > point) high = middle;
       else low = middle + 1;
     }
     return low;

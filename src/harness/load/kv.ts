@@ -1,3 +1,4 @@
+/** Sends the KV requests of the operation mix and records their responses. */
 import type { Codec, Method } from "../../base/codec.ts";
 import type { Prng } from "../../base/prng.ts";
 import { compare, op } from "../../client/txn.ts";
@@ -24,7 +25,9 @@ import type { Connection } from "./link.ts";
 import { Ranges } from "./ranges.ts";
 import { foreignText, type Values } from "./values.ts";
 
-/** Requests are encoded here, at once: a put's value lives in a buffer that the next put reuses. */
+/**
+ * Requests are encoded before they are handed over, because a put's value lives in a buffer that the next put reuses.
+ */
 const ENCODED: Codec<Uint8Array> = { encode: (bytes) => bytes, decode: (bytes) => bytes };
 const RANGE: Method<Uint8Array, RangeResponse> = { ...KV.Range, request: ENCODED };
 const PUT: Method<Uint8Array, PutResponse> = { ...KV.Put, request: ENCODED };
@@ -36,19 +39,19 @@ export const PUT_KIND: number = OPERATION_CLASSES.indexOf("put");
 export const UPDATE: number = OPERATION_CLASSES.indexOf("update");
 const BY_NUMBER = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 const NO_DEADLINE = {};
-/** As the end of a range: there is none. */
+/** As a `range_end`, a zero byte selects all keys from `key` on. */
 const TO_THE_END = new Uint8Array(1);
-/** Of the looks back. */
+/** The share of `look-back` operations that read the latest known revision. */
 const NEWEST_SHARE = 0.25;
-/** Keys that a range reads where the plan says nothing. */
+/** Default of `keys.perRange`. */
 const PER_RANGE = 1000;
 
 export type Answer = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse;
 
 export interface KvOptions {
   readonly perRange?: number | undefined;
-  /** Of the revisions that are looked back at. */
-  readonly chance: Prng;
+  /** Chooses the revisions that `look-back` operations read. */
+  readonly prng: Prng;
 }
 
 export interface CallHandle {
@@ -56,57 +59,57 @@ export interface CallHandle {
 }
 
 /**
- * The workload of single keys: reads in both modes, puts and deletes, and the same as transactions that compare what was seen last, as
- * Kubernetes' API server writes.
+ * The operations of the mix: linearizable and serializable reads, ranges, puts, deletes, and compare-and-swap
+ * transactions against the last observed state of a key, as Kubernetes' API server writes.
  */
 export class KvWorkload {
-  /** Of the puts in transactions; 0n: none. */
+  /** The lease that conditional puts attach, or 0n for none. */
   lease: bigint = 0n;
-  /** How many such puts were sent. */
+  /** The number of conditional puts sent with that lease. */
   leased = 0;
-  /** MOD_REVISION and version of each key as any answer showed them last. */
+  /** The mod revision and version of each key, as the latest conditional transaction observed them. */
   readonly #seenRevisions: Float64Array;
   readonly #seenVersions: Float64Array;
   readonly #keys: Keys;
   readonly #values: Values;
   readonly #recorder: Recorder;
   readonly #ranges: Ranges;
-  readonly #chance: Prng;
+  readonly #prng: Prng;
   #newestChange = 0;
   #newestInHalf = 0;
 
-  constructor(keys: Keys, values: Values, recorder: Recorder, { perRange = PER_RANGE, chance }: KvOptions) {
+  constructor(keys: Keys, values: Values, recorder: Recorder, { perRange = PER_RANGE, prng }: KvOptions) {
     this.#keys = keys;
     this.#values = values;
     this.#recorder = recorder;
-    this.#chance = chance;
+    this.#prng = prng;
     this.#ranges = new Ranges(keys, values, perRange);
     this.#seenRevisions = new Float64Array(keys.count);
     this.#seenVersions = new Float64Array(keys.count);
   }
 
-  /** The revision of the newest change of the run's keys that any answer showed; 0 before the first. */
+  /** The highest revision at which any response showed a change of the run's keys, or 0 before the first. */
   get newestChange(): number {
     return this.#newestChange;
   }
 
-  /** The same of the keys in the second half. */
+  /** Like `newestChange`, for the second half of the keys. */
   get newestInHalf(): number {
     return this.#newestInHalf;
   }
 
-  /** The same of `count` keys from `first` on. */
+  /** Like `newestChange`, for `count` keys starting at `first`. */
   newestChangeOf(first: number, count: number): number {
     return this.#ranges.newestChange(first, count);
   }
 
-  /** Sends operation `id`. `done` is called at most once; the deadline is the caller's. */
+  /** Sends operation `id`. `done` is called at most once. The caller enforces the deadline. */
   send(
     connection: Connection,
     kind: number,
     key: number,
     id: number,
-    done: (error: GrpcError | null, answer: Answer | null) => void,
+    done: (error: GrpcError | null, response: Answer | null) => void,
   ): CallHandle {
     const { request, serializable, conditional, form } = BY_NUMBER[kind] as (typeof BY_NUMBER)[number];
     if (request !== "get") this.#ranges.sent(key, id);
@@ -131,7 +134,7 @@ export class KvWorkload {
     return connection.unary(DELETE, DeleteRangeRequest.encode(deletion), NO_DEADLINE, done);
   }
 
-  /** Sends operation `id`, an update or a removal, if the key is still as it was seen last. */
+  /** Sends operation `id`: a put or delete on condition that the key is unchanged since it was last observed. */
   transact(
     connection: Connection,
     operation: {
@@ -141,7 +144,7 @@ export class KvWorkload {
       readonly target: Condition["target"];
     },
     options: CallOptions,
-    done: (error: GrpcError | null, answer: TxnResponse | null) => void,
+    done: (error: GrpcError | null, response: TxnResponse | null) => void,
   ): CallHandle {
     const { kind, key, id, target } = operation;
     const keyBytes = this.#keys.bytes(key);
@@ -156,16 +159,16 @@ export class KvWorkload {
     return connection.unary(TXN, TxnRequest.encode(request), options, done);
   }
 
-  /** Reads at any revision from the store's first to the newest that is known: where others compact, many of them are gone. */
+  /** Puts the key and reads it at a random past revision in one transaction. That revision may have been compacted. */
   #lookBack(
     connection: Connection,
     key: Uint8Array,
     id: number,
-    done: (error: GrpcError | null, answer: TxnResponse | null) => void,
+    done: (error: GrpcError | null, response: TxnResponse | null) => void,
   ): CallHandle {
-    // Some read the newest revision: where all others are compacted at once, none would ever be answered.
-    const drawn = Math.floor((this.#chance.float() * this.#newestChange) / (1 - NEWEST_SHARE));
-    const revision = Math.max(1, Math.min(1 + drawn, this.#newestChange));
+    // Some read the latest revision: under aggressive compaction, no other read would ever succeed.
+    const offset = Math.floor((this.#prng.float() * this.#newestChange) / (1 - NEWEST_SHARE));
+    const revision = Math.max(1, Math.min(1 + offset, this.#newestChange));
     this.#recorder.lookBack(id, revision);
     const success = [op.put({ key, value: this.#values.write(id) }), op.range({ key, revision })];
     return connection.unary(TXN, TxnRequest.encode(TxnRequest.create({ success })), NO_DEADLINE, done);
@@ -175,7 +178,7 @@ export class KvWorkload {
     connection: Connection,
     key: Uint8Array,
     id: number,
-    done: (error: GrpcError | null, answer: TxnResponse | null) => void,
+    done: (error: GrpcError | null, response: TxnResponse | null) => void,
   ): CallHandle {
     const success = [op.deleteRange({ key, rangeEnd: TO_THE_END }), op.put({ key, value: this.#values.write(id) })];
     return connection.unary(TXN, TxnRequest.encode(TxnRequest.create({ success })), NO_DEADLINE, done);
@@ -187,16 +190,16 @@ export class KvWorkload {
     return op.put({ key, value: this.#values.write(id), lease: this.lease });
   }
 
-  /** Takes down the answer to operation `id` on `key`. */
-  record(kind: number, key: number, id: number, endNs: number, answer: Answer): void {
+  /** Records the response to operation `id` on `key`. */
+  record(kind: number, key: number, id: number, endNs: number, response: Answer): void {
     const { request, conditional, form } = BY_NUMBER[kind] as (typeof BY_NUMBER)[number];
-    const revision = answer.header?.revision ?? 0;
-    if (form === "range") this.#recordRange(key, id, endNs, revision, answer as RangeResponse);
-    else if (form === "look-back") this.#recordLookBack(key, id, endNs, answer as TxnResponse);
-    else if (conditional) this.#recordTxn(key, id, endNs, answer as TxnResponse);
-    else if (request === "get") this.#recordRead(key, id, endNs, revision, (answer as RangeResponse).kvs[0]);
+    const revision = response.header?.revision ?? 0;
+    if (form === "range") this.#recordRange(key, id, endNs, revision, response as RangeResponse);
+    else if (form === "look-back") this.#recordLookBack(key, id, endNs, response as TxnResponse);
+    else if (conditional) this.#recordTxn(key, id, endNs, response as TxnResponse);
+    else if (request === "get") this.#recordRead(key, id, endNs, revision, (response as RangeResponse).kvs[0]);
     else if (request === "delete")
-      this.#recordDelete(key, id, endNs, revision, (answer as DeleteRangeResponse).deleted);
+      this.#recordDelete(key, id, endNs, revision, (response as DeleteRangeResponse).deleted);
     else this.#recordPut(key, id, endNs, revision);
   }
 
@@ -223,7 +226,7 @@ export class KvWorkload {
         return;
       }
       default:
-        this.#recorder.fail(id, endNs, "unknown", `a transaction (${succeeded}) answered without its operation`);
+        this.#recorder.fail(id, endNs, "unknown", `txn response (succeeded: ${succeeded}) without its operation's result`);
     }
   }
 
@@ -231,7 +234,7 @@ export class KvWorkload {
     const revision = header?.revision ?? 0;
     const past = responses[1]?.response ?? null;
     if (past?.kind !== "responseRange") {
-      this.#recorder.fail(id, endNs, "unknown", "a transaction answered without what it read");
+      this.#recorder.fail(id, endNs, "unknown", "txn response without its range result");
       return;
     }
     const [kv] = past.value.kvs;
@@ -239,8 +242,8 @@ export class KvWorkload {
     this.#recordPut(key, id, endNs, revision);
   }
 
-  #recordRange(asked: number, id: number, endNs: number, revision: number, answer: RangeResponse): void {
-    const { key, kv, wrong } = this.#ranges.tellingOf(this.#ranges.from(asked), answer);
+  #recordRange(firstKey: number, id: number, endNs: number, revision: number, response: RangeResponse): void {
+    const { key, kv, wrong } = this.#ranges.tellingOf(this.#ranges.from(firstKey), response);
     this.#recorder.setKey(id, key);
     if (wrong === null) {
       this.#recordRead(key, id, endNs, revision, kv ?? undefined);
@@ -272,10 +275,10 @@ export class KvWorkload {
     this.#recorder.completeGet(id, endNs, revision, value, kv.createRevision, kv.modRevision, kv.version, true);
   }
 
-  /** A value of another key is nothing that this key ever held, so the checks must not take it for one of its own. */
+  /** The recorder's code for a returned value. If the response names another key, the value is recorded as foreign. */
   #valueOf(key: number, kv: KeyValue): number {
     if (this.#keys.indexOf(kv.key) === key) return this.valueCode(kv.value);
-    return this.#recorder.foreign(`${foreignText(kv.key)} answered instead`);
+    return this.#recorder.foreign(`${foreignText(kv.key)} returned instead`);
   }
 
   #observed(key: number, kv: KeyValue): ObservedKeyValue {
@@ -289,13 +292,13 @@ export class KvWorkload {
     if (key >= this.#keys.count >> 1 && revision > this.#newestInHalf) this.#newestInHalf = revision;
   }
 
-  /** The recorder's code of a value. */
+  /** The recorder's code for a value: the id of the put that wrote it, or a code for foreign data. */
   valueCode(value: Uint8Array): number {
     const id = this.#values.read(value);
     return id >= 0 ? id : this.#recorder.foreign(foreignText(value));
   }
 
-  /** The recorder's code of a key. */
+  /** The recorder's code for a key: its index, or a code for foreign data. */
   keyCode(key: Uint8Array): number {
     const index = this.#keys.indexOf(key);
     return index >= 0 ? index : this.#recorder.foreign(foreignText(key));

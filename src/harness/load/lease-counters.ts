@@ -1,20 +1,21 @@
+/** Reads the members' counters of expired leases from /metrics. */
 import { readMetrics } from "../../client/metrics.ts";
 
 const REVOKED = "etcd_debugging_server_lease_expired_total";
 
-/** By member; null where it does not say. */
+/** Counter values by member. Null if the member does not report one. */
 export type LeaseCounters = ReadonlyMap<string, number | null>;
 
 /**
- * How many leases each member has revoked because they had run out: the counter that Go etcd's /metrics keeps on whoever asked for
- * the revocation, not on those that carried it out. `urls` by member; null: not to be looked at.
+ * Reads how many expired leases each member has revoked. Go etcd counts a revocation on the member that proposed it,
+ * not on those that applied it. `urls` maps members to metrics URLs; a null URL is skipped.
  */
 export async function readLeaseCounters(urls: ReadonlyMap<string, string | null>): Promise<LeaseCounters> {
   const entries = [...urls].map(async ([member, url]) => [member, await readOne(url)] as const);
   return new Map(await Promise.all(entries));
 }
 
-/** What was counted in between; -1 where either look failed, or the counter began anew because the member did. */
+/** The increase per member, or -1 if either reading is missing or a restart reset the counter. */
 export function countedBetween(before: LeaseCounters, after: LeaseCounters): Readonly<Record<string, number>> {
   return Object.fromEntries(
     [...after].map(([member, end]) => {

@@ -1,3 +1,4 @@
+/** Grants leases, keeps them alive, optionally replaces them, and records every lease request. */
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Login } from "../../client/login.ts";
@@ -13,35 +14,35 @@ import { LoadError, type LoadMember } from "./kind.ts";
 import { Link } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 
-/** What waits behind a keepalive that gets no answer is one stream's share of the leases. */
+/** Leases are spread over several streams, so that a stuck keepalive blocks only one stream's share. */
 const STREAMS_PER_MEMBER = 8;
-/** Grants, or questions, in flight at a time. */
+/** Maximum number of concurrent grant, revoke or TimeToLive requests. */
 const LANES = 64;
 const TICK_MS = 10;
 const RETRY_MS = 50;
-/** For all leases together. */
-const REVOKE_MS = 10_000;
+/** Timeout for revoking all leases. */
+const REVOKE_TIMEOUT_MS = 10_000;
 
-/** Leases that clients hold while the phases run, granted before the first. */
+/** The settings of the `leases` workload. */
 export interface LeasePlan {
   readonly count: number;
   readonly ttlSeconds: number;
   readonly keepAliveEveryMs: number;
   /**
-   * Who is asked to keep a lease: one member, of all in turn (`any`) or of those that were followers when the load began
-   * (`followers`), or each member, by a client there (`every`). A client stays with its member.
+   * Where a lease's keepalives go: to one member, chosen round-robin among all (`any`) or among the followers at the
+   * start of the load (`followers`), or to each member (`every`). There is no failover.
    */
   readonly through: "any" | "followers" | "every";
-  /** After this its holder revokes a lease and takes another one, all of them in turn. Absent: never. */
+  /** Each lease is revoked and replaced after this long, staggered evenly. Default: never. */
   readonly replaceEveryMs?: number;
 }
 
 export interface LeasesOptions {
   readonly plan: LeasePlan;
   readonly members: readonly LoadMember[];
-  /** Who leads as the load begins; null: nobody known. */
+  /** The leader at the start of the load, or null if none is known. */
   readonly leader: string | null;
-  /** After this a keepalive or a question is over, of unknown outcome. */
+  /** The request timeout. A request that times out has an unknown outcome. */
   readonly deadlineMs: number;
   readonly login?: Login | undefined;
   readonly network: StreamNetwork;
@@ -50,37 +51,37 @@ export interface LeasesOptions {
   readonly originMs: number;
   readonly prng: Prng;
   readonly recorder: Recorder;
-  /** Stops granting and asking. */
+  /** Stops the grants and the final TimeToLive requests. */
   readonly signal: AbortSignal;
-  /** How long `open` may take. Default 10 s and 1 ms for each lease. */
+  /** Timeout for `open`. Default: 10 s plus 1 ms per lease. */
   readonly openMs?: number;
 }
 
-/** One lease as one client keeps it. */
+/** The keepalive schedule of one lease on one stream. */
 interface Keep {
   readonly lease: bigint;
   readonly stream: KeepAliveStream;
   dueNs: number;
 }
 
-type Answer = (error: GrpcError | null, lease: bigint, ttlSeconds: number) => void;
+type OnResult = (error: GrpcError | null, lease: bigint, ttlSeconds: number) => void;
 
-/** The workload of leases: grants them, keeps them alive until `end`, and asks at last what became of each. */
+/** Grants the leases, keeps them alive until `end`, and then queries each one's remaining TTL. */
 export class Leases {
   readonly #options: LeasesOptions;
-  /** Those that are asked, and for each a connection for grants and questions, and its streams of keepalives. */
+  /** The members in use. Each has one link for unary requests, and its own keepalive streams. */
   readonly #members: readonly LoadMember[];
   readonly #links: readonly Link[];
   readonly #streams: readonly (readonly KeepAliveStream[])[];
-  /** Granted, in that order. */
+  /** All leases, in the order in which they were granted. */
   readonly #leases: bigint[] = [];
-  /** The store said that it does not know them: their holders stop. */
+  /** Leases that are revoked, or that the store reported as not found. They get no more keepalives. */
   readonly #gone = new Set<bigint>();
-  /** Their holders have given them back, or are about to. */
-  readonly #returned = new Set<bigint>();
-  /** First due first: all come again after the same time. */
+  /** Leases that are being replaced, or have been. */
+  readonly #replaced = new Set<bigint>();
+  /** Ordered by due time. All have the same interval, so appending keeps the order. */
   #keeps: Keep[] = [];
-  /** Where in `#leases` the next one to be replaced is, and when it is due. */
+  /** The index in `#leases` of the next lease to replace. */
   #oldest = 0;
   #replaceNs: number = Number.POSITIVE_INFINITY;
   readonly #replacing = new Set<Promise<void>>();
@@ -89,8 +90,8 @@ export class Leases {
   #closed = false;
 
   /**
-   * Grants the plan's leases and begins to keep them alive. Rejects with `LoadError` when the store does not grant them, or not in
-   * time; nothing stays open then.
+   * Grants the plan's leases and starts their keepalives. Rejects with `LoadError` if they are not granted in time;
+   * nothing stays open then.
    */
   static async open(options: LeasesOptions): Promise<Leases> {
     const leases = new Leases(options);
@@ -110,7 +111,7 @@ export class Leases {
     const { plan, network, clock, prng, deadlineMs, login } = options;
     const members = chosen(options);
     const link = ({ address, scheme = "http" }: LoadMember) => ({
-      ...{ network, address, scheme, clock, login },
+      network, address, scheme, clock, login,
       prng: prng.fork(),
     });
     this.#members = members;
@@ -133,28 +134,28 @@ export class Leases {
     this.#timer = clock.after(TICK_MS, this.#tick);
   }
 
-  /** Keeps nothing alive any more, and asks once what is left of each lease, through the members that kept it in turn. */
+  /** Stops the keepalives and queries each lease's remaining TTL once, through the members in turn. */
   async end(): Promise<void> {
     this.#stopKeeping();
     await Promise.all(this.#replacing);
-    const held = this.#leases.filter((lease) => !this.#returned.has(lease));
+    const held = this.#leases.filter((lease) => !this.#replaced.has(lease));
     let next = 0;
     await this.#lanes(async () => {
       if (next >= held.length) return false;
-      const place = next++;
-      await this.#ask(place % this.#members.length, held[place] as bigint);
+      const index = next++;
+      await this.#queryTtl(index % this.#members.length, held[index] as bigint);
       return true;
     });
   }
 
   /**
-   * Takes back what was granted, also after an abort, for a store that goes on without the run. Resolves, in seconds at most, with how
-   * many are left there until they run out.
+   * Revokes all leases, to clean up an external cluster; also works after an abort. Resolves within seconds with the
+   * number of leases that could not be revoked.
    */
   async revoke(): Promise<number> {
     this.#stopKeeping();
     const { clock } = this.#options;
-    const untilMs = clock.monotonicMs() + REVOKE_MS;
+    const untilMs = clock.monotonicMs() + REVOKE_TIMEOUT_MS;
     await Promise.all(this.#replacing);
     const left = this.#leases.filter((lease) => !this.#gone.has(lease));
     let kept = 0;
@@ -169,7 +170,7 @@ export class Leases {
     return kept + left.length;
   }
 
-  /** Ends streams and connections; what is in flight is of unknown outcome. May be called more than once. */
+  /** Closes streams and connections; requests in flight get an unknown outcome. May be called more than once. */
   close(): void {
     this.#closed = true;
     this.#stopKeeping();
@@ -192,9 +193,9 @@ export class Leases {
     for (const keep of this.#keeps) {
       if (keep.dueNs > now || this.#full) break;
       done++;
-      if (this.#gone.has(keep.lease) || this.#returned.has(keep.lease)) continue;
+      if (this.#gone.has(keep.lease) || this.#replaced.has(keep.lease)) continue;
       keep.stream.keep(keep.lease);
-      // What was missed because this process was held up is not made up for.
+      // Keepalives that were missed while this process stalled are skipped, not sent in a burst.
       keep.dueNs = Math.max(keep.dueNs, now - everyNs) + everyNs;
       this.#keeps.push(keep);
     }
@@ -204,64 +205,64 @@ export class Leases {
     this.#timer = this.#options.clock.after(TICK_MS, this.#tick);
   };
 
-  /** All of them once in that time, evenly: the next one is due when the last was. */
+  /** Starts the replacements that are due. They are evenly spaced, so that each lease is replaced once per interval. */
   #replaceDue(now: number): void {
     const { count, replaceEveryMs } = this.#options.plan;
     if (replaceEveryMs === undefined) return;
     const everyNs = (replaceEveryMs * 1e6) / count;
     while (this.#replaceNs + everyNs <= now && this.#oldest < this.#leases.length && !this.#full) {
       this.#replaceNs += everyNs;
-      const place = this.#oldest++;
-      const replacing = this.#replace(this.#leases[place] as bigint, place % this.#members.length);
+      const index = this.#oldest++;
+      const replacing = this.#replace(this.#leases[index] as bigint, index % this.#members.length);
       this.#replacing.add(replacing);
       void replacing.finally(() => this.#replacing.delete(replacing));
     }
   }
 
-  /** Nothing is asked of a lease once it is being revoked: so whatever answer does not know a lease is the store's doing. */
+  /** No request for a lease overlaps its revocation, so any "lease not found" in the history is the store's doing. */
   async #replace(lease: bigint, member: number): Promise<void> {
     const { clock, deadlineMs } = this.#options;
     const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
-    this.#returned.add(lease);
+    this.#replaced.add(lease);
     while (this.#streams.flat().some((stream) => stream.isAsking(lease))) await pause(TICK_MS);
-    await this.#ask(member, lease);
+    await this.#queryTtl(member, lease);
     if (await this.#revokeOne(lease, clock.monotonicMs() + deadlineMs, member)) this.#gone.add(lease);
     while (this.#timer !== null && (await this.#grant(member, deadlineMs)) !== null) await pause(RETRY_MS);
   }
 
-  async #grantAll(limitMs: number): Promise<void> {
+  async #grantAll(timeoutMs: number): Promise<void> {
     const { plan, clock, signal } = this.#options;
-    const untilMs = clock.monotonicMs() + limitMs;
+    const untilMs = clock.monotonicMs() + timeoutMs;
     let next = 0;
     let reason = "no connection";
     await this.#lanes(async () => {
       if (next >= plan.count) return false;
-      const place = next++;
+      const index = next++;
       for (;;) {
-        const refused = await this.#grant(place % this.#members.length, untilMs - clock.monotonicMs());
-        if (refused === null) return true;
-        if (refused !== "not connected" && refused.code === StatusCode.UNIMPLEMENTED)
+        const failure = await this.#grant(index % this.#members.length, untilMs - clock.monotonicMs());
+        if (failure === null) return true;
+        if (failure !== "not connected" && failure.code === StatusCode.UNIMPLEMENTED)
           throw new LoadError(
-            `the target does not grant leases (${reasonOf(refused)}): take a plan without \`leases\`, or another target`,
+            `the target does not grant leases (${reasonOf(failure)}): remove \`leases\` from the plan, or use another target`,
           );
-        reason = refused === "not connected" ? refused : reasonOf(refused);
+        reason = failure === "not connected" ? failure : reasonOf(failure);
         if (clock.monotonicMs() >= untilMs || signal.aborted || this.#closed) return false;
         await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
       }
     });
     if (this.#leases.length < plan.count && !signal.aborted)
       throw new LoadError(
-        `${this.#leases.length} of ${plan.count} leases were granted within ${limitMs} ms; the last refusal: ${reason}`,
+        `${this.#leases.length} of ${plan.count} leases were granted within ${timeoutMs} ms; last error: ${reason}`,
       );
   }
 
-  /** Null when it was granted, and is kept from now on; otherwise why not. */
-  async #grant(member: number, limitMs: number): Promise<GrpcError | "not connected" | null> {
+  /** Grants a lease and schedules its keepalives. Returns null on success, otherwise the error. */
+  async #grant(member: number, timeoutMs: number): Promise<GrpcError | "not connected" | null> {
     const { plan } = this.#options;
     const request = LeaseGrantRequest.create({ ttl: plan.ttlSeconds });
-    const { startNs, error, lease, ttlSeconds } = await this.#call(member, limitMs, (connection, options, done) =>
-      connection.unary(Lease.LeaseGrant, request, options, (failure, answer) =>
-        done(failure, answer?.id ?? 0n, answer?.ttl ?? 0),
+    const { startNs, error, lease, ttlSeconds } = await this.#call(member, timeoutMs, (connection, options, done) =>
+      connection.unary(Lease.LeaseGrant, request, options, (failure, response) =>
+        done(failure, response?.id ?? 0n, response?.ttl ?? 0),
       ),
     );
     if (error !== null) return error;
@@ -274,24 +275,24 @@ export class Leases {
   #keep(lease: bigint): void {
     const { plan } = this.#options;
     const dueNs = this.#nowNs() + plan.keepAliveEveryMs * 1e6;
-    const place = this.#leases.push(lease) - 1;
-    const shares = plan.through === "every" ? this.#streams : [this.#streams[place % this.#streams.length] ?? []];
+    const index = this.#leases.push(lease) - 1;
+    const shares = plan.through === "every" ? this.#streams : [this.#streams[index % this.#streams.length] ?? []];
     for (const share of shares) {
-      const stream = share[Math.floor(place / this.#streams.length) % share.length];
+      const stream = share[Math.floor(index / this.#streams.length) % share.length];
       assert(stream !== undefined, "every lease has a stream of each member that keeps it");
       this.#keeps.push({ lease, stream, dueNs });
     }
   }
 
-  async #ask(member: number, lease: bigint): Promise<void> {
+  async #queryTtl(member: number, lease: bigint): Promise<void> {
     const request = LeaseTimeToLiveRequest.create({ id: lease });
     const { startNs, error, ttlSeconds } = await this.#call(
       member,
       this.#options.deadlineMs,
       (connection, options, done) =>
-        connection.unary(Lease.LeaseTimeToLive, request, options, (failure, answer) => {
-          // One that has run out and is not yet revoked counts below zero, and the store knows it still.
-          const left = answer === null || answer.grantedTtl === 0 ? -1 : Math.max(0, answer.ttl);
+        connection.unary(Lease.LeaseTimeToLive, request, options, (failure, response) => {
+          // A lease that has expired but is not yet revoked has a negative TTL. It still exists, so record 0.
+          const left = response === null || response.grantedTtl === 0 ? -1 : Math.max(0, response.ttl);
           done(failure, lease, left);
         }),
     );
@@ -304,13 +305,13 @@ export class Leases {
     this.#record("time-to-live", lease, (this.#members[member] as LoadMember).name, startNs, this.#nowNs(), outcome);
   }
 
-  /** Each member is asked once. */
+  /** Tries each member once. Returns whether the lease is gone. */
   async #revokeOne(lease: bigint, untilMs: number, first = 0): Promise<boolean> {
     const request = LeaseRevokeRequest.create({ id: lease });
     for (let turn = 0; turn < this.#members.length; turn++) {
       const member = (first + turn) % this.#members.length;
-      const limitMs = Math.min(this.#options.deadlineMs, untilMs - this.#options.clock.monotonicMs());
-      const { error } = await this.#call(member, limitMs, (connection, options, done) =>
+      const timeoutMs = Math.min(this.#options.deadlineMs, untilMs - this.#options.clock.monotonicMs());
+      const { error } = await this.#call(member, timeoutMs, (connection, options, done) =>
         connection.unary(Lease.LeaseRevoke, request, options, (failure) => done(failure, lease, 0)),
       );
       if (error === null || (error !== "not connected" && error.code === StatusCode.NOT_FOUND)) return true;
@@ -321,7 +322,7 @@ export class Leases {
   async #call(
     member: number,
     timeoutMs: number,
-    send: (connection: NonNullable<Link["connection"]>, options: { readonly timeoutMs: number }, done: Answer) => void,
+    send: (connection: NonNullable<Link["connection"]>, options: { readonly timeoutMs: number }, done: OnResult) => void,
   ): Promise<{ startNs: number; error: GrpcError | "not connected" | null; lease: bigint; ttlSeconds: number }> {
     const startNs = this.#nowNs();
     const connection = this.#links[member]?.connection ?? null;
@@ -351,11 +352,13 @@ export class Leases {
       endNs,
       outcome,
     });
-    // Better leases that run out than keepalives nobody hears of.
+    // Stop when the history is full: unrecorded keepalives would mislead the check, expiring leases do not.
     if (!taken) this.#full = true;
   }
 
-  /** Runs `step` in so many lanes until one finds nothing more to do, or the signal. Rejects with the first error. */
+  /**
+   * Runs `step` in `LANES` concurrent loops until one returns false or the signal aborts. Rejects with the first error.
+   */
   async #lanes(step: () => Promise<boolean>): Promise<void> {
     let over = false;
     const lane = async (): Promise<void> => {
@@ -365,13 +368,13 @@ export class Leases {
   }
 }
 
-/** As etcdctl prints it. */
+/** Formats a lease id as etcdctl does: 16 hex digits. */
 export function leaseName(lease: bigint): string {
   return BigInt.asUintN(64, lease).toString(16).padStart(16, "0");
 }
 
 function chosen({ plan, members, leader }: LeasesOptions): readonly LoadMember[] {
   if (plan.through !== "followers") return members;
-  if (leader === null) throw new LoadError("there is no leader, so no followers to keep leases through");
+  if (leader === null) throw new LoadError("cannot send keepalives through followers: there is no leader");
   return members.filter(({ name }) => name !== leader);
 }

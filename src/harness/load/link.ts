@@ -1,3 +1,4 @@
+/** A self-reconnecting gRPC connection to one member. */
 import type { Prng } from "../../base/prng.ts";
 import { type Calls, LoggedInChannel, type Login } from "../../client/login.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
@@ -6,26 +7,28 @@ import { GrpcConnection } from "../../grpc/connection.ts";
 
 const BACKOFF_FIRST_MS = 20;
 const BACKOFF_MAX_MS = 1000;
-/** A dialled connection that is not ready by then is given up. */
-const DIAL_MAX_MS = 5000;
+/** A connection that is not ready after this long is closed and redialled. */
+const DIAL_TIMEOUT_MS = 5000;
 
-/** What calls to one member go through. With a login, each says who calls. */
+/** The channel for calls to one member. With a login, each call carries the auth token. */
 export type Connection = Calls;
 
 export interface LinkOptions {
   readonly network: StreamNetwork;
   readonly address: StreamAddress;
-  /** What the network speaks: https over TLS. Default http. */
+  /** Use https if `network` speaks TLS. Default: http. */
   readonly scheme?: "http" | "https";
   readonly clock: Clock;
   readonly prng: Prng;
-  /** Whose calls these are, where members ask. */
+  /** The credentials, if authentication is on. */
   readonly login?: Login | undefined;
-  /** The other end answered: calls may go. */
+  /** Called each time a connection becomes ready. */
   readonly opened?: (connection: Connection) => void;
 }
 
-/** One connection to one member, dialled again after a break, always to the same member: no failover. Owns socket and timers. */
+/**
+ * Redials with backoff after a disconnect, always to the same member: there is no failover. Owns its socket and timers.
+ */
 export class Link {
   readonly #options: LinkOptions;
   #dialled: GrpcConnection | null = null;
@@ -39,14 +42,14 @@ export class Link {
     this.#dial();
   }
 
-  /** Null while there is none that answers. */
+  /** The ready connection, or null if there is none. */
   get connection(): Connection | null {
     return this.#connection;
   }
 
-  /** Another connection to the same member, whose calls may start at once. It is the caller's, who closes it, and never dialled again. */
+  /** Opens an extra connection to the member, usable at once. The caller must close it; it is never redialled. */
   another(): Connection {
-    return this.#named(this.#connect());
+    return this.#withLogin(this.#connect());
   }
 
   close(): void {
@@ -61,7 +64,7 @@ export class Link {
     return new GrpcConnection(network.connect(address), { clock, scheme });
   }
 
-  #named(connection: GrpcConnection): Connection {
+  #withLogin(connection: GrpcConnection): Connection {
     const { login, clock } = this.#options;
     return login === undefined ? connection : new LoggedInChannel(connection, login, clock);
   }
@@ -69,14 +72,14 @@ export class Link {
   #dial(): void {
     const connection = this.#connect();
     this.#dialled = connection;
-    this.#timer = this.#options.clock.after(DIAL_MAX_MS, () => connection.close());
+    this.#timer = this.#options.clock.after(DIAL_TIMEOUT_MS, () => connection.close());
     connection.onClosed(() => this.#broken());
-    // A proxy accepts on behalf of a server that is gone; ready means that the server itself has spoken.
+    // A proxy accepts connections even if the server is gone. "Ready" means that the server itself has responded.
     connection.onReady(() => {
       if (this.#closed || this.#dialled !== connection) return;
       this.#timer?.cancel();
       this.#backoffMs = BACKOFF_FIRST_MS;
-      this.#connection = this.#named(connection);
+      this.#connection = this.#withLogin(connection);
       this.#options.opened?.(this.#connection);
     });
   }

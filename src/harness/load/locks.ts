@@ -1,3 +1,4 @@
+/** Clients that compete for locks through etcd's Lock service, and record every request. */
 import type { Method } from "../../base/codec.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Timer } from "../../env/clock.ts";
@@ -20,7 +21,7 @@ import { Link } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 import { Pauses } from "./pause.ts";
 
-/** Of the turns, those whose lease is not kept alive: it runs out where the line is long. */
+/** The share of attempts whose lease gets no keepalives, so that it expires if the wait queue is long. */
 const LAPSING_SHARE = 0.25;
 const TICK_MS = 50;
 const RETRY_MS = 50;
@@ -31,11 +32,11 @@ export interface LockPlan {
   readonly clients: number;
   readonly names: number;
   readonly ttlSeconds: number;
-  /** On average. */
+  /** The mean time for which a lock is held. */
   readonly holdMs: number;
 }
 
-/** Two runs in one store with keys of different prefixes have different locks. */
+/** Includes the key prefix, so that two runs with different prefixes in one store use different locks. */
 export function lockName(prefix: string, index: number): string {
   return `locks/${prefix}${index}`;
 }
@@ -45,19 +46,19 @@ export type LocksContext = Pick<
   "members" | "network" | "login" | "clock" | "nowNs" | "prng" | "deadlineMs" | "keys" | "recorder"
 >;
 
-interface Asked {
+interface Timing {
   readonly startNs: number;
   readonly endNs: number;
 }
 
-/** One client's wish for one lock, with a lease of its own: so nothing that comes late meets a later turn. */
-interface Turn {
+/** One attempt to take a lock. Each has its own lease, so a delayed request cannot affect a later attempt. */
+interface Attempt {
   readonly member: number;
   readonly lease: bigint;
   readonly name: string;
 }
 
-/** Clients that stay with their members and take locks in turns. Owns its connections, streams and timer. */
+/** The lock clients, each pinned to one member. Owns its connections, streams and timer. */
 export class Locks {
   readonly #plan: LockPlan;
   readonly #context: LocksContext;
@@ -65,11 +66,11 @@ export class Locks {
   readonly #links: readonly Link[];
   readonly #streams: readonly KeepAliveStream[];
   readonly #clients: readonly Prng[];
-  /** Leases that are kept alive, by whom, and when they are due. */
+  /** The leases that get keepalives, with their stream and next due time. */
   readonly #kept = new Map<bigint, { readonly stream: KeepAliveStream; dueNs: number }>();
-  /** Calls for a lock: they may take as long as the line is. */
+  /** Pending Lock calls. They have no deadline, since they block for as long as the wait queue takes. */
   readonly #waiting = new Set<ClientCall>();
-  /** As often as etcd's own client does it. */
+  /** A third of the TTL, as in etcd's own client. */
   readonly #keepEveryNs: number;
   #timer: Timer;
   #full = false;
@@ -96,7 +97,7 @@ export class Locks {
     this.#timer = context.clock.after(TICK_MS, this.#tick);
   }
 
-  /** Resolves when every client has given back what it held. Who still waits for a lock at the end gives up. */
+  /** Runs until `ended` aborts, which cancels pending Lock calls. Resolves when every client has released its lock. */
   async run(ended: AbortSignal): Promise<void> {
     const { clock, members } = this.#context;
     const pauses = new Pauses(clock, ended);
@@ -106,7 +107,7 @@ export class Locks {
     await Promise.all(
       this.#clients.map(async (prng, client) => {
         while (!ended.aborted && !this.#full)
-          if (!(await this.#turn(client % members.length, prng, pauses))) await pauses.wait(RETRY_MS);
+          if (!(await this.#attempt(client % members.length, prng, pauses))) await pauses.wait(RETRY_MS);
       }),
     );
   }
@@ -118,22 +119,22 @@ export class Locks {
     for (const link of this.#links) link.close();
   }
 
-  /** False: no lock was given. */
-  async #turn(member: number, prng: Prng, pauses: Pauses): Promise<boolean> {
+  /** Makes one attempt. Returns false if the lock was not acquired. */
+  async #attempt(member: number, prng: Prng, pauses: Pauses): Promise<boolean> {
     const { ttlSeconds, names, holdMs } = this.#plan;
     const name = lockName(this.#prefix, prng.below(names));
     const lapses = prng.float() < LAPSING_SHARE;
     const heldMs = prng.float() * 2 * holdMs;
-    const { answer, ...asked } = await this.#call(
+    const { result, ...timing } = await this.#call(
       member,
       Lease.LeaseGrant,
       LeaseGrantRequest.create({ ttl: ttlSeconds }),
     );
-    if (answer instanceof GrpcError || answer === null) return false;
-    const lease = answer.id;
-    this.#recordLease("grant", lease, this.#nameOf(member), asked, { kind: "ok", ttlSeconds: answer.ttl });
+    if (result instanceof GrpcError || result === null) return false;
+    const lease = result.id;
+    this.#recordLease("grant", lease, this.#nameOf(member), timing, { kind: "ok", ttlSeconds: result.ttl });
     const stream = this.#streams[member] as KeepAliveStream;
-    if (!lapses) this.#kept.set(lease, { stream, dueNs: asked.startNs + this.#keepEveryNs });
+    if (!lapses) this.#kept.set(lease, { stream, dueNs: timing.startNs + this.#keepEveryNs });
     try {
       return !pauses.over && (await this.#hold({ member, lease, name }, () => pauses.wait(heldMs)));
     } finally {
@@ -141,35 +142,35 @@ export class Locks {
     }
   }
 
-  async #hold(turn: Turn, held: () => Promise<void>): Promise<boolean> {
-    const { member, lease, name } = turn;
+  async #hold(attempt: Attempt, held: () => Promise<void>): Promise<boolean> {
+    const { member, lease, name } = attempt;
     const request = LockRequest.create({ name: encoder.encode(name), lease });
-    const { answer, ...asked } = await this.#call(member, Lock.Lock, request, this.#waiting);
-    this.#record(turn, "lock", asked, answer);
-    if (answer instanceof GrpcError || answer === null) return false;
-    const revision = answer.header?.revision ?? 0;
-    // At revision 0 it would be read as it is now, when the lease may have ended.
-    await Promise.all([revision > 0 ? this.#readLine(turn, revision) : null, held()]);
-    const unlocked = await this.#call(member, Lock.Unlock, UnlockRequest.create({ key: answer.key }));
-    this.#record(turn, "unlock", unlocked, unlocked.answer);
+    const { result, ...timing } = await this.#call(member, Lock.Lock, request, this.#waiting);
+    this.#record(attempt, "lock", timing, result);
+    if (result instanceof GrpcError || result === null) return false;
+    const revision = result.header?.revision ?? 0;
+    // Revision 0 would read the current state, in which the lease may already have expired.
+    await Promise.all([revision > 0 ? this.#readWaitQueue(attempt, revision) : null, held()]);
+    const unlocked = await this.#call(member, Lock.Unlock, UnlockRequest.create({ key: result.key }));
+    this.#record(attempt, "unlock", unlocked, unlocked.result);
     return true;
   }
 
-  /** Etcd's locks are keys behind their name and a slash, in the order of their creation. */
-  async #readLine(turn: Turn, revision: number): Promise<void> {
+  /** Records the lock's wait queue at `revision`: the keys under "NAME/", ordered by create revision. */
+  async #readWaitQueue(attempt: Attempt, revision: number): Promise<void> {
     const request = RangeRequest.create({
-      key: encoder.encode(`${turn.name}/`),
-      rangeEnd: encoder.encode(`${turn.name}0`),
+      key: encoder.encode(`${attempt.name}/`),
+      rangeEnd: encoder.encode(`${attempt.name}0`),
       revision,
       sortOrder: SortOrder.ASCEND,
       sortTarget: SortTarget.CREATE,
     });
-    const { answer, ...asked } = await this.#call(turn.member, KV.Range, request);
-    if (answer instanceof GrpcError || answer === null) return this.#record(turn, "line", asked, answer);
-    const leases = answer.kvs.map((kv) => kv.lease);
-    const own = leases.indexOf(turn.lease);
+    const { result, ...timing } = await this.#call(attempt.member, KV.Range, request);
+    if (result instanceof GrpcError || result === null) return this.#record(attempt, "line", timing, result);
+    const leases = result.kvs.map((kv) => kv.lease);
+    const own = leases.indexOf(attempt.lease);
     const line = leases.slice(0, own < 0 ? leases.length : own + 1).map(leaseName);
-    this.#record(turn, "line", asked, { header: { revision } }, { line });
+    this.#record(attempt, "line", timing, { header: { revision } }, { line });
   }
 
   #tick = (): void => {
@@ -183,18 +184,21 @@ export class Locks {
     this.#timer = this.#context.clock.after(TICK_MS, this.#tick);
   };
 
-  /** Null as an answer: there is no connection. `waiting`: it has no deadline, and stands there until it is answered. */
+  /**
+   * The result is null if there is no connection. With `waiting`, the call has no deadline and is in that set while
+   * pending.
+   */
   async #call<Request, Response>(
     member: number,
     method: Method<Request, Response>,
     request: Request,
     waiting: Set<ClientCall> | null = null,
-  ): Promise<Asked & { readonly answer: Response | GrpcError | null }> {
+  ): Promise<Timing & { readonly result: Response | GrpcError | null }> {
     const { nowNs, deadlineMs } = this.#context;
     const startNs = nowNs();
     const connection = this.#links[member]?.connection ?? null;
-    if (connection === null) return { startNs, endNs: startNs, answer: null };
-    const answer = await new Promise<Response | GrpcError | null>((resolve) => {
+    if (connection === null) return { startNs, endNs: startNs, result: null };
+    const result = await new Promise<Response | GrpcError | null>((resolve) => {
       const options = waiting === null ? { timeoutMs: deadlineMs } : {};
       const call = connection.unary(method, request, options, (error, response) => {
         waiting?.delete(call);
@@ -202,22 +206,22 @@ export class Locks {
       });
       waiting?.add(call);
     });
-    return { startNs, endNs: nowNs(), answer };
+    return { startNs, endNs: nowNs(), result };
   }
 
   #record(
-    { member, lease, name }: Turn,
+    { member, lease, name }: Attempt,
     action: LockRecord["action"],
-    { startNs, endNs }: Asked,
-    answer: { readonly header: Pick<ResponseHeader, "revision"> | null } | GrpcError | null,
+    { startNs, endNs }: Timing,
+    result: { readonly header: Pick<ResponseHeader, "revision"> | null } | GrpcError | null,
     shown: { readonly line?: readonly string[] } = {},
   ): void {
     const outcome: LockRecord["outcome"] =
-      answer === null
+      result === null
         ? { kind: "failed", reason: "not connected" }
-        : answer instanceof GrpcError
-          ? { kind: outcomeOf(answer), reason: reasonOf(answer) }
-          : { kind: "ok", revision: answer.header?.revision ?? 0, ...shown };
+        : result instanceof GrpcError
+          ? { kind: outcomeOf(result), reason: reasonOf(result) }
+          : { kind: "ok", revision: result.header?.revision ?? 0, ...shown };
     const of = { name, lease: leaseName(lease), action, member: this.#nameOf(member) };
     if (!this.#context.recorder.other({ type: "lock", ...of, startNs, endNs, outcome })) this.#full = true;
   }
@@ -226,7 +230,7 @@ export class Locks {
     action: LeaseRecord["action"],
     lease: bigint,
     member: string,
-    { startNs, endNs }: Asked,
+    { startNs, endNs }: Timing,
     outcome: LeaseRecord["outcome"],
   ): void {
     const record = { type: "lease", lease: leaseName(lease), action, member, startNs, endNs, outcome } as const;

@@ -1,30 +1,31 @@
+/** The two load models: an open loop that starts operations on schedule, and a closed loop of fixed concurrency. */
 import type { Clock } from "../../env/clock.ts";
 import type { Calls } from "./calls.ts";
 import type { Arrivals, OperationSource } from "./schedule.ts";
 
-/** Deadlines are looked for this often. */
+/** Interval between checks for timed-out operations. */
 const TICK_MS = 10;
-/** A lane whose member cannot be reached waits before it tries again. */
+/** Delay before a lane retries after its member was unreachable. */
 const UNREACHABLE_PAUSE_MS = 10;
 
-/** What both loops need. The loops own their timers and end when nothing is in flight any more. */
+/** The options of both loops. A loop owns its timers, and ends when no operation is in flight any more. */
 export interface LoopOptions {
   readonly calls: Calls;
   readonly clock: Clock;
   readonly nowNs: () => number;
   readonly phase: number;
-  /** Stops starting; what is in flight ends by itself, by its deadline at the latest. */
+  /** Stops starting operations. Those in flight finish by their deadline. */
   readonly signal: AbortSignal;
-  /** Called when the last operation has been started, before those in flight have ended. */
+  /** Called when the last operation has been started, before those in flight have finished. */
   readonly stopped: () => void;
 }
 
-/** The client that sends an operation of this class: one after the other of those that may. */
-export type ClientPicker = (kind: number, place: number) => number;
+/** Returns the client for a phase's `sequence`-th operation, which is of class `kind`. */
+export type ClientPicker = (kind: number, sequence: number) => number;
 
 /**
- * Starts operations when they are due, however long earlier ones take. Timers are coarse, so each wake-up starts everything that is due
- * by then. Resolves with the number of operations due but not sent, because too many were in flight.
+ * Starts operations on schedule, however long earlier ones take. Timers are coarse, so each wake-up starts all that are
+ * due. Resolves with the number of dropped requests: due, but not sent because too many were in flight.
  */
 export function runOpenLoop(
   options: LoopOptions,
@@ -60,7 +61,7 @@ export function runOpenLoop(
       options.stopped();
     };
     calls.ended = (_lane, now) => {
-      // An answer is a wake-up, too.
+      // A response also starts what is due, which is more precise than the timer alone.
       if (!starting && dueNs <= now - beganNs) startDue(now);
     };
     const wake = (): void => {
@@ -79,7 +80,7 @@ export function runOpenLoop(
   });
 }
 
-/** Names the next operation of a lane by setting `client`, `kind` and `key`; false when there is none left. */
+/** `next` sets `client`, `kind` and `key` to a lane's next operation, or returns false if there is none. */
 export interface LaneSource {
   client: number;
   kind: number;
@@ -88,12 +89,12 @@ export interface LaneSource {
 }
 
 /**
- * Keeps one operation in flight in each lane, each followed by the next, until the source has none, `endNs` has come or the
- * signal stops it.
+ * The closed loop: keeps one operation in flight per lane until the source is exhausted, `endNs` passes or the signal
+ * aborts.
  */
 export function runLanes(options: LoopOptions, lanes: number, source: LaneSource, endNs: number): Promise<void> {
   const { calls, clock, nowNs, phase, signal } = options;
-  /** Lanes with an operation in flight or a pause running. */
+  /** The number of lanes that have an operation in flight or are waiting to retry. */
   let busy = 0;
   let stopped = false;
 
@@ -125,7 +126,7 @@ export function runLanes(options: LoopOptions, lanes: number, source: LaneSource
     const tick = (): void => {
       calls.expire();
       if (signal.aborted || nowNs() >= endNs) stop();
-      // Those that belong to no lane have to end, too.
+      // Operations outside the lanes must finish too.
       if (stopped && busy === 0 && calls.inFlight === 0) resolve();
       else clock.after(TICK_MS, tick);
     };

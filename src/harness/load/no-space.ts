@@ -1,24 +1,29 @@
-/** As long as etcd tries to agree on the alarm at least. What took longer may have been refused without one. */
-const ALARM_LIMIT_NS = 5e9;
+/** Decides whether a write that failed with "database space exceeded" certainly had no effect. */
 
 /**
- * What a store without room refuses has no effect, but for the writes by which it gets full: Go etcd carries these out and answers as if it
- * had not (etcd-io/etcd 16659). A member answers so only once all have agreed on the alarm: whatever is sent to it from then on is certainly
- * refused, until somebody's write goes through again.
+ * etcd tries at least this long to commit the NOSPACE alarm. A slower error may have come without the alarm being
+ * raised.
+ */
+const ALARM_TIMEOUT_NS = 5e9;
+
+/**
+ * A write rejected for lack of space has no effect, except for the writes that fill the store: Go etcd applies those
+ * and still returns the error (etcd-io/etcd 16659). A member returns it only after the alarm is committed, so every
+ * write sent to that member afterwards is certainly rejected, until some write succeeds again.
  */
 export class SpaceRefusals {
-  /** By client, each of which stays with its member: since when its writes are certainly refused. */
+  /** For each client (pinned to one member), the time since which its writes are certainly rejected. */
   readonly #sinceNs = new Map<number, number>();
 
-  /** A write that takes room was carried out and acknowledged. */
+  /** Notes that a write that needs space has succeeded. */
   accepted(): void {
     if (this.#sinceNs.size > 0) this.#sinceNs.clear();
   }
 
-  /** A write of this client was refused for lack of room: whether it certainly had no effect. */
+  /** Notes that a write failed for lack of space. Returns whether it certainly had no effect. */
   refused(client: number, startNs: number, endNs: number): boolean {
     const sinceNs = this.#sinceNs.get(client);
-    if (sinceNs === undefined && endNs - startNs < ALARM_LIMIT_NS) this.#sinceNs.set(client, endNs);
+    if (sinceNs === undefined && endNs - startNs < ALARM_TIMEOUT_NS) this.#sinceNs.set(client, endNs);
     return sinceNs !== undefined && startNs >= sinceNs;
   }
 }

@@ -1,6 +1,7 @@
+/** Sleeps that are cut short when a phase ends. */
 import type { Clock } from "../../env/clock.ts";
 
-/** Waits of one phase: all of them end early when it does, and at once when it has ended. */
+/** Every pending `wait` resolves when `ended` aborts, and later ones resolve immediately. */
 export class Pauses {
   readonly #clock: Clock;
   readonly #ended: AbortSignal;
@@ -9,7 +10,7 @@ export class Pauses {
   constructor(clock: Clock, ended: AbortSignal) {
     this.#clock = clock;
     this.#ended = ended;
-    // One for all: Node warns of signals that many listen to.
+    // One listener for all waits: Node warns about a signal with many listeners.
     ended.addEventListener("abort", () => {
       for (const over of this.#open) over();
     });

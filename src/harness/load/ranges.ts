@@ -1,30 +1,31 @@
+/** Reduces the response of a `range` operation to the one key that is most likely to reveal an anomaly. */
 import type { RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import type { Keys } from "./keys.ts";
 import type { Values } from "./values.ts";
 
-/** What one range says about one key. */
+/** The key that represents a range response in the history. */
 export interface Telling {
   readonly key: number;
-  /** Null: it was not shown. */
+  /** Null if the response did not contain the key. */
   readonly kv: KeyValue | null;
-  /** What is wrong with the answer whatever the keys held; null: nothing. */
+  /** Why the response is malformed regardless of the store's state, or null if it is well-formed. */
   readonly wrong: string | null;
 }
 
 /**
- * Thousands of keys a second are too many for a history. So of each range one key is written down, as if it alone had been read, and the checks
- * judge that. It is chosen when the answer is there: one that lacks a change which was known by then, the oldest first, since the newest may
- * have come while the range was read. An answer in which no key does may still be torn, half before a write and half after it: then
- * it is the key that was written last.
+ * Recording thousands of keys per response would make the history too large, so each range is recorded and checked as a
+ * read of one key. The key is chosen when the response arrives: the one that lacks the oldest known change, since newer
+ * changes may have been concurrent with the read. If no key lacks a change, the response may still be torn by a
+ * concurrent write, so the key with the most recently sent write is chosen.
  */
 export class Ranges {
   readonly #keys: Keys;
   readonly #values: Values;
   readonly #perRange: number;
-  /** The newest change of each key that an answer showed, by revision; below 0: it was a deletion. */
+  /** The revision of each key's latest observed change; negated if it was a deletion. */
   readonly #changes: Float64Array;
-  /** The newest write of each key that was sent, in the order in which they were. */
+  /** The operation id of the latest write sent to each key. */
   readonly #sent: Float64Array;
 
   constructor(keys: Keys, values: Values, perRange: number) {
@@ -35,18 +36,21 @@ export class Ranges {
     this.#sent = new Float64Array(keys.count);
   }
 
-  /** The first of the keys that are read for the sake of `key`: always as many. */
+  /**
+   * The first key of the range for an operation on `key`, shifted down if necessary so that all ranges have the same
+   * size.
+   */
   from(key: number): number {
     return Math.min(key, this.#keys.count - this.#perRange);
   }
 
-  /** Behind the last of them. */
+  /** The `range_end` of the range that starts at `from`. */
   endBytes(from: number): Uint8Array {
     const end = from + this.#perRange;
     return end === this.#keys.count ? this.#keys.rangeEnd() : this.#keys.bytes(end);
   }
 
-  /** Writes have ascending numbers. */
+  /** Notes that a write was sent. `write` is its operation id; ids increase. */
   sent(key: number, write: number): void {
     this.#sent[key] = write;
   }
@@ -55,7 +59,7 @@ export class Ranges {
     if (revision > Math.abs(this.#changes[key] as number)) this.#changes[key] = isDeletion ? -revision : revision;
   }
 
-  /** The revision of the newest change that is known of `count` keys from `first` on; 0: there is none. */
+  /** The revision of the latest observed change of `count` keys starting at `first`, or 0 if there is none. */
   newestChange(first: number, count: number): number {
     return this.#changes.subarray(first, first + count).reduce((newest, each) => Math.max(newest, Math.abs(each)), 0);
   }
@@ -63,7 +67,7 @@ export class Ranges {
   tellingOf(from: number, { kvs, count, more, header }: RangeResponse): Telling {
     let oldest = Number.POSITIVE_INFINITY;
     let latest = -1;
-    let telling: Telling = { key: from, kv: null, wrong: null };
+    let chosen: Telling = { key: from, kv: null, wrong: null };
     let next = 0;
     for (let key = from; key < from + this.#perRange; key++) {
       const kv = kvs[next] ?? null;
@@ -74,18 +78,18 @@ export class Ranges {
       const missed = this.#missed(key, shown);
       const sent = this.#sent[key] as number;
       if (missed < oldest || (oldest === Number.POSITIVE_INFINITY && sent > latest))
-        telling = { key, kv: shown, wrong: null };
+        chosen = { key, kv: shown, wrong: null };
       oldest = Math.min(oldest, missed);
       latest = Math.max(latest, sent);
     }
-    const odd = kvs[next];
-    if (odd !== undefined) return { key: from, kv: odd, wrong: "a key out of its order or its range" };
+    const unexpected = kvs[next];
+    if (unexpected !== undefined) return { key: from, kv: unexpected, wrong: "a key out of order or out of range" };
     if (count !== kvs.length || more)
       return { key: from, kv: kvs[0] ?? null, wrong: `${kvs.length} keys of ${count} and ${more ? "" : "no "}more` };
-    return telling;
+    return chosen;
   }
 
-  /** The revision of a change that is known and not shown; infinite where there is none. */
+  /** The revision of an observed change that the response lacks, or infinity if it lacks none. */
   #missed(key: number, shown: KeyValue | null): number {
     const known = this.#changes[key] as number;
     const isMissed = shown === null ? known > 0 : Math.abs(known) > shown.modRevision;

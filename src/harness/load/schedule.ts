@@ -1,3 +1,4 @@
+/** The seeded schedule of a phase: which operation comes next and, in an open loop, when it is due. */
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
@@ -8,23 +9,25 @@ const REWRITE = OPERATION_CLASSES.indexOf("rewrite");
 
 type OpenLoop = Extract<Phase["loop"], { kind: "open" }>;
 
-/** What a phase does next: class and key, each from a stream of its own, so that one seed repeats the sequence (D11). */
+/**
+ * Generates a phase's operations. Class and key have separate PRNG streams, and a seed reproduces the sequence (D11).
+ */
 export class OperationSource {
   /** Set by `next`: an index into OPERATION_CLASSES. */
   kind = 0;
-  /** Set by `next`. */
+  /** Set by `next`: the key's index. */
   key = 0;
-  readonly #upTo: readonly number[];
+  readonly #cumulativeWeights: readonly number[];
   readonly #pick: KeyPicker;
   readonly #lastKey: number;
   readonly #classes: Prng;
   readonly #keys: Prng;
   #count = 0;
 
-  /** `lastKey`: of the operations. */
+  /** `lastKey` is the highest key index that the operation mix may use. */
   constructor(mix: Phase["mix"], pick: KeyPicker, lastKey: number, prng: Prng) {
     let total = 0;
-    this.#upTo = OPERATION_CLASSES.map((name) => {
+    this.#cumulativeWeights = OPERATION_CLASSES.map((name) => {
       total += mix[name] ?? 0;
       return total;
     });
@@ -36,60 +39,61 @@ export class OperationSource {
   }
 
   next(): void {
-    const upTo = this.#upTo;
-    const drawn = this.#classes.float() * (upTo[upTo.length - 1] as number);
+    const cumulative = this.#cumulativeWeights;
+    const point = this.#classes.float() * (cumulative[cumulative.length - 1] as number);
     let kind = 0;
-    while ((upTo[kind] as number) <= drawn) kind++;
+    while ((cumulative[kind] as number) <= point) kind++;
     this.kind = kind;
     const picked = this.#pick(this.#keys, this.#count++);
     this.key = kind === REWRITE ? this.#lastKey : picked;
   }
 }
 
-/** A time of an open loop in which its rate changes evenly, or not at all. */
-interface Stretch {
+/** An interval of an open loop in which the rate is constant or changes linearly. */
+interface RateInterval {
   readonly startNs: number;
   readonly lastsNs: number;
-  /** Operations a nanosecond, at its beginning and its end. */
+  /** The rate at the interval's start and end, in operations per nanosecond. */
   readonly from: number;
   readonly to: number;
 }
 
 /**
- * When operations of an open loop are due, in nanoseconds after the phase began: evenly, or as a Poisson process. Where the rate changes,
- * the n-th is due when the rate has added up to the n-th point of the same process at a rate of 1 (time-scale transformation).
+ * The due times of an open loop's operations, in nanoseconds since the phase began: evenly spaced or a Poisson process.
+ * With a varying rate, the n-th operation is due when the rate's integral reaches the n-th point of a unit-rate
+ * process.
  */
 export class Arrivals {
-  readonly #stretches: readonly Stretch[];
+  readonly #intervals: readonly RateInterval[];
   readonly #prng: Prng | null;
-  #place = 0;
-  /** How many are due on average: in all, and before the present stretch. */
+  #index = 0;
+  /** The rate's integral up to the latest arrival, and up to the start of the current interval. */
   #expected = 0;
   #before = 0;
 
   constructor(loop: OpenLoop, durationNs: number, prng: Prng) {
     assert(loop.ratePerSecond > 0 && (loop.to ?? 1) > 0, "a rate is above 0", { ratePerSecond: loop.ratePerSecond });
-    this.#stretches = stretchesOf(loop, durationNs);
+    this.#intervals = intervalsOf(loop, durationNs);
     this.#prng = loop.arrivals === "poisson" ? prng : null;
   }
 
   next(): number {
     this.#expected += this.#prng === null ? 1 : this.#prng.exponential(1);
-    let stretch = this.#stretches[this.#place] as Stretch;
-    while (this.#place < this.#stretches.length - 1 && this.#expected - this.#before > total(stretch)) {
-      this.#before += total(stretch);
-      stretch = this.#stretches[++this.#place] as Stretch;
+    let interval = this.#intervals[this.#index] as RateInterval;
+    while (this.#index < this.#intervals.length - 1 && this.#expected - this.#before > total(interval)) {
+      this.#before += total(interval);
+      interval = this.#intervals[++this.#index] as RateInterval;
     }
-    const { startNs, lastsNs, from, to } = stretch;
+    const { startNs, lastsNs, from, to } = interval;
     const left = this.#expected - this.#before;
-    // Behind the end the rate stays as it is: nothing of that is started any more.
-    if (left > total(stretch)) return Math.round(startNs + lastsNs + (left - total(stretch)) / to);
-    // Where from * t + (to - from) * t^2 / (2 * lastsNs) is what is left; written so that it also holds for from = to.
+    // Past the phase's end the rate stays constant. These operations are never started.
+    if (left > total(interval)) return Math.round(startNs + lastsNs + (left - total(interval)) / to);
+    // Solves from * t + (to - from) * t^2 / (2 * lastsNs) = left for t, in a form that also holds for from = to.
     return Math.round(startNs + (2 * left) / (from + Math.sqrt(from ** 2 + (2 * (to - from) * left) / lastsNs)));
   }
 }
 
-function stretchesOf({ ratePerSecond, to = ratePerSecond, steps = 1 }: OpenLoop, durationNs: number): Stretch[] {
+function intervalsOf({ ratePerSecond, to = ratePerSecond, steps = 1 }: OpenLoop, durationNs: number): RateInterval[] {
   const [from, end] = [ratePerSecond / 1e9, to / 1e9];
   if (steps === 1) return [{ startNs: 0, lastsNs: durationNs, from, to: end }];
   const lastsNs = durationNs / steps;
@@ -99,6 +103,6 @@ function stretchesOf({ ratePerSecond, to = ratePerSecond, steps = 1 }: OpenLoop,
   });
 }
 
-function total({ lastsNs, from, to }: Stretch): number {
+function total({ lastsNs, from, to }: RateInterval): number {
   return (lastsNs * (from + to)) / 2;
 }

@@ -1,39 +1,40 @@
+/** Generates unique values, and maps a value that was read back to the put that wrote it. */
 import { assert } from "../../base/assert.ts";
 import type { KeySpace } from "../model/plan.ts";
 import { decimal } from "./keys.ts";
 
 const PADDING = 46;
 const FOREIGN_SHOWN_BYTES = 48;
-/** The digits of the largest id. */
+/** The number of digits in the largest id. */
 const HEAD_MAX_BYTES = 10;
 const ID_MAX = 0x7fffffff;
 const decoder = new TextDecoder();
 
-/** Of a put that is there to take up room: most servers take no more than 1.5 MiB in a request. */
+/** The value size for filling a store. Most servers accept at most 1.5 MiB per request. */
 const LARGE_BYTES = 512 * 1024;
 
-/** Values that name the put that wrote them: its id in digits, then dots up to the size that belongs to this id. */
+/** A value is its put's operation id in decimal, padded with dots to a size that is a function of the id. */
 export class Values {
-  /** While it is set, puts get a large value whatever the plan says. */
+  /** While this is set, `write` returns large values regardless of the plan. */
   writesLarge = false;
-  /** Of the largest size: dots. */
+  /** Padding of the largest value size, to compare values against. */
   #template: Uint8Array;
-  /** What `write` returns a part of: one buffer for all puts. */
+  /** The buffer that all puts share; `write` returns a view of it. */
   #scratch: Uint8Array;
-  /** The puts that got a large one. */
+  /** The ids of the puts that got a large value. */
   readonly #large = new Set<number>();
   readonly #sizes: readonly number[];
-  /** For each size, the weights up to and with it, as shares of all. */
-  readonly #upTo: readonly number[];
+  /** The cumulative weight of each size, normalized to 1. */
+  readonly #cumulativeShares: readonly number[];
   #headBytes = 0;
 
-  /** One size, or sizes with their weights. */
+  /** `valueBytes` is one size, or a map from sizes to weights. */
   constructor(valueBytes: KeySpace["valueBytes"]) {
     const weights = typeof valueBytes === "number" ? { [valueBytes]: 1 } : valueBytes;
     this.#sizes = Object.keys(weights).map(Number);
     const total = Object.values(weights).reduce((sum, weight) => sum + weight, 0);
     let sum = 0;
-    this.#upTo = Object.values(weights).map((weight) => {
+    this.#cumulativeShares = Object.values(weights).map((weight) => {
       sum += weight;
       return sum / total;
     });
@@ -42,7 +43,7 @@ export class Values {
     this.#scratch = this.#template.slice();
   }
 
-  /** The value of put `id`; overwritten by the next call. */
+  /** The value for put `id`. The next call overwrites it. */
   write(id: number): Uint8Array {
     const head = String(id);
     if (this.writesLarge) this.#enlarge(id);
@@ -52,7 +53,7 @@ export class Values {
     return this.#scratch.subarray(0, this.#sizeOf(id));
   }
 
-  /** The id of the put that wrote exactly this value, -1 when none could have. */
+  /** The id of the put that wrote exactly this value, or -1 if no put could have. */
   read(value: Uint8Array): number {
     let end = 0;
     while (end < value.length && end <= HEAD_MAX_BYTES && value[end] !== PADDING) end++;
@@ -69,19 +70,22 @@ export class Values {
     this.#scratch = this.#template.slice();
   }
 
-  /** The same whenever it is asked: who reads a value knows how long it has to be. */
+  /** Deterministic, so that `read` can verify a value's length. */
   #sizeOf(id: number): number {
     if (this.#large.has(id)) return LARGE_BYTES;
     if (this.#sizes.length === 1) return this.#sizes[0] as number;
-    // Neighbouring ids are to have unrelated sizes: the finalizer of MurmurHash3.
+    // MurmurHash3's finalizer, so that consecutive ids get unrelated sizes.
     let mixed = Math.imul(id ^ (id >>> 16), 0x85ebca6b);
     mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
     const share = ((mixed ^ (mixed >>> 16)) >>> 0) / 2 ** 32;
-    return this.#sizes[this.#upTo.findIndex((upTo) => share < upTo)] ?? (this.#sizes.at(-1) as number);
+    return this.#sizes[this.#cumulativeShares.findIndex((cumulative) => share < cumulative)] ?? (this.#sizes.at(-1) as number);
   }
 }
 
-/** How a key or value that is not ours is written down: its beginning, and its length so that a damaged value of ours differs. */
+/**
+ * Describes a key or value that this run did not write: its first bytes, and its length, which exposes a truncated
+ * value.
+ */
 export function foreignText(bytes: Uint8Array): string {
   return `${decoder.decode(bytes.subarray(0, FOREIGN_SHOWN_BYTES))} (${bytes.length} bytes, not written by this run)`;
 }

@@ -1,3 +1,4 @@
+/** A watcher that records every event and progress notification it receives, and resumes after a disconnect. */
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ClientStream } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
@@ -13,13 +14,13 @@ import type { KvWorkload } from "./kv.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { reasonOf } from "./outcomes.ts";
 
-/** Keys that a watcher watches, one after the other, by the index of the first. */
+/** A contiguous range of keys, by index. */
 export interface WatchedKeys {
   readonly first: number;
   readonly count: number;
 }
 
-/** A watch that ends while its connection lives is asked for again after this. */
+/** Delay before recreating a watch that ended while its connection stayed up. */
 const REOPEN_MS = 100;
 const EMPTY = new Uint8Array(0);
 const decoder = new TextDecoder();
@@ -34,40 +35,43 @@ export interface WatcherOptions {
   readonly recorder: Recorder;
   /** The run's first revision. */
   readonly fromRevision: number;
-  /** Where each of its watches begins. */
+  /** The revision at which each of the watcher's watches starts. */
   readonly start: WatchStart;
-  /** All keys of the run, only the second half of them, or some. */
+  /** The keys to watch: all of the run's keys, their second half, or a given range. */
   readonly range: "all" | "half" | WatchedKeys;
-  /** Asks for what each key held before. */
+  /** Whether to request each event's previous key-value pair. */
   readonly prevKv: boolean;
-  /** How often it asks how far it is; null: never. */
+  /** Interval between progress requests, or null for none. */
   readonly progressEveryMs: number | null;
-  /** How often it gives its watch up and begins another; null: never. */
+  /** Interval after which the watch is cancelled and recreated, or null for never. */
   readonly againEveryMs: number | null;
 }
 
 /**
- * The workload of watching: one watch on one member, on a connection of its own. After a break it goes on behind the last revision
- * it has seen, unless the plan has it begin elsewhere: a member sends all changes of a revision in one message, so what has arrived is
- * whole. Where the plan wants it, it asks for progress: then also the answers to that are judged, and a watcher of idle keys is known to
- * be there.
+ * One watch on one member, on a dedicated connection. After a disconnect it resumes after the last revision it
+ * received, unless the plan sets another start; this is safe because a member sends all events of a revision in one
+ * message. If the plan enables progress requests, their responses are checked too, and they show that a watch on idle
+ * keys is alive.
  */
 export class Watcher {
   readonly #options: WatcherOptions;
   readonly #link: Link;
   #stream: ClientStream<WatchRequest> | null = null;
   #reopen: Timer | null = null;
-  #asking: Timer | null = null;
-  #again: Timer | null = null;
-  /** Responses of the open stream so far: what the history calls `response`. */
+  #progressTimer: Timer | null = null;
+  #rewatchTimer: Timer | null = null;
+  /** The number of responses on the current stream, recorded as `response` in the history. */
   #responses = 0;
   #nextRevision: number;
-  /** As far as it was told: what was before is compacted. */
+  /** The oldest revision that is not known to be compacted. */
   #oldestRevision: number;
   #open = false;
-  /** Its watch is over, and the next, which has to make good what that one owed, or begins all over, is not confirmed yet. */
-  #isBetween = false;
-  #stays = false;
+  /**
+   * Set while a new watch that must replay earlier revisions, after a cancellation or by `watchFrom`, is not yet
+   * confirmed.
+   */
+  #isRestarting = false;
+  #keepsWatch = false;
   #closed = false;
 
   constructor(options: WatcherOptions) {
@@ -82,16 +86,16 @@ export class Watcher {
     return this.#open;
   }
 
-  /** It has been sent the newest change of its keys that any answer showed. */
+  /** Whether the watcher has received the latest observed change of its keys. */
   get hasCaughtUp(): boolean {
     const { range, workload } = this.#options;
-    if (this.#isBetween) return false;
+    if (this.#isRestarting) return false;
     if (range === "all") return this.seenRevision >= workload.newestChange;
     if (range === "half") return this.seenRevision >= workload.newestInHalf;
     return this.seenRevision >= workload.newestChangeOf(range.first, range.count);
   }
 
-  /** The index of the first key that it watches. */
+  /** The index of the first watched key. */
   get firstKey(): number {
     const { range, keys } = this.#options;
     if (range === "all") return 0;
@@ -103,24 +107,24 @@ export class Watcher {
     return this.#nextRevision - 1;
   }
 
-  /** Asks how far it is, if the plan wants that at all; the answer comes as any other progress does. */
+  /** Sends a progress request, if the plan enables them. The response is handled like any progress notification. */
   requestProgress(): void {
     if (this.#open && this.#options.progressEveryMs !== null)
       this.#stream?.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
   }
 
-  /** From now on it stays with its watch: somebody waits until it has caught up. */
+  /** Stops the periodic recreation of the watch, so that it can catch up at the end of the run. */
   stay(): void {
-    this.#again?.cancel();
-    this.#again = null;
-    this.#stays = true;
+    this.#rewatchTimer?.cancel();
+    this.#rewatchTimer = null;
+    this.#keepsWatch = true;
   }
 
   close(): void {
     this.#closed = true;
     this.#reopen?.cancel();
-    this.#asking?.cancel();
-    this.#again?.cancel();
+    this.#progressTimer?.cancel();
+    this.#rewatchTimer?.cancel();
     this.#ended("the run is over");
     this.#link.close();
   }
@@ -129,13 +133,13 @@ export class Watcher {
     const { prevKv, start, link } = this.#options;
     const startRevision = this.#startRevision();
     const token = link.login?.token;
-    if (start !== "next") this.#isBetween = true;
+    if (start !== "next") this.#isRestarting = true;
     const stream = connection.stream(
       Watch.Watch,
       {},
       {
         message: (response) => {
-          // A member that does not know the login any more ends the watch, and not its stream.
+          // A member rejects a stale auth token by cancelling the watch, not the stream.
           if (response.canceled && link.login?.isStale(response.cancelReason)) link.login.forget(token);
           this.#received(stream, startRevision, response);
         },
@@ -148,8 +152,8 @@ export class Watcher {
     this.#responses = 0;
     const value = WatchCreateRequest.create({ ...this.#range(), startRevision, prevKv });
     stream.send(WatchRequest.create({ requestUnion: { kind: "createRequest", value } }));
-    this.#keepAsking(stream);
-    this.#endIn(stream);
+    this.#scheduleProgress(stream);
+    this.#scheduleRewatch(stream);
   }
 
   #startRevision(): number {
@@ -167,12 +171,12 @@ export class Watcher {
     return { key: keys.bytes(range.first), rangeEnd: end === keys.count ? keys.rangeEnd() : keys.bytes(end) };
   }
 
-  /** Gives the watch up when its time has come, and begins another at once. */
-  #endIn(stream: ClientStream<WatchRequest>): void {
+  /** Schedules cancelling the watch and creating a new one, if the plan sets `watchAgainEvery`. */
+  #scheduleRewatch(stream: ClientStream<WatchRequest>): void {
     const { clock, againEveryMs } = this.#options;
-    this.#again?.cancel();
-    if (againEveryMs === null || this.#stays) return;
-    this.#again = clock.after(againEveryMs, () => {
+    this.#rewatchTimer?.cancel();
+    if (againEveryMs === null || this.#keepsWatch) return;
+    this.#rewatchTimer = clock.after(againEveryMs, () => {
       if (this.#stream !== stream) return;
       this.#stream = null;
       this.#ended("given up for another");
@@ -182,14 +186,14 @@ export class Watcher {
     });
   }
 
-  #keepAsking(stream: ClientStream<WatchRequest>): void {
+  #scheduleProgress(stream: ClientStream<WatchRequest>): void {
     const { clock, progressEveryMs } = this.#options;
-    this.#asking?.cancel();
+    this.#progressTimer?.cancel();
     if (progressEveryMs === null) return;
-    this.#asking = clock.after(progressEveryMs, () => {
+    this.#progressTimer = clock.after(progressEveryMs, () => {
       if (this.#stream !== stream) return;
       this.requestProgress();
-      this.#keepAsking(stream);
+      this.#scheduleProgress(stream);
     });
   }
 
@@ -202,19 +206,19 @@ export class Watcher {
     if (response.created && !response.canceled) {
       this.#open = true;
       this.#nextRevision = startRevision;
-      this.#isBetween = false;
+      this.#isRestarting = false;
       recorder.watcher(watcher, atNs, "opened", this.#nextRevision, "", { ...place, selects: this.#selects() });
     }
     for (const [i, event] of response.events.entries()) {
       const [before, after] = [response.events[i - 1], response.events[i + 1]];
-      // A transaction may delete a key and put it again: that is one change.
+      // A transaction may delete a key and put it again; the pair is recorded as one change.
       if (event.kv === null || (after !== undefined && isRewrite(event, after))) continue;
       const deletion = before !== undefined && isRewrite(before, event) ? before : null;
       this.#event(atNs, event, event.kv, place.response, deletion);
     }
     if (response.canceled) {
-      // What is compacted cannot be seen any more: the gap shows in the history, because the next watch opens behind it.
-      this.#isBetween = true;
+      // Compacted revisions cannot be watched. The next watch starts after them, so the gap shows in the history.
+      this.#isRestarting = true;
       this.#nextRevision = Math.max(this.#nextRevision, response.compactRevision);
       this.#oldestRevision = Math.max(this.#oldestRevision, response.compactRevision);
       this.#broken(`canceled: ${response.cancelReason}`);
@@ -225,7 +229,7 @@ export class Watcher {
     }
   }
 
-  /** `deleted`: the same revision's deletion of the key that it puts. */
+  /** Records an event. `deleted` is the deletion of the same key in the same revision, if a put follows one. */
   #event(atNs: number, { type, prevKv }: Event, kv: KeyValue, response: number, deleted: Event | null): void {
     const { recorder, watcher, workload } = this.#options;
     const deletion = type === EventType.DELETE;
@@ -240,8 +244,8 @@ export class Watcher {
     } as const;
     const whole = deleted === null ? event : ({ ...event, anew: true } as const);
     const shown = deleted?.prevKv ?? prevKv;
-    const { prevKv: asked } = this.#options;
-    recorder.event(watcher, atNs, asked ? { ...whole, previous: shown && this.#previous(shown) } : whole);
+    const { prevKv: wantsPrevious } = this.#options;
+    recorder.event(watcher, atNs, wantsPrevious ? { ...whole, previous: shown && this.#previous(shown) } : whole);
     this.#nextRevision = Math.max(this.#nextRevision, kv.modRevision + 1);
   }
 
@@ -255,7 +259,7 @@ export class Watcher {
     return { from: decoder.decode(key), to: isOpen ? null : decoder.decode(rangeEnd), kinds: "all" };
   }
 
-  /** The stream is over; the link dials again by itself if the connection is gone, too. */
+  /** Records the end of the watch and schedules a new one. If the connection broke too, the link redials. */
   #broken(reason: string): void {
     this.#stream = null;
     this.#ended(reason);
@@ -275,7 +279,7 @@ export class Watcher {
   }
 }
 
-/** Of one revision and one key: the first deleted it, the second put it. */
+/** Whether `first` deletes a key and `second` puts it again in the same revision. */
 function isRewrite(first: Event, second: Event): boolean {
   return (
     first.type === EventType.DELETE &&

@@ -1,4 +1,4 @@
-/** Opens, runs and closes the workloads that a plan enables, and owns the clients that they ask for. */
+/** Opens, runs and closes the workloads that a plan enables, and owns the clients that they request. */
 
 import { EtcdClient } from "../../client/client.ts";
 import { settingsOf } from "../plan/workloads.ts";

@@ -29,7 +29,7 @@ function observed(key: Uint8Array, value: Uint8Array): string | undefined {
     phases: ["p"],
     keyText: (index) => keys.text(index),
   });
-  const workload = new KvWorkload(keys, values, recorder, { chance: new Prng(1) });
+  const workload = new KvWorkload(keys, values, recorder, { prng: new Prng(1) });
   const id = recorder.begin(0, 0, GET_LINEARIZABLE, 3, 0, 0);
   const kv = KeyValue.create({ key, value, createRevision: 5, modRevision: 9, version: 2 });
   workload.record(
@@ -66,7 +66,7 @@ test("a look back is taken down as a put, with what the key was at the revision 
     phases: ["p"],
     keyText: (index) => keys.text(index),
   });
-  const workload = new KvWorkload(keys, values, recorder, { chance: new Prng(1) });
+  const workload = new KvWorkload(keys, values, recorder, { prng: new Prng(1) });
   const id = recorder.begin(0, 0, LOOK_BACK, 3, 0, 0);
   recorder.lookBack(id, 7);
   const kv = KeyValue.create({ key: keys.bytes(3), value: values.write(77), createRevision: 5, modRevision: 6 });
@@ -96,7 +96,7 @@ test("looks back go to every revision so far, and often to the newest, which no 
     keyText: (key: number) => keys.text(key),
   };
   const recorder = new Recorder(names);
-  const workload = new KvWorkload(keys, values, recorder, { chance: new Prng(1) });
+  const workload = new KvWorkload(keys, values, recorder, { prng: new Prng(1) });
   const header = ResponseHeader.create({ revision: 40 });
   workload.record(PUT_KIND, 3, recorder.begin(0, 0, PUT_KIND, 3, 0, 0), 1, PutResponse.create({ header }));
   const revisions = Array.from({ length: 1000 }, () => {

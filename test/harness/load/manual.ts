@@ -57,7 +57,7 @@ export class Bench {
     } as Link;
     this.calls = new Calls({
       links: [link],
-      workload: new KvWorkload(keys, new Values(16), this.recorder, { chance: new Prng(1) }),
+      workload: new KvWorkload(keys, new Values(16), this.recorder, { prng: new Prng(1) }),
       recorder: this.recorder,
       nowNs: this.nowNs,
       deadlineNs: deadlineMs * 1e6,

@@ -1,3 +1,4 @@
+/** The fault `bridge`: Jepsen's bridge partition. */
 import { z } from "zod";
 import { allMemberNames, isMember } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
@@ -9,18 +10,18 @@ import { keepApart, type Separation } from "../network/separation.ts";
 
 const settings: z.ZodType<Separation> = z.strictObject({ as: cutWay, every }).transform(withEvery);
 
-/** The half without the leader can call elections that disturb the other through the member in the middle. */
+/** The half without the leader can start elections that disrupt the other half through the bridge member. */
 export const BRIDGE: FaultKind<Separation> = {
   name: "bridge",
-  description: "Splits the members into halves that reach each other only through one member, a follower.",
+  description: "Partitions the members into two halves that are connected only through one follower, the bridge.",
   settings,
   minMembers: () => 3,
   async inject(how, context) {
-    const { cluster, prng: chance, interrupted } = context;
+    const { cluster, prng, interrupted } = context;
     const leader = (await soonLeader(cluster, interrupted))?.member ?? "";
     const names = cluster.members.map(({ name }) => name);
     const later = allMemberNames(cluster).filter((name) => !isMember(cluster, name));
-    const isolation = bridge(names, leader, chance, later);
-    return await keepApart(isolation, how, `the halves of the cluster meet only in ${isolation.members[0]}`, context);
+    const isolation = bridge(names, leader, prng, later);
+    return await keepApart(isolation, how, `cluster split into two halves, bridged only by ${isolation.members[0]}`, context);
   },
 };

@@ -1,23 +1,24 @@
+/** The fault `change-users`: keeps changing the auth store under load. */
 import type { FaultKind } from "../fault.ts";
 import { Operator, type Repeated, repeated } from "../members/operator.ts";
 
-/** What its user has no right to use. */
+/** The temporary user has no role, so its password protects nothing. */
 const PASSWORD = "faultline";
 
 /**
- * Each change makes whoever has logged in do so again, for every request carries the number of the change that it knew: members that count
- * these differently apply different requests (etcd-io/etcd 11651).
+ * Each change raises the auth revision, which every request carries, and so forces all clients to authenticate again.
+ * Members that disagree on the auth revision apply different requests (etcd-io/etcd 11651).
  */
 export const CHANGE_USERS: FaultKind<Repeated> = {
   name: "change-users",
   description:
-    "Adds a user and removes it again, through one member after the other: everybody else has to log in again.",
+    "Repeatedly adds and deletes a user, through each member in turn, which forces all clients to authenticate again.",
   settings: repeated,
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);
     let added = 0;
-    const description = `a user is added and removed again every ${everyMs} ms`;
+    const description = `a user is added and deleted every ${everyMs} ms`;
     return operator.keepDoing("change", everyMs, description, async (member) => {
       const { auth } = operator.at(member);
       const name = `${context.name}-${added++}`;

@@ -1,3 +1,4 @@
+/** The fault `compact`: compacts the MVCC history repeatedly. */
 import { z } from "zod";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
@@ -11,7 +12,7 @@ interface Compact {
 
 const settings: z.ZodType<Compact> = z
   .strictObject({
-    every: duration.prefault("1s"),
+    every: duration.prefault("1s").describe("Interval between compactions."),
     keep: z
       .int()
       .min(0)
@@ -19,15 +20,15 @@ const settings: z.ZodType<Compact> = z
       .default(100)
       .meta({
         examples: [0, 10, 100],
-        description: "So many revisions stay behind the newest.",
+        description: "Number of revisions to keep before the current one.",
       }),
   })
   .transform(({ every, keep }) => ({ everyMs: every, keep }));
 
-/** Watchers that are further behind are cancelled, which is their right. */
+/** A watch that lags behind the compaction revision is cancelled, which is correct behaviour. */
 export const COMPACT: FaultKind<Compact> = {
   name: "compact",
-  description: "Throws away the history again and again, and compares the members' hashes each time.",
+  description: "Compacts the store repeatedly, and compares the members' hashes after each compaction.",
   settings,
   compacts: true,
   minMembers: () => 1,
@@ -35,12 +36,12 @@ export const COMPACT: FaultKind<Compact> = {
     const { cluster } = context;
     const operator = new Operator(context);
     let compacted = 0;
-    const description = `the history is compacted every ${everyMs} ms, up to ${keep} revisions behind the newest`;
+    const description = `the store is compacted every ${everyMs} ms, keeping ${keep} revisions`;
     return operator.keepDoing("compaction", everyMs, description, async (member) => {
       const revisions = Object.values(await cluster.revisions()).filter((revision) => revision !== null);
       const revision = Math.max(0, ...revisions) - keep;
       if (revision <= compacted) throw new Error("there was nothing to compact");
-      // Physical: it is answered when the data is gone.
+      // A physical compaction responds only after the old revisions have been deleted from the backend.
       await operator.at(member).kv.compact({ revision, physical: true });
       compacted = revision;
       await compareHashes(context);

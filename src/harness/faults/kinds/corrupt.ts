@@ -1,5 +1,6 @@
-/** The fault `corrupt`: damages a stopped member's files. The member may then refuse to serve, but not serve wrong data. */
-
+/**
+ * The fault `corrupt`: damages a stopped member's files. The member may then refuse to serve, but not serve wrong data.
+ */
 import { z } from "zod";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
@@ -27,7 +28,7 @@ const settings: z.ZodType<Corrupt> = z.strictObject({
   file: z
     .enum(CORRUPTIBLE_FILES)
     .describe(
-      "`member/snap/db`, the newest WAL segment, or the newest `.snap` file. A member without such files, as etcd-ts is, has its database as its snapshot.",
+      "`member/snap/db`, the newest WAL segment, or the newest `.snap` file. etcd-ts has no `.snap` files, so `snapshot` means its database.",
     ),
   damage: z.enum(DAMAGES).describe("Applied at a random byte that holds data; a page is 4,096 bytes."),
 });
@@ -37,9 +38,9 @@ const DONE = { "bit-flip": "a bit flipped", "zero-page": "a page zeroed", trunca
 export const CORRUPT: FaultKind<Corrupt> = {
   name: "corrupt",
   description:
-    "Stops a member, damages one of its files, and starts it when the fault is over. It may refuse to start.",
+    "Stops a member, damages one of its files, and restarts it when the fault ends. The member may refuse to start.",
   settings,
-  // The others keep a quorum if this one refuses, and hold the entries that it loses.
+  // The other members keep a quorum if this one refuses to start, and they hold the entries that it loses.
   minMembers: () => 3,
   memberFlags: ({ file = "snapshot" }) => (file === "snapshot" ? { "--snapshot-count": SNAPSHOT_COUNT } : {}),
   refuse(_, { whyNoDiskFault }) {
@@ -47,7 +48,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
     return why === null ? null : `no corruption: ${why}`;
   },
   async inject({ member: choice, file, damage }, context) {
-    const { cluster, prng: chance, undo } = context;
+    const { cluster, prng, undo } = context;
     const member = await chooseMember(choice, context);
     const start = await keepDown(cluster, [member]);
     undo(async () => {
@@ -61,7 +62,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
     if (file === "wal" && !(await waitFor(context, () => othersAreCurrent(member, context))))
       throw new Error(`the other members do not all hold the entries in the WAL of ${member}`);
     if (!isDown(cluster, member)) throw new Error(`${member} is running`);
-    const { path, offset } = await cluster.disks.corrupt(member, { file, damage }, chance);
+    const { path, offset } = await cluster.disks.corrupt(member, { file, damage }, prng);
     allowRefusal(member, context);
     return {
       members: [member],
@@ -77,7 +78,9 @@ async function othersAreCurrent(member: string, { cluster }: FaultContext): Prom
   return serving.every((serves) => serves);
 }
 
-/** For the rest of the run, since a server may find the damage only when it reads that page. */
+/**
+ * Allows the member to exit for the rest of the run, since a server may notice the damage only when it reads that page.
+ */
 function allowRefusal(member: string, { cluster, recordRefusal: refused }: FaultContext): void {
   cluster.allowCrash(member, true);
   cluster.onExit((exit) => {
@@ -86,7 +89,7 @@ function allowRefusal(member: string, { cluster, recordRefusal: refused }: Fault
   });
 }
 
-/** False after `WAIT_TIMEOUT_MS`, or when the run is interrupted. */
+/** Polls until the condition holds. Returns false on timeout or interrupt. */
 async function waitFor({ interrupted }: FaultContext, condition: () => Promise<boolean>): Promise<boolean> {
   const polling = { clock: nodeClock, intervalMs: 50, timeoutMs: WAIT_TIMEOUT_MS, signal: interrupted };
   return (await pollUntil(condition, polling)) !== null;

@@ -1,3 +1,4 @@
+/** The fault `cut-clients`: partitions one member from its clients. */
 import { z } from "zod";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
@@ -20,10 +21,10 @@ const settings: z.ZodType<CutClients> = z
   })
   .transform(withEvery);
 
-/** The member goes on talking to its peers, and leads if it led: only who asks it notices. */
+/** Peer traffic is unaffected, so a leader stays leader and only the member's clients notice. */
 export const CUT_CLIENTS: FaultKind<CutClients> = {
   name: "cut-clients",
-  description: "Clients no longer reach a member, which goes on talking to its peers.",
+  description: "Partitions a member from its clients. Its peer links stay up.",
   settings,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   async inject({ member: choice, as, everyMs }, context) {

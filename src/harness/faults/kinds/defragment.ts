@@ -1,3 +1,4 @@
+/** The fault `defragment`: defragments the members' backends repeatedly. */
 import { z } from "zod";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
@@ -10,7 +11,7 @@ interface Defragment extends Repeated {
 
 const settings: z.ZodType<Defragment> = z
   .strictObject({
-    every: duration.prefault("1s"),
+    every: duration.prefault("1s").describe("Interval between defragmentations."),
     together: z
       .int()
       .min(1)
@@ -18,16 +19,16 @@ const settings: z.ZodType<Defragment> = z
       .meta({
         examples: [1, 3],
         description:
-          "All members are asked at the same time instead, each so many times, as by jobs that do not know of each other.",
+          "Defragment all members at once, with this many concurrent requests each, as uncoordinated jobs would. Default: one member at a time.",
       })
       .optional(),
   })
   .transform(({ every, ...rest }) => ({ everyMs: every, ...rest }));
 
-/** Go etcd answers nobody while it rewrites its file. */
+/** Go etcd blocks all requests while it rewrites its database file. */
 export const DEFRAGMENT: FaultKind<Defragment> = {
   name: "defragment",
-  description: "Has one member after the other rewrite its data file, and compares their hashes each time.",
+  description: "Defragments each member in turn, and compares the members' hashes after each defragmentation.",
   settings,
   minMembers: () => 1,
   async inject({ everyMs, together }, context) {
@@ -43,7 +44,7 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
     };
     const description =
       together === undefined
-        ? `a member is defragmented every ${everyMs} ms, each in its turn`
+        ? `a member is defragmented every ${everyMs} ms, round-robin`
         : `all members are defragmented together every ${everyMs} ms`;
     return operator.keepDoing("defragmentation", everyMs, description, async (member) => {
       const members = together === undefined ? [member] : context.cluster.members.map(({ name }) => name);
@@ -53,7 +54,10 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
   },
 };
 
-/** Rejects only once all have ended: while one member is down, requests must not pile up at the others. */
+/**
+ * Like `Promise.all`, but rejects only after all have settled, so that requests do not pile up while one member is
+ * down.
+ */
 async function allOf(requests: readonly Promise<unknown>[]): Promise<void> {
   await Promise.allSettled(requests);
   await Promise.all(requests);

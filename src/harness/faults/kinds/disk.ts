@@ -1,3 +1,4 @@
+/** The fault `disk`: a member's disk is full, syncs slowly, or drops unsynced writes. */
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { readMetrics } from "../../../client/metrics.ts";
@@ -11,26 +12,26 @@ import { hold, isHeld } from "../holds.ts";
 import { chooseMember } from "../members/choose.ts";
 import { isDown, keepDown } from "../members/down.ts";
 
-const TROUBLES = ["full", "slow", "forgetful"] as const;
+const DISK_MODES = ["full", "slow", "forgetful"] as const;
 const CHOICES = [...MEMBER_CHOICES, "all"] as const;
-/** Go etcd sets two pieces of its log of 64 MB each aside as it starts. */
+/** Default disk size. Go etcd preallocates two WAL segments of 64 MB each at startup. */
 const MEGABYTES = 192;
 const SYNC_MS = 100;
-/** A member that removes files of its own would have room again. */
+/** A full disk is refilled at this interval, because a member can free space by deleting its own files. */
 const REFILL_EVERY_MS = 500;
-const REVIVE_LIMIT_MS = 10_000;
-const SERVES_LIMIT_MS = 1000;
+const REVIVE_TIMEOUT_MS = 10_000;
+const SERVES_TIMEOUT_MS = 1000;
 
 const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
 
-/** How often a member has synced its log since its start, and how long that took it altogether. */
+/** A member's WAL fsyncs since it started: their number and total duration. */
 interface Syncs {
   readonly count: number;
   readonly seconds: number;
 }
 
 interface DiskFault {
-  readonly is: (typeof TROUBLES)[number];
+  readonly is: (typeof DISK_MODES)[number];
   readonly member: MemberChoice | "all";
   readonly syncMs?: number | undefined;
   readonly megabytes?: number | undefined;
@@ -39,28 +40,28 @@ interface DiskFault {
 const settings: z.ZodType<DiskFault> = z
   .strictObject({
     is: z
-      .enum(TROUBLES)
+      .enum(DISK_MODES)
       .describe(
-        "Without any room; or slow to sync; or what the member wrote and did not sync is lost when it is killed at the end of the fault's time.",
+        "`full`: no free space. `slow`: each fsync is delayed. `lossy`: the member is killed when the fault ends, and its unsynced writes are dropped.",
       ),
     member: z.enum(CHOICES),
-    sync: duration.describe("So much longer each sync of a slow one takes; `100ms` by itself.").optional(),
+    sync: duration.describe("Delay added to each fsync of a slow disk. Default: `100ms`.").optional(),
     megabytes: z
       .int()
       .min(16)
       .max(65_536)
       .meta({
         examples: [MEGABYTES],
-        description: `Of each member's disk, which is in memory where one is to get full; ${MEGABYTES} by itself.`,
+        description: `Size of each member's disk (a tmpfs) if the plan fills one. Default: ${MEGABYTES}.`,
       })
       .optional(),
   })
   .transform(({ sync, ...rest }) => ({ ...rest, ...(sync === undefined ? {} : { syncMs: sync }) }));
 
-/** Members have disks of their own for it where a plan asks for it, and the machine's disk otherwise. */
+/** Members get dedicated disks only if the plan has this fault; otherwise they use the host's file system. */
 export const DISK: FaultKind<DiskFault> = {
   name: "disk",
-  description: "A member's disk is full, slow to sync, or forgets on a kill what was never synced.",
+  description: "Makes a member's disk full, slow to fsync, or lossy (it drops unsynced writes when the member is killed).",
   settings,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: ({ is, megabytes = MEGABYTES }) => ({
@@ -74,106 +75,111 @@ export const DISK: FaultKind<DiskFault> = {
   async inject({ is, member, syncMs = SYNC_MS }, context) {
     const { cluster } = context;
     const members = member === "all" ? cluster.members.map(({ name }) => name) : [await chooseMember(member, context)];
-    const whose = `the disk of ${member === "all" ? "every member" : `${member} ${members[0]}`}`;
+    const diskName = `the disk of ${member === "all" ? "every member" : `${member} ${members[0]}`}`;
     const effects = { full, slow, forgetful };
-    return { members, ...(await effects[is](members, whose, context, syncMs)) };
+    return { members, ...(await effects[is](members, diskName, context, syncMs)) };
   },
 };
 
-type Trouble = (
+type InjectMode = (
   members: readonly string[],
-  whose: string,
+  diskName: string,
   context: FaultContext,
   syncMs: number,
 ) => Promise<Omit<ActiveFault, "members">>;
 
-/** A member that finds no room for its log has to end: that is part of it. */
-const full: Trouble = async (members, whose, { cluster, undo, metric: figure }) => {
+/** A member that cannot write its WAL must exit, so an exit during this fault is not a crash. */
+const full: InjectMode = async (members, diskName, { cluster, undo, metric }) => {
   const { disks } = cluster;
-  const makeRoom = async (member: string): Promise<void> => {
+  const freeSpace = async (member: string): Promise<void> => {
     await disks.unfill(member);
     await revive(cluster, member);
     cluster.allowCrash(member, false);
   };
-  undo(await hold(cluster, members, "full", makeRoom));
+  undo(await hold(cluster, members, "full", freeSpace));
   let taken = 0;
   const fill = async (): Promise<void> => {
     for (const member of members) taken += await disks.fill(member);
-    figure({ name: "room taken", value: taken, unit: "bytes" });
+    metric({ name: "room taken", value: taken, unit: "bytes" });
   };
   for (const member of members) cluster.allowCrash(member, true);
   await fill();
   const startMs = performance.now();
   return {
-    description: `${whose} is full`,
+    description: `${diskName} is full`,
     async sustain(ended) {
       let ends = 0;
       while (!ended.aborted) {
         const down = members.filter((member) => isDown(cluster, member)).length;
-        if (down > ends) figure({ name: "ended by itself after", value: sinceNs(startMs), unit: "ns" });
+        if (down > ends) metric({ name: "ended by itself after", value: sinceNs(startMs), unit: "ns" });
         ends = down;
         await fill();
         await delay(REFILL_EVERY_MS, undefined, { signal: ended }).catch(() => undefined);
       }
     },
     async verifyAtEnd() {
-      // What a member has removed since the last look is taken, too.
+      // Also fills the space that a member has freed since the last refill.
       await fill();
       const free = await Promise.all(members.map((member) => disks.freeBytes(member)));
-      return free.every((bytes) => bytes === 0) ? null : `there were ${Math.max(...free)} bytes free`;
+      return free.every((bytes) => bytes === 0) ? null : `the disk still had ${Math.max(...free)} bytes free`;
     },
   };
 };
 
-/** One that has met the full disk may still be about to end: it is watched until it serves, or for a while. */
+/**
+ * Restarts the member until it serves or a timeout passes: a member that hit the full disk may still be about to exit.
+ */
 async function revive(cluster: FaultContext["cluster"], member: string): Promise<void> {
   const isDone = async (): Promise<boolean> => {
     if (isDown(cluster, member)) {
-      // Another fault starts it, when its own time is over.
+      // Another fault holds the member down and restarts it when that fault ends.
       if (isHeld(cluster, member, "down")) return true;
       const start = await keepDown(cluster, [member]);
       await start();
     }
-    return !isMember(cluster, member) || (await cluster.servesLinearizable(member, SERVES_LIMIT_MS));
+    return !isMember(cluster, member) || (await cluster.servesLinearizable(member, SERVES_TIMEOUT_MS));
   };
-  await pollUntil(isDone, { clock: nodeClock, intervalMs: 50, timeoutMs: REVIVE_LIMIT_MS });
+  await pollUntil(isDone, { clock: nodeClock, intervalMs: 50, timeoutMs: REVIVE_TIMEOUT_MS });
 }
 
-const slow: Trouble = async (members, whose, { cluster, undo, metric: figure }, syncMs) => {
-  const ask = (): Promise<readonly (Syncs | null)[]> =>
+const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, syncMs) => {
+  const readAll = (): Promise<readonly (Syncs | null)[]> =>
     Promise.all(members.map((member) => readSyncs(endpointOf(cluster, member))));
-  const before = await ask();
+  const before = await readAll();
   undo(await hold(cluster, members, "slow", (member) => cluster.disks.slow(member, 0)));
   for (const member of members) await cluster.disks.slow(member, syncMs);
   return {
-    description: `each sync on ${whose} takes about ${syncMs} ms longer`,
+    description: `each fsync on ${diskName} takes about ${syncMs} ms longer`,
     async verifyAtEnd() {
-      const after = await ask();
+      const after = await readAll();
       const took = members.map((_, i) => ({
         count: (after[i]?.count ?? Number.NaN) - (before[i]?.count ?? Number.NaN),
         seconds: (after[i]?.seconds ?? Number.NaN) - (before[i]?.seconds ?? Number.NaN),
       }));
       if (took.some(({ count }) => Number.isNaN(count) || count < 0))
-        return "a member does not say how long its syncs took";
+        return "a member does not report its fsync durations";
       const idle = took.findIndex(({ count }) => count === 0);
-      if (idle >= 0) return `${members[idle]} synced nothing`;
+      if (idle >= 0) return `${members[idle]} made no fsync`;
       const shortest = Math.min(...took.map(({ count, seconds }) => seconds / count));
-      figure({ name: "a sync took", value: Math.round(shortest * 1e9), unit: "ns" });
-      // Those that were under way as it began are counted, too.
-      return shortest * 1000 > syncMs / 2 ? null : `a sync took ${(shortest * 1000).toFixed(1)} ms only`;
+      metric({ name: "a sync took", value: Math.round(shortest * 1e9), unit: "ns" });
+      // Half the delay is enough, because the mean includes fsyncs that started before the fault.
+      return shortest * 1000 > syncMs / 2 ? null : `the mean fsync took only ${(shortest * 1000).toFixed(1)} ms`;
     },
   };
 };
 
-/** What was acknowledged has been synced, so that nobody misses what is lost: all members at once are what tells. */
-const forgetful: Trouble = async (members, whose, { cluster, undo, metric: figure }) => {
+/**
+ * Acknowledged writes must have been synced, so none may be lost. `member: all` is the telling case: no peer has a
+ * copy.
+ */
+const forgetful: InjectMode = async (members, diskName, { cluster, undo, metric }) => {
   const { disks } = cluster;
   let start = async (): Promise<void> => undefined;
   undo(() => start());
   undo(await hold(cluster, members, "forgetful", (member) => disks.dropUnsyncedWrites(member, false)));
   for (const member of members) await disks.dropUnsyncedWrites(member, true);
   return {
-    description: `${whose} forgets what is not synced, and it is killed in the end`,
+    description: `${diskName} drops unsynced writes; the member is killed when the fault ends`,
     async sustain(ended) {
       if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
       start = await keepDown(cluster, members);
@@ -182,8 +188,8 @@ const forgetful: Trouble = async (members, whose, { cluster, undo, metric: figur
     async verifyAtEnd() {
       const lost = await Promise.all(members.map((member) => disks.unsyncedBytes(member)));
       const idle = lost.indexOf(null);
-      if (idle >= 0) return `${members[idle]} wrote nothing that could be forgotten`;
-      figure({ name: "lost", value: lost.reduce((sum: number, bytes) => sum + (bytes ?? 0), 0), unit: "bytes" });
+      if (idle >= 0) return `${members[idle]} wrote nothing that could be dropped`;
+      metric({ name: "lost", value: lost.reduce((sum: number, bytes) => sum + (bytes ?? 0), 0), unit: "bytes" });
       return null;
     },
   };

@@ -1,3 +1,4 @@
+/** The fault `fall-behind`: keeps a member down until it can catch up only by snapshot. */
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
@@ -16,16 +17,16 @@ import { peerLines } from "../network/links.ts";
 import { neverWritten } from "../network/round-trips.ts";
 import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts";
 
-/** After so many entries members cut their logs, and as many they keep for those that lag. */
+/** Members compact their Raft logs after this many entries, and keep as many for slow followers. */
 const SNAPSHOT_COUNT = 300;
-/** Where no flag says how many they keep. */
+/** Entries that a member keeps for slow followers, in builds that have no flag for it. */
 const KEPT_ENTRIES = 5000;
 const WRITERS = 64;
-const WRITE_LIMIT_MS = 5000;
-const AWAY_LIMIT_MS = 90_000;
-/** For a member to start and be found lacking, before its snapshot is on its way. */
+const WRITE_TIMEOUT_MS = 5000;
+const FALL_BEHIND_TIMEOUT_MS = 90_000;
+/** Time allowed for the member to start and for the leader to find that it needs a snapshot. */
 const START_MS = 5000;
-/** Of the history, for whoever reads or watches it. */
+/** Revisions that survive the compaction, for readers and watchers. */
 const KEPT_REVISIONS = 100;
 const RECEIVED = "etcd_network_snapshot_receive_success";
 
@@ -40,16 +41,16 @@ const settings: z.ZodType<FallBehind> = z
     transfer: duration
       .prefault("1s")
       .describe(
-        "About so long its snapshot is on its way, so that something else can happen then (`after: snapshot`).",
+        "Approximate duration of the snapshot transfer, so that another fault can hit during it (`after: snapshot`).",
       ),
   })
   .transform(({ member, transfer }) => ({ member, transferMs: transfer }));
 
-/** As one that comes back after hours: what it lacks is in nobody's log any more. */
+/** Models a member that returns after hours: the entries it lacks have been compacted from every log. */
 export const FALL_BEHIND: FaultKind<FallBehind> = {
   name: "fall-behind",
   description:
-    "Stops a member until the others have thrown away what it lacks, and starts it again: it needs a snapshot. That takes as long as it takes.",
+    "Stops a member until the others have compacted the log entries it lacks, then restarts it, so that it needs a snapshot. This can outlast the fault's duration.",
   settings,
   compacts: true,
   minMembers: () => 3,
@@ -60,54 +61,57 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
     const member = await chooseMember(choice, context, initialMemberNames(cluster));
     return {
       members: [member],
-      description: `${choice} ${member} is away until it needs a snapshot`,
-      sustain: () => keepAway(member, transferMs, operator, context),
+      description: `${choice} ${member} stopped until it needs a snapshot`,
+      sustain: () => forceSnapshot(member, transferMs, operator, context),
     };
   },
 };
 
-/** Resolves when it is back and was sent a snapshot, or the run has been interrupted. */
-async function keepAway(member: string, transferMs: number, operator: Operator, context: FaultContext): Promise<void> {
-  const { cluster, undo, metric: figure } = context;
+/** Resolves when the member is back and has received a snapshot, or when the run is interrupted. */
+async function forceSnapshot(member: string, transferMs: number, operator: Operator, context: FaultContext): Promise<void> {
+  const { cluster, undo, metric } = context;
   const others = initialMemberNames(cluster).filter((name) => name !== member);
   const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
   const hadSnapshot = async (): Promise<boolean> =>
     ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
   let untilMs: number | undefined;
   const kept = canKeepFewEntries(cluster.builds.initial) ? SNAPSHOT_COUNT : KEPT_ENTRIES;
-  // Members cut their logs behind what their disks hold, and nobody tells how far that is: fast writes can be well ahead of it.
+  // Members compact their logs only up to what their backends have persisted. That index is not exposed and can lag far
+  // behind fast writes, so retry with twice as many entries until a snapshot is needed.
   for (let behind = kept + 2 * SNAPSHOT_COUNT; ; behind *= 2) {
     const endTurn = await takeTurn(cluster);
     undo(async () => endTurn());
-    untilMs ??= performance.now() + AWAY_LIMIT_MS;
+    untilMs ??= performance.now() + FALL_BEHIND_TIMEOUT_MS;
     if (!isMember(cluster, member)) throw new Error(`${member} has left the cluster`);
     const start = await keepDown(cluster, [member]);
     undo(start);
     await cluster.terminate(member);
-    figure({
+    metric({
       name: "entries behind",
-      value: await writeOn(operator, others, behind, untilMs, context),
+      value: await appendEntries(operator, others, behind, untilMs, context),
       unit: "count",
     });
     const storeBytes = await compact(others.map((other) => operator.at(other)));
-    const toxics = narrowing(context.name, member, allMemberNames(cluster), storeBytes / transferMs);
+    const toxics = bandwidthLimits(context.name, member, allMemberNames(cluster), storeBytes / transferMs);
     await addToxics(context, toxics);
     const startMs = performance.now();
     await start();
     endTurn();
     const back = comeBack(member, context);
-    // The load may write more than the narrow line carries: behind it the member would never catch up.
+    // Lift the bandwidth limit in time: the load may exceed it, and the member would then never catch up.
     await atMost(START_MS + transferMs, back);
     await removeToxics(context.toxiproxy, toxics);
     await back;
-    figure({ name: "back after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
+    metric({ name: "back after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
     if (context.interrupted.aborted || (await hadSnapshot())) return;
     if (performance.now() > untilMs) throw new Error(`${member} came back without a snapshot`);
   }
 }
 
-/** Fills the others' logs with transactions that change nothing, so that the checks go on to know every revision. Resolves with their number. */
-async function writeOn(
+/**
+ * Appends transactions that change nothing, so that the checks still know every revision. Resolves with their number.
+ */
+async function appendEntries(
   operator: Operator,
   members: readonly string[],
   behind: number,
@@ -119,8 +123,8 @@ async function writeOn(
   const write = async (_: unknown, writer: number): Promise<void> => {
     const { kv } = operator.at(members[writer % members.length] ?? "");
     while (written < behind && !interrupted.aborted) {
-      if (performance.now() > untilMs) throw new Error(`the others wrote ${written} entries only: ${reason}`);
-      await kv.txn(neverWritten(0), { timeoutMs: WRITE_LIMIT_MS }).then(
+      if (performance.now() > untilMs) throw new Error(`the other members appended only ${written} entries: ${reason}`);
+      await kv.txn(neverWritten(0), { timeoutMs: WRITE_TIMEOUT_MS }).then(
         () => written++,
         (error: Error) => (reason = error.message),
       );
@@ -130,10 +134,13 @@ async function writeOn(
   return written;
 }
 
-/** All but the newest history, through any member that answers; others may have compacted further. Resolves with the store's bytes. */
+/**
+ * Compacts all but the newest revisions through any member that responds, and resolves with the database size in bytes.
+ * The compaction may fail because another client has compacted further.
+ */
 async function compact(members: readonly EtcdClient[]): Promise<number> {
-  const answers = members.map(async ({ kv, maintenance }) => ({ kv, ...(await maintenance.status()) }));
-  const { kv, header, dbSize } = await Promise.any(answers).catch(({ errors }: AggregateError) =>
+  const statuses = members.map(async ({ kv, maintenance }) => ({ kv, ...(await maintenance.status()) }));
+  const { kv, header, dbSize } = await Promise.any(statuses).catch(({ errors }: AggregateError) =>
     Promise.reject(errors[0]),
   );
   const revision = (header?.revision ?? 0) - KEPT_REVISIONS;
@@ -141,8 +148,8 @@ async function compact(members: readonly EtcdClient[]): Promise<number> {
   return Number(dbSize);
 }
 
-/** What it gets from the others comes at `kilobytesPerSecond`, on each connection. */
-function narrowing(
+/** Toxics that limit each connection from the peers to `member` to `kilobytesPerSecond`. */
+function bandwidthLimits(
   fault: string,
   member: string,
   all: readonly string[],
@@ -156,7 +163,7 @@ function narrowing(
   });
 }
 
-/** Waits for `work`, but no longer than `ms`. Rejects as it does within that time. */
+/** Waits for `work`, for at most `ms`. Rejects if `work` rejects within that time. */
 async function atMost(ms: number, work: Promise<void>): Promise<void> {
   const over = new AbortController();
   await Promise.race([work, delay(ms, undefined, { signal: over.signal })]).finally(() => over.abort());

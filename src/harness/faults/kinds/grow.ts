@@ -1,3 +1,4 @@
+/** The fault `grow`: adds members to the cluster and removes them again. */
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
@@ -18,37 +19,39 @@ const settings: z.ZodType<Grow> = z.strictObject({
     .min(1)
     .max(BY_MAX)
     .default(BY)
-    .meta({ examples: [1, BY], description: "So many members join: three become five." }),
-  learner: z.boolean().default(false).describe("Each learns the store first, and is promoted when it has it."),
+    .meta({ examples: [1, BY], description: "Number of members to add." }),
+  learner: z.boolean().default(false).describe("Add each member as a learner, and promote it once it has caught up."),
 });
 
-/** Single-server changes both ways (Ongaro's thesis, section 4.1), and the removal of a member that runs and may lead (4.2.2). */
+/**
+ * Exercises single-server changes (Ongaro's thesis, section 4.1) and the removal of a running member or leader (4.2.2).
+ */
 export const GROW: FaultKind<Grow> = {
   name: "grow",
-  description: "Adds members with empty disks one by one, and removes them, running, when its time is over.",
+  description: "Adds members with empty disks one by one, and removes them, still running, when the fault ends.",
   settings,
   minMembers: () => 1,
   spares: ({ by = BY }) => by,
   async inject({ by, learner }, context) {
-    const { cluster, interrupted, metric: figure } = context;
+    const { cluster, interrupted, metric } = context;
     const spares = cluster.spares.slice(0, by);
-    if (spares.length < by) throw new Error("the cluster was launched without room for them");
+    if (spares.length < by) throw new Error("the cluster was launched with too few spare members");
     const members = spares.map(({ name }) => name);
     const membership = new Membership(context);
     const timed = async (name: string, work: () => Promise<void>): Promise<void> => {
       const startMs = performance.now();
       await work();
-      figure({ name, value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
+      metric({ name, value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
     };
     return {
       members,
-      description: `the cluster grows by ${members.join(", ")}${learner ? ", each a learner at first" : ""}, and shrinks again`,
+      description: `the cluster grows by ${members.join(", ")}${learner ? ", each added as a learner" : ""}, and shrinks again`,
       async sustain(ended) {
         await timed("grown after", async () => {
           for (const spare of spares) if (!interrupted.aborted) await membership.letIn(spare, learner);
         });
         if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
-        // They are gone when the run's last hashes are compared.
+        // Compare hashes now: the new members are gone by the run's final comparison.
         await compareHashes(context);
         await timed("shrunk again after", () => membership.sendAway());
       },

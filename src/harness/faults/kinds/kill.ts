@@ -1,11 +1,12 @@
+/** The fault `kill`: crashes members with SIGKILL. */
 import type { FaultKind } from "../fault.ts";
 import { type Downed, downed, takeDown } from "../members/down.ts";
 
-/** SIGKILL: what the member had not handed to the system is lost, its disk keeps what the system has. */
+/** Data in the process is lost, but the OS page cache survives: see `power-loss` for losing that too. */
 export const KILL: FaultKind<Downed> = {
   name: "kill",
   description:
-    "Ends a member's process, or all of them, at once, and starts it on its data again when the fault is over.",
+    "Kills a member, or all members, with SIGKILL, and restarts it on its data directory when the fault ends.",
   settings: downed,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   inject: (settings, context) =>

@@ -1,3 +1,4 @@
+/** The fault `latency`: adds delay, jitter or a bandwidth limit to links, and verifies it by measuring round trips. */
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
@@ -13,71 +14,71 @@ import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../network
 const DELAY_MAX_MS = 10_000;
 /** 10 Gbit/s */
 const KILOBYTES_MAX = 1_250_000;
-/** For one answer, beside what the delay adds on the way through a quorum. */
-const ANSWER_LIMIT_MS = 5000;
-/** To measure without the delay; somebody who is cut off does not answer at all. */
-const LOOK_LIMIT_MS = 1000;
-/** What is sent to prove a bandwidth keeps the line busy for so long, and is no more than every etcd takes. */
+/** Timeout for one probe, on top of what the delay adds to a quorum round. */
+const PROBE_TIMEOUT_MS = 5000;
+/** Timeout for the measurements before and after the fault. A partitioned member never responds. */
+const BASELINE_TIMEOUT_MS = 1000;
+/** A bandwidth probe is sized to occupy the link for this long, up to a request size that every etcd accepts. */
 const TRANSFER_MS = 50;
 const TRANSFER_MAX_BYTES = 1_000_000;
-/** Of the transfers' time, so much is demanded: Toxiproxy may still be making up for a timer that was late before they began. */
+/** Only this share of the transfer time is required: Toxiproxy may still be compensating for an earlier late timer. */
 const TRANSFER_SHARE = 0.5;
 
 interface Latency {
   readonly between: "members" | "clients";
-  /** Null: all of them. */
+  /** The member whose links are affected. Null: all members. */
   readonly of: MemberChoice | null;
-  /** As that member sees it; null: both. */
+  /** The direction, as seen from that member. Null: both directions. */
   readonly way: "in" | "out" | null;
-  /** One way. */
+  /** The one-way delay. */
   readonly delayMs: number;
   readonly jitterMs: number;
-  /** Of each connection, each way; null: as much as there is. */
+  /** The bandwidth per connection and direction. Null: unlimited. */
   readonly kilobytesPerSecond: number | null;
   readonly everyMs?: number;
 }
 
 const settings: z.ZodType<Latency> = z
   .strictObject({
-    between: z.enum(["members", "clients"]).describe("Members and their peers, or clients and members."),
+    between: z.enum(["members", "clients"]).describe("The links to affect: peer links (`members`) or client links (`clients`)."),
     of: z.enum(MEMBER_CHOICES).nullable().default(null).describe("Only on the links of this member."),
     way: z.enum(["in", "out"]).nullable().default(null).describe("Only what it gets from its peers, or sends to them."),
-    delay: moment.prefault("0ms").describe("Added each way: a round trip takes twice as much longer."),
-    jitter: moment.prefault("0ms").describe("By up to so much the delay varies, evenly."),
+    delay: moment.prefault("0ms").describe("Delay added in each direction, so a round trip gains twice this."),
+    jitter: moment.prefault("0ms").describe("The delay varies uniformly by up to this much."),
     kilobytesPerSecond: z
       .int()
       .min(1)
       .max(KILOBYTES_MAX)
       .nullable()
       .default(null)
-      .describe("What each connection can carry, each way (1 KB is 1,000 bytes)."),
+      .describe("Bandwidth limit per connection and direction (1 KB is 1,000 bytes)."),
     every,
   })
   .transform(({ delay, jitter, every: everyMs, ...rest }, context): Latency => {
-    const mistake = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
+    const reject = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
     if (delay === 0 && rest.kilobytesPerSecond === null)
-      mistake("delay", "a latency has a delay, kilobytesPerSecond or both");
-    if (delay > DELAY_MAX_MS) mistake("delay", `at most ${DELAY_MAX_MS / 1000}s`);
-    if (jitter > delay) mistake("jitter", "no more than the delay, which it varies");
+      reject("delay", "required unless kilobytesPerSecond is set");
+    if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
+    if (jitter > delay) reject("jitter", "must be at most the delay");
     if (rest.way !== null && (rest.of === null || rest.between === "clients"))
-      mistake("way", "is seen from one member among its peers: it goes with `between: members` and `of`");
+      reject("way", "requires `between: members` and `of`");
     return { ...rest, delayMs: delay, jitterMs: jitter, ...(everyMs === undefined ? {} : { everyMs }) };
   });
 
-/** Connections stay as they are, and nothing is lost: everything only comes later. */
+/** Connections stay open and nothing is lost: data only arrives later. */
 export const LATENCY: FaultKind<Latency> = {
   name: "latency",
   description:
-    "Makes the way between members, or between clients and members, longer (delay, jitter) or narrower (bandwidth).",
+    "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
   settings,
   minMembers: ({ between, of }) => (between === "members" || of === "follower" ? 2 : 1),
   async inject(latency, context) {
     const { name, cluster, recordRoundTrips: measured } = context;
     const names = cluster.members.map((member) => member.name);
     const chosen = latency.of === null ? null : await chooseMember(latency.of, context);
-    const measure = await meterOf(latency, chosen, context);
-    const look = (): Promise<RoundTrips> => measure(AbortSignal.timeout(LOOK_LIMIT_MS));
-    measured("before", await look());
+    const measure = await roundTripMeter(latency, chosen, context);
+    const measureBaseline = (): Promise<RoundTrips> => measure(AbortSignal.timeout(BASELINE_TIMEOUT_MS));
+    measured("before", await measureBaseline());
     const lines = linesOf(latency, allMemberNames(cluster), chosen);
     const toxics = toxicsOf(latency).map((toxic) => lines.map(placed(toxic, name)));
     for (const each of toxics) await addToxics(context, each);
@@ -96,13 +97,13 @@ export const LATENCY: FaultKind<Latency> = {
       async verify(ended) {
         const trips = await measure(ended).finally(seen);
         measured("during", trips);
-        return disprove(trips, soonestNs(latency));
+        return whyUnproven(trips, minRoundTripNs(latency));
       },
-      // It stays until it has been measured.
+      // Flapping starts only after the delay has been measured.
       ...(everyMs === undefined
         ? {}
         : { sustain: (ended) => measuredOnce.then(() => comeAndGo(everyMs, { lift, place }, ended)) }),
-      afterHeal: async () => measured("after", await look()),
+      afterHeal: async () => measured("after", await measureBaseline()),
     };
   },
 };
@@ -112,12 +113,15 @@ function linesOf({ between, way }: Latency, members: readonly string[], chosen: 
     between === "clients"
       ? members.flatMap(clientLines)
       : members.flatMap((from) => members.filter((to) => to !== from).flatMap((to) => peerLines(from, to)));
-  const isMeant = ({ from, to }: Line): boolean =>
+  const isAffected = ({ from, to }: Line): boolean =>
     chosen === null || (way !== "in" && from === chosen) || (way !== "out" && to === chosen);
-  return lines.filter(isMeant);
+  return lines.filter(isAffected);
 }
 
-/** In their order on the line: a delay that came behind the bandwidth would count the time of the transfer as its own. */
+/**
+ * The order matters: a latency toxic placed after the bandwidth toxic would count the transfer time as part of its
+ * delay.
+ */
 function toxicsOf({ delayMs, jitterMs, kilobytesPerSecond }: Latency): readonly ToxicSettings[] {
   return [
     ...(delayMs === 0 ? [] : [{ type: "latency", attributes: { latency: delayMs, jitter: jitterMs } } as const]),
@@ -132,55 +136,57 @@ function placed(toxic: ToxicSettings, fault: string): (line: Line) => PlacedToxi
 }
 
 /**
- * Asks over the ways that are meant: clients' through the members' proxies, for an answer of the member alone; those between members
- * past them, for one that a quorum confirms.
+ * Returns a function that measures round trips over the affected links. Client links are probed through the member's
+ * proxy with a serializable read. Peer links are probed with a request that needs a quorum and bypasses the client
+ * proxy.
  */
-async function meterOf(
+async function roundTripMeter(
   latency: Latency,
   chosen: string | null,
-  { cluster, prng: chance }: FaultContext,
+  { cluster, prng }: FaultContext,
 ): Promise<(ended: AbortSignal) => Promise<RoundTrips>> {
   const { between, way, delayMs } = latency;
   const bytes = transferBytes(latency);
   const isClients = between === "clients";
-  // A leader gets little from its peers but what they pass on: who wants it to get much asks one of them.
-  const canSkipDecoding = way === "in" && bytes > 0 && (await cluster.leader())?.member === chosen;
-  const asked = cluster.members.filter(({ name }) => chosen === null || (name === chosen) !== canSkipDecoding);
-  const urls = asked.map(
+  // A leader receives large payloads only as forwarded proposals, so its inbound bandwidth is probed through a
+  // follower.
+  const isForwarded = way === "in" && bytes > 0 && (await cluster.leader())?.member === chosen;
+  const probed = cluster.members.filter(({ name }) => chosen === null || (name === chosen) !== isForwarded);
+  const urls = probed.map(
     ({ name, clientEndpoint, directClientEndpoint }) =>
       [name, isClients ? clientEndpoint : directClientEndpoint] as const,
   );
-  const timeoutMs = ANSWER_LIMIT_MS + 10 * delayMs;
+  const timeoutMs = PROBE_TIMEOUT_MS + 10 * delayMs;
   const user = cluster.logins?.operator;
-  const question: Question = { confirmedBy: isClients ? "member" : "quorum", bytes, timeoutMs, user };
-  const prng = chance.fork();
-  return (ended) => measureRoundTrips(new Map(urls), question, prng, ended);
+  const probe: Question = { confirmedBy: isClients ? "member" : "quorum", bytes, timeoutMs, user };
+  const prng = prng.fork();
+  return (ended) => measureRoundTrips(new Map(urls), probe, prng, ended);
 }
 
 function transferBytes({ kilobytesPerSecond }: Latency): number {
   return kilobytesPerSecond === null ? 0 : Math.min(kilobytesPerSecond * TRANSFER_MS, TRANSFER_MAX_BYTES);
 }
 
-/** No answer can come before that, however fast the machine is; a slow one only makes it later. */
-function soonestNs(latency: Latency): number {
+/** The lower bound on a round trip under this fault. A slow host only adds to it. */
+function minRoundTripNs(latency: Latency): number {
   const { way, delayMs, jitterMs, kilobytesPerSecond } = latency;
   const transferMs = kilobytesPerSecond === null ? 0 : transferBytes(latency) / kilobytesPerSecond;
   return ((way === null ? 2 : 1) * (delayMs - jitterMs) + TRANSFER_SHARE * transferMs) * 1e6;
 }
 
-function disprove(trips: RoundTrips, soonest: number): string | null {
-  const answers = Object.entries(trips).filter((trip): trip is [string, number] => trip[1] !== null);
-  if (answers.length === 0) return "nobody answered, so that nothing could be measured";
+function whyUnproven(trips: RoundTrips, minNs: number): string | null {
+  const responses = Object.entries(trips).filter((trip): trip is [string, number] => trip[1] !== null);
+  if (responses.length === 0) return "no member responded, so no round trip could be measured";
   const ms = (ns: number): string => `${(ns / 1e6).toFixed(1)} ms`;
-  const early = answers.find(([, ns]) => ns < soonest);
-  return early === undefined ? null : `${early[0]} answered after ${ms(early[1])}, before ${ms(soonest)} had passed`;
+  const early = responses.find(([, ns]) => ns < minNs);
+  return early === undefined ? null : `${early[0]} responded in ${ms(early[1])}, expected at least ${ms(minNs)}`;
 }
 
 function describe({ between, of, way, delayMs, jitterMs, kilobytesPerSecond }: Latency, chosen: string | null): string {
   const jitter = jitterMs === 0 ? "" : ` (± ${jitterMs} ms)`;
   const what = [
-    ...(delayMs === 0 ? [] : [`${delayMs} ms${jitter} longer`]),
-    ...(kilobytesPerSecond === null ? [] : [`no more than ${kilobytesPerSecond} KB/s a connection`]),
+    ...(delayMs === 0 ? [] : [`${delayMs} ms${jitter} delay`]),
+    ...(kilobytesPerSecond === null ? [] : [`at most ${kilobytesPerSecond} KB/s per connection`]),
   ].join(", ");
   const member = `${of} ${chosen}`;
   if (between === "clients") return `between clients and ${chosen === null ? "members" : member}, each way: ${what}`;

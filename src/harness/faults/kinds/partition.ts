@@ -1,3 +1,4 @@
+/** The fault `partition`: isolates one member or a group from the other members. */
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
 import { cutWay } from "../network/cut.ts";
@@ -27,22 +28,20 @@ const settings: z.ZodType<Partition> = z
     return withEvery(read);
   });
 
-/**
- * Connections stay up and everything sent on them is lost, as when cables are pulled, unless `as` says otherwise.
- */
+/** By default connections stay open and all data on them is dropped, as when a cable is pulled. */
 export const PARTITION: FaultKind<Partition> = {
   name: "partition",
-  description: "Cuts members off from the others; clients still reach them.",
+  description: "Partitions members from their peers. Clients still reach all members.",
   settings,
-  // The others must have a quorum.
+  // The remaining members must have a quorum.
   minMembers: () => 3,
   async inject({ isolate: choice, ...how }, context) {
     const isolation = await isolate(choice, how.way ?? null, context);
     const { members } = isolation;
-    const ways =
-      how.way === undefined ? "both ways" : how.way === "in" ? "which they do not hear" : "which do not hear them";
-    const apart = choice === "majority" ? "cut off alone" : "cut off";
+    const direction =
+      how.way === undefined ? "both directions" : how.way === "in" ? "inbound only" : "outbound only";
+    const apart = choice === "majority" ? "each cut off" : "cut off";
     const others = members.length === 1 ? "its peers" : "the others";
-    return await keepApart(isolation, how, `${choice} ${members.join(", ")} ${apart} from ${others}, ${ways}`, context);
+    return await keepApart(isolation, how, `${choice} ${members.join(", ")} ${apart} from ${others}, ${direction}`, context);
   },
 };

@@ -1,17 +1,18 @@
+/** The fault `power-loss`: kills members and discards what their file systems had not synced. */
 import type { FaultKind } from "../fault.ts";
 import { type Downed, downed, takeDown } from "../members/down.ts";
 
-/** Unlike a kill it takes the system's cache along, so it shows syncs that are missing: of the log, of the store and of folders. */
+/** Unlike `kill` it also drops the page cache, which exposes missing fsyncs of the WAL, the backend and directories. */
 export const POWER_LOSS: FaultKind<Downed> = {
   name: "power-loss",
   description:
-    "Ends a member, or all of them, and its file system loses whatever was not synced; it starts on what is left when the fault is over.",
+    "Kills a member, or all members, and discards everything that its file system had not synced. It restarts on the remaining data when the fault ends.",
   settings: downed,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: () => ({ powerLoss: true }),
   refuse(_, { whyNoDiskFault }) {
     const why = whyNoDiskFault?.("power-loss") ?? null;
-    return why === null ? null : `no loss of power: ${why}`;
+    return why === null ? null : `cannot simulate power loss: ${why}`;
   },
   inject: (settings, context) =>
     takeDown(settings, "lost power", context, async (members) => {

@@ -1,3 +1,4 @@
+/** The fault `quota`: fills the backend until the NOSPACE alarm is raised, then recovers from it. */
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
@@ -11,9 +12,9 @@ interface Quota {
 
 const MEGABYTES = 16;
 const FILL_EVERY_MS = 5;
-const LOOK_EVERY_MS = 200;
-const FILL_LIMIT_MS = 60_000;
-const LEFT_MS = 3000;
+const ALARM_CHECK_EVERY_MS = 200;
+const FILL_TIMEOUT_MS = 60_000;
+const LOAD_IDLE_MS = 3000;
 
 const settings: z.ZodType<Quota> = z.strictObject({
   megabytes: z
@@ -24,69 +25,68 @@ const settings: z.ZodType<Quota> = z.strictObject({
     .meta({
       examples: [4, 8],
       description:
-        "Of each member's store, during the whole run (1 MB is 1,048,576 bytes). What the load writes by itself has to fit in.",
+        "Each member's backend quota for the whole run (1 MB is 1,048,576 bytes). The plan's ordinary load must fit within it.",
     }),
 });
 
-/**
- * The store grows until it is at its quota, and members refuse what takes room. Then the recipe of etcd's maintenance guide ("Space quota"):
- * compact, defragment every member, disarm the alarm.
- */
+/** Recovery follows etcd's maintenance guide ("Space quota"): compact, defragment every member, disarm the alarm. */
 export const QUOTA: FaultKind<Quota> = {
   name: "quota",
   description:
-    "Fills the store up to its quota, so that writes are refused; at the end of its time it is compacted and defragmented, and the alarm disarmed.",
+    "Fills the store up to its quota, so that writes fail with NOSPACE. When the fault ends, it compacts, defragments and disarms the alarm.",
   settings,
   compacts: true,
   minMembers: () => 1,
   memberFlags: ({ megabytes = MEGABYTES }) => ({ "--quota-backend-bytes": megabytes * 1024 * 1024 }),
   async inject({ megabytes }, context) {
-    const recipe = new Recipe(context);
-    context.undo(() => recipe.follow());
+    const recovery = new QuotaRecovery(context);
+    context.undo(() => recovery.recover());
     return {
       members: context.cluster.members.map(({ name }) => name),
-      description: `the store is filled up to its quota of ${megabytes} MB: writes are refused until there is room again`,
+      description: `the store is filled up to its quota of ${megabytes} MB: writes are rejected until space is freed`,
       async sustain(ended) {
-        await fill(recipe, context, ended);
+        await fill(recovery, context, ended);
         await compareHashes(context);
         await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
       },
-      verifyAtEnd: async () => ((await recipe.isFull()) ? null : "no member says that its store is full"),
+      verifyAtEnd: async () => ((await recovery.isFull()) ? null : "no member reports the NOSPACE alarm"),
     };
   },
 };
 
-/** Resolves when a member has raised the alarm, or nothing is owed any more. */
+/**
+ * Sends large puts until a member raises the alarm or the run is interrupted. Rejects if the store does not fill up.
+ */
 async function fill(
-  recipe: Recipe,
-  { putLarge, interrupted, metric: figure }: FaultContext,
+  recovery: QuotaRecovery,
+  { putLarge, interrupted, metric }: FaultContext,
   ended: AbortSignal,
 ): Promise<void> {
   const startMs = performance.now();
-  let lookedMs = startMs;
+  let checkedMs = startMs;
   let sentMs = startMs;
   for (let puts = 0; !interrupted.aborted; ) {
     const nowMs = performance.now();
-    if (nowMs - lookedMs >= LOOK_EVERY_MS) {
-      if (await recipe.isFull()) {
-        figure({ name: "full after", value: Math.round((nowMs - startMs) * 1e6), unit: "ns" });
+    if (nowMs - checkedMs >= ALARM_CHECK_EVERY_MS) {
+      if (await recovery.isFull()) {
+        metric({ name: "full after", value: Math.round((nowMs - startMs) * 1e6), unit: "ns" });
         return;
       }
-      lookedMs = nowMs;
+      checkedMs = nowMs;
     }
     if (putLarge()) {
       puts++;
       sentMs = nowMs;
     }
-    // Its time is over, and so is the load by which alone it would get full.
-    const isLeft = ended.aborted && nowMs - sentMs > LEFT_MS;
-    if (isLeft || nowMs - startMs > FILL_LIMIT_MS)
-      throw new Error(`the store did not get full by ${puts} large values`);
+    // The fault has ended and the load accepts no more puts, so the store can no longer fill up.
+    const isLoadOver = ended.aborted && nowMs - sentMs > LOAD_IDLE_MS;
+    if (isLoadOver || nowMs - startMs > FILL_TIMEOUT_MS)
+      throw new Error(`the store was not full after ${puts} large puts`);
     await delay(FILL_EVERY_MS);
   }
 }
 
-class Recipe {
+class QuotaRecovery {
   readonly #context: FaultContext;
   readonly #operator: Operator;
 
@@ -95,7 +95,10 @@ class Recipe {
     this.#operator = new Operator(context);
   }
 
-  /** Whether any member knows of the alarm. Asks no quorum: under a load that it cannot take, a cluster is slow to agree. */
+  /**
+   * Whether any member reports the NOSPACE alarm. Uses Status, which needs no quorum: an overloaded cluster is slow to
+   * commit.
+   */
   async isFull(): Promise<boolean> {
     const statuses = this.#running().map((member) =>
       this.#operator
@@ -106,15 +109,15 @@ class Recipe {
     return (await Promise.all(statuses)).some((status) => status?.errors.some((text) => text.includes("NOSPACE")));
   }
 
-  /** Rejects when members do not do what it takes, or raise the alarm anew. */
-  async follow(): Promise<void> {
-    const { cluster, metric: figure } = this.#context;
+  /** Compacts, defragments and disarms the alarm. Rejects if a step fails or the alarm is raised again. */
+  async recover(): Promise<void> {
+    const { cluster, metric } = this.#context;
     if (!(await this.isFull())) return;
     const startMs = performance.now();
     const [first = ""] = this.#running();
     const revisions = Object.values(await cluster.revisions()).map((revision) => revision ?? 0);
     const revision = Math.max(...revisions);
-    await this.#operator.at(first).kv.compact({ revision, physical: true }).catch(isCompacted);
+    await this.#operator.at(first).kv.compact({ revision, physical: true }).catch(ignoreCompacted);
     await compareHashes(this.#context);
     let freed = 0;
     for (const { name: member } of cluster.members) {
@@ -127,8 +130,8 @@ class Recipe {
       await this.#operator.at(first).maintenance.alarm({ action: AlarmAction.DEACTIVATE, memberId, alarm });
     if (await this.isFull()) throw new Error("a member's store is full again");
     await compareHashes(this.#context);
-    figure({ name: "freed", value: Math.max(0, freed), unit: "bytes" });
-    figure({ name: "room again after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
+    metric({ name: "freed", value: Math.max(0, freed), unit: "bytes" });
+    metric({ name: "room again after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
   }
 
   async #alarms(): Promise<readonly { readonly memberId: bigint; readonly alarm: AlarmType }[]> {
@@ -142,7 +145,7 @@ class Recipe {
   }
 }
 
-/** Somebody else was there first: that is as good. */
-function isCompacted(error: Error): void {
+/** Ignores the error that another client has already compacted this revision. */
+function ignoreCompacted(error: Error): void {
   if (!/has been compacted/.test(error.message)) throw error;
 }

@@ -1,3 +1,4 @@
+/** The fault `replace-member`: removes a member and adds a new one with the same name and an empty disk. */
 import { z } from "zod";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
@@ -14,7 +15,7 @@ const settings: z.ZodType<ReplaceMember> = z.strictObject({
   member: z
     .enum([...MEMBER_CHOICES, "all"])
     .describe("`all`: each in its turn, as when their machines are replaced; Go etcd takes about 5 s for each."),
-  learner: z.boolean().default(false).describe("The new one learns the store first, and is promoted when it has it."),
+  learner: z.boolean().default(false).describe("Add the new member as a learner, and promote it once it has caught up."),
 });
 
 export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
@@ -23,17 +24,17 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   settings,
   minMembers: () => 3,
   async inject({ member: choice, learner }, context) {
-    const { cluster, prng: chance, interrupted, metric: figure } = context;
+    const { cluster, prng, interrupted, metric } = context;
     const names = initialMemberNames(cluster);
-    const members = choice === "all" ? inAnyOrder(names, chance) : [await chooseMember(choice, context, names)];
+    const members = choice === "all" ? inAnyOrder(names, prng) : [await chooseMember(choice, context, names)];
     const membership = new Membership(context);
     const replaced =
       choice === "all"
-        ? `members ${members.join(", ")} replaced in their turn, each`
+        ? `members ${members.join(", ")} replaced one by one, each`
         : `${choice} ${members[0]} replaced`;
     return {
       members,
-      description: `${replaced} by a new member with an empty disk${learner ? ", a learner at first" : ""}`,
+      description: `${replaced} by a new member with an empty disk${learner ? ", added as a learner" : ""}`,
       async sustain() {
         let longestMs = 0;
         for (const member of members) {
@@ -43,7 +44,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
           await membership.bringBack(learner);
           longestMs = Math.max(longestMs, performance.now() - startMs);
         }
-        figure({ name: "replaced after", value: Math.round(longestMs * 1e6), unit: "ns" });
+        metric({ name: "replaced after", value: Math.round(longestMs * 1e6), unit: "ns" });
       },
     };
   },

@@ -1,3 +1,4 @@
+/** The fault `ring`: Jepsen's majorities-ring partition. */
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
 import { cutWay } from "../network/cut.ts";
@@ -9,15 +10,15 @@ const settings: z.ZodType<Separation> = z.strictObject({ as: cutWay, every }).tr
 
 export const RING: FaultKind<Separation> = {
   name: "ring",
-  description: "Each member reaches only its neighbours in a ring: everybody has a majority, and no two have the same.",
+  description: "Each member reaches only its neighbours in a ring, so that every member sees a different majority.",
   settings,
-  // Of three, everybody is everybody's neighbour.
+  // In a ring of three, all members are neighbours and nothing would be cut.
   minMembers: () => 4,
   async inject(how, context) {
-    const { cluster, prng: chance } = context;
+    const { cluster, prng } = context;
     const isolation = ring(
       cluster.members.map(({ name }) => name),
-      chance,
+      prng,
     );
     return await keepApart(
       isolation,

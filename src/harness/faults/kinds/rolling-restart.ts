@@ -1,3 +1,4 @@
+/** The fault `rolling-restart`: restarts every member gracefully, one at a time. */
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
 import { inAnyOrder } from "../members/choose.ts";
@@ -6,21 +7,21 @@ import { restartInTurn } from "../members/rolling.ts";
 export const ROLLING_RESTART: FaultKind<object> = {
   name: "rolling-restart",
   description:
-    "Restarts all members one by one, evenly over its time; the next one's turn comes when the one before serves.",
+    "Restarts all members one by one, spread evenly over the fault's duration. Each restart waits until the previous member serves again.",
   settings: z.strictObject({}),
   minMembers: () => 1,
   async inject(_, context) {
-    const { cluster, prng: chance, metric: figure } = context;
+    const { cluster, prng, metric } = context;
     const members = inAnyOrder(
       cluster.members.map(({ name }) => name),
-      chance,
+      prng,
     );
     return {
       members,
       description: `members restarted one by one: ${members.join(", ")}`,
       async sustain(ended) {
         const turns = members.map((member) => ({ member }));
-        figure({ name: "longest restart", value: await restartInTurn(turns, context, ended), unit: "ns" });
+        metric({ name: "longest restart", value: await restartInTurn(turns, context, ended), unit: "ns" });
       },
     };
   },

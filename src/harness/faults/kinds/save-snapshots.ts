@@ -1,3 +1,4 @@
+/** The fault `save-snapshots`: streams backups from the members under load. */
 import { createHash } from "node:crypto";
 import type { FaultKind } from "../fault.ts";
 import { Operator, type Repeated, repeated } from "../members/operator.ts";
@@ -6,13 +7,13 @@ const SUM_BYTES = 32;
 
 export const SAVE_SNAPSHOTS: FaultKind<Repeated> = {
   name: "save-snapshots",
-  description: "Reads a snapshot of the whole store again and again, as backups do, from one member after the other.",
+  description: "Repeatedly streams a snapshot of the store, as a backup job does, from each member in turn.",
   settings: repeated,
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);
     let readBytes = 0;
-    const description = `a snapshot is saved every ${everyMs} ms, from each member in its turn`;
+    const description = `a snapshot is saved every ${everyMs} ms, from each member in turn`;
     return operator.keepDoing("snapshot", everyMs, description, async (member) => {
       readBytes += await readSnapshot(operator, member);
       context.metric({ name: "saved", value: readBytes, unit: "bytes" });
@@ -20,7 +21,9 @@ export const SAVE_SNAPSHOTS: FaultKind<Repeated> = {
   },
 };
 
-/** Its size in bytes. Rejects when what came is not what the sum behind it says; nothing is kept. */
+/**
+ * Streams a snapshot, discards it, and returns its size in bytes. Rejects if it does not match its trailing SHA-256.
+ */
 async function readSnapshot(operator: Operator, member: string): Promise<number> {
   const hash = createHash("sha256");
   let tail: Uint8Array = new Uint8Array();
@@ -32,6 +35,6 @@ async function readSnapshot(operator: Operator, member: string): Promise<number>
     hash.update(whole.subarray(0, end));
     tail = whole.subarray(end);
   });
-  if (!hash.digest().equals(tail)) throw new Error(`the snapshot of ${member} is not what its SHA-256 says`);
+  if (!hash.digest().equals(tail)) throw new Error(`the snapshot of ${member} does not match its SHA-256`);
   return size;
 }

@@ -1,3 +1,4 @@
+/** The fault `shrink`: removes members from the cluster and adds new ones afterwards. */
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { initialMemberNames } from "../../cluster/cluster.ts";
@@ -5,25 +6,25 @@ import type { FaultKind } from "../fault.ts";
 import { inAnyOrder } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 
-/** From five members to three and back to five: quorums change while clients write. */
+/** Changes the quorum size while clients write, for example from five members to three and back. */
 export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
   name: "shrink",
-  description: "Removes members one by one, and adds as many new ones with empty disks when its time is over.",
+  description: "Removes members one by one, and adds as many new ones with empty disks when the fault ends.",
   settings: z.strictObject({
     to: z
       .int()
-      // Of two, the one that stays cannot remove the other, which has stopped.
+      // A member is stopped before its removal, so the last of two would have no quorum to remove the other.
       .min(2)
       .max(6)
-      .meta({ examples: [2, 3], description: "So many members are left; by itself as many as have a quorum now." })
+      .meta({ examples: [2, 3], description: "Number of members that remain. Default: a quorum of the original cluster." })
       .optional(),
   }),
   minMembers: ({ to = 2 }) => to + 1,
   async inject({ to: wanted }, context) {
-    const { cluster, prng: chance, metric: figure } = context;
+    const { cluster, prng, metric } = context;
     const all = initialMemberNames(cluster);
     const to = wanted ?? Math.floor(all.length / 2) + 1;
-    const leaving = inAnyOrder(all, chance).slice(to);
+    const leaving = inAnyOrder(all, prng).slice(to);
     const membership = new Membership(context);
     return {
       members: leaving,
@@ -33,7 +34,7 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
         if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
         const startMs = performance.now();
         await membership.bringBack(false);
-        figure({ name: "grown again after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
+        metric({ name: "grown again after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
       },
     };
   },

@@ -1,28 +1,29 @@
+/** The fault `stop`: shuts a member down gracefully. */
 import { z } from "zod";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 
-/** SIGTERM: a leader may hand over before it ends, and everything it has is written. */
+/** Uses SIGTERM, so a leader can transfer leadership first and the member flushes its state. */
 export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
   name: "stop",
   description:
-    "Tells a member to end, as for maintenance of its machine, and starts it on its data again when the fault is over.",
+    "Stops a member gracefully (SIGTERM), as for host maintenance, and restarts it on its data directory when the fault ends.",
   settings: z.strictObject({ member: z.enum(MEMBER_CHOICES) }),
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   async inject({ member: choice }, context) {
-    const { cluster, undo, metric: figure } = context;
+    const { cluster, undo, metric } = context;
     const member = await chooseMember(choice, context);
     const startMs = performance.now();
     undo(await keepDown(cluster, [member]));
     await cluster.terminate(member);
-    figure({ name: "ended after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
+    metric({ name: "ended after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
     return {
       members: [member],
       description: `${choice} ${member} stopped`,
       verifyAtEnd: async () =>
-        cluster.members.some(({ name, pid }) => name === member && pid !== null) ? `${member} runs` : null,
+        cluster.members.some(({ name, pid }) => name === member && pid !== null) ? `${member} is still running` : null,
     };
   },
 };

@@ -1,3 +1,4 @@
+/** The fault `upgrade`: a rolling upgrade or downgrade to another build. */
 import { z } from "zod";
 import { initialMemberNames, type ServerBuild } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
@@ -9,7 +10,7 @@ import { restartInTurn, type Turn } from "../members/rolling.ts";
 import { announcedDowngrade, upgradeRefusal } from "../members/upgrades.ts";
 
 interface Upgrade {
-  /** A target, as the plan writes it. */
+  /** The target to upgrade to, in plan syntax. */
   readonly to: string;
   readonly back: boolean;
 }
@@ -20,27 +21,27 @@ const settings: z.ZodType<Upgrade> = z.strictObject({
     .refine((text) => {
       const target = parseTarget(text);
       return target !== null && target.kind !== "endpoints";
-    }, "is a target that faultline can start: ts, ts=DIR, etcd, etcd=BINARY or etcd@3.7.3")
+    }, "must be a target that faultline can launch: ts, ts=DIR, etcd, etcd=BINARY or etcd@3.7.3")
     .meta({
       title: "a target",
       examples: ["ts"],
-      description: "The other program, as `target` names one: `etcd@3.7.3`.",
+      description: "The build to upgrade to, written like `target`: `etcd@3.7.3`.",
     }),
-  back: z.boolean().default(false).describe("In the second half of its time the members go back, one by one."),
+  back: z.boolean().default(false).describe("Roll the members back, one by one, in the second half of the fault's duration."),
 });
 
-/** Members of both builds work together from the first restart to the last; older ones also lead newer ones. */
+/** The cluster runs mixed versions from the first restart to the last, and an older member may lead newer ones. */
 export const UPGRADE: FaultKind<Upgrade> = {
   name: "upgrade",
-  description: "Restarts the members one by one on their data with another program, evenly over its time.",
+  description: "Rolling upgrade: restarts the members one by one with another build, spread evenly over the fault's duration.",
   settings,
   minMembers: () => 1,
   programs: ({ to }) => [to],
   refuse: ({ to, back }, { initial: own, others }) => upgradeRefusal(own, others.get(to) as ServerBuild, back),
   async inject({ to, back }, context) {
-    const { cluster, prng: chance, metric: figure } = context;
-    // Spares come first, also those that are not there: none may join with a build that all others have left behind.
-    const members = [...cluster.spares.map(({ name }) => name), ...inAnyOrder(initialMemberNames(cluster), chance)];
+    const { cluster, prng, metric } = context;
+    // Spares go first, even those that have not joined: none may join later with a build that all others have left.
+    const members = [...cluster.spares.map(({ name }) => name), ...inAnyOrder(initialMemberNames(cluster), prng)];
     const { initial: own, others } = cluster.builds;
     const other = others.get(to) as ServerBuild;
     return {
@@ -49,17 +50,20 @@ export const UPGRADE: FaultKind<Upgrade> = {
       async sustain(ended) {
         const durationMs = back ? context.durationMs / 2 : context.durationMs;
         const startMs = performance.now();
-        let downNs = await goOver(members, own, other, to, { ...context, durationMs }, ended);
-        if (back) downNs = Math.max(downNs, await goOver(members, other, own, null, { ...context, durationMs }, ended));
-        figure({ name: "longest restart", value: downNs, unit: "ns" });
-        figure({ name: "both builds together", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
+        let downNs = await switchBuild(members, own, other, to, { ...context, durationMs }, ended);
+        if (back) downNs = Math.max(downNs, await switchBuild(members, other, own, null, { ...context, durationMs }, ended));
+        metric({ name: "longest restart", value: downNs, unit: "ns" });
+        metric({ name: "both builds together", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
       },
     };
   },
 };
 
-/** Resolves with the longest restart, in nanoseconds. Rejects when a member does not come back as what it should be. */
-async function goOver(
+/**
+ * Restarts the members with `into`. Resolves with the longest restart in nanoseconds. Rejects if a member does not
+ * return, or reports another version.
+ */
+async function switchBuild(
   members: readonly string[],
   from: ServerBuild,
   into: ServerBuild,
@@ -67,7 +71,7 @@ async function goOver(
   context: FaultContext,
   ended: AbortSignal,
 ): Promise<number> {
-  const { cluster, log: say } = context;
+  const { cluster, log } = context;
   let late = 0;
   const older = announcedDowngrade(from, into);
   if (older !== null) await announceDowngrade(older, context);
@@ -81,22 +85,22 @@ async function goOver(
       after: async () => {
         const version = await versionOf(member, context);
         if (version === null || (into.version !== undefined && version !== into.version))
-          throw new Error(`${member} was started with ${label} and says that it is ${version ?? "nothing"}`);
-        say(`${member} goes on with ${label} and says that it is version ${version}`);
+          throw new Error(`${member} was started with ${label} but reports version ${version ?? "(none)"}`);
+        log(`${member} now runs ${label} and reports version ${version}`);
         if (ended.aborted) late++;
       },
     };
   });
   const longestNs = await restartInTurn(turns, context, ended);
-  // Go etcd takes up to 7 s to end while clients watch.
-  if (late > 0) say(`its time was over before ${late} of ${members.length} restarts: a longer one has them under load`);
+  // Go etcd takes up to 7 s to shut down while clients are watching.
+  if (late > 0) log(`${late} of ${members.length} restarts finished after the fault's duration; lengthen it to keep them under load`);
   return longestNs;
 }
 
-/** By its own word, past the proxies. */
-async function versionOf(member: string, { cluster, prng: chance }: FaultContext): Promise<string | null> {
+/** The version that the member reports, bypassing its proxy. */
+async function versionOf(member: string, { cluster, prng }: FaultContext): Promise<string | null> {
   const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
-  const probe = new MemberProbe(directClientEndpoint, chance.fork(), { login: cluster.logins?.operator });
+  const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
   const status = await probe.status().finally(() => probe.close());
   return status?.version ?? null;
 }

@@ -1,3 +1,4 @@
+/** Takes members down for a fault, and restarts them once no fault holds them down. */
 import { z } from "zod";
 import type { LaunchedCluster } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
@@ -9,10 +10,13 @@ export interface Downed {
   readonly member: MemberChoice | "all";
 }
 
-/** Of faults that end members without warning. */
+/** The settings of `kill` and `power-loss`. */
 export const downed: z.ZodType<Downed> = z.strictObject({ member: z.enum([...MEMBER_CHOICES, "all"]) });
 
-/** Ends the chosen members by `end`, and starts them when the fault is undone. `how` is for people: "killed". Rejects as `end`. */
+/**
+ * Takes the chosen members down with `end`, and restarts them when the fault is undone. `how` is the verb for the
+ * description, such as "killed". Rejects if `end` does.
+ */
 export async function takeDown(
   { member: choice }: Downed,
   how: string,
@@ -25,20 +29,20 @@ export async function takeDown(
   await end(members);
   const running = async (): Promise<string | null> => {
     const found = cluster.members.find(({ name, pid }) => members.includes(name) && pid !== null);
-    return found === undefined ? null : `${found.name} runs`;
+    return found === undefined ? null : `${found.name} is still running`;
   };
   const who = choice === "all" ? "all members" : `${choice} ${members[0]}`;
   return { members, description: `${who} ${how}`, verify: running, verifyAtEnd: running };
 }
 
-/** Keeps other faults from starting members that the caller is about to end. Whoever lets go of one last starts it. */
+/** Keeps other faults from restarting members that the caller is about to stop. The last release restarts them. */
 export function keepDown(cluster: LaunchedCluster, members: readonly string[]): Promise<Release> {
   return hold(cluster, members, "down", async (member) => {
     if (isDown(cluster, member)) await cluster.restart(member);
   });
 }
 
-/** Whether it belongs to the cluster and has no process. */
+/** Whether the member belongs to the cluster and has no process. */
 export function isDown(cluster: LaunchedCluster, member: string): boolean {
   return cluster.members.some(({ name, pid }) => name === member && pid === null);
 }

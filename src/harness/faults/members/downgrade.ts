@@ -1,3 +1,4 @@
+/** Prepares a Go etcd cluster for a downgrade through the Downgrade API. */
 import { EtcdClient } from "../../../client/client.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { nodeStreams } from "../../../env/node/streams.ts";
@@ -5,27 +6,27 @@ import { pollUntil } from "../../../env/poll.ts";
 import { DowngradeAction } from "../../../proto/gen/etcdserverpb.ts";
 import type { FaultContext } from "../fault.ts";
 
-/** etcd looks at its members' versions every 5 s: once for the cluster to take on the newer one, once for its way back. */
-const READY_LIMIT_MS = 60_000;
+/** etcd checks member versions every 5 s, and needs one round to adopt the newer version and one to leave it. */
+const READY_TIMEOUT_MS = 60_000;
 
 /**
- * Tells a cluster that members of an older release follow, and waits until each member has rewritten its data for them, as etcd's own guide
- * has it. `version`: "3.6.0". Rejects when they are not ready in time.
+ * Enables a downgrade to `version` ("3.6.0") and waits until every member has migrated its storage, as etcd's downgrade
+ * guide prescribes. Rejects on timeout.
  */
 export async function announceDowngrade(
   version: string,
-  { cluster, prng: chance, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
+  { cluster, prng, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
 ): Promise<void> {
   const clients = cluster.members.map(
     ({ directClientEndpoint }) =>
       new EtcdClient({
-        ...{ endpoints: [directClientEndpoint], network: nodeStreams, clock: nodeClock },
-        ...{ prng: chance.fork(), pinned: true, user: cluster.logins?.operator },
+        endpoints: [directClientEndpoint], network: nodeStreams, clock: nodeClock,
+        prng: prng.fork(), pinned: true, user: cluster.logins?.operator,
       }),
   );
   const [first] = clients as [EtcdClient];
-  const untilMs = performance.now() + READY_LIMIT_MS;
-  /** Null when it is so, otherwise what is in the way. */
+  const untilMs = performance.now() + READY_TIMEOUT_MS;
+  /** Retries `step` until it returns null; any other result says what is still missing. */
   const until = async (step: () => Promise<string | null>): Promise<void> => {
     let missing: string | null = null;
     const isReady = async (): Promise<boolean> => {
@@ -33,7 +34,7 @@ export async function announceDowngrade(
       return missing === null || interrupted.aborted;
     };
     if (!(await pollUntil(isReady, { clock: nodeClock, intervalMs: 250, timeoutMs: untilMs - performance.now() })))
-      throw new Error(`the members do not get ready for etcd ${version}: ${missing}`);
+      throw new Error(`timed out preparing the downgrade to etcd ${version}: ${missing}`);
   };
   try {
     await until(async () => {
@@ -43,7 +44,7 @@ export async function announceDowngrade(
     await until(async () => {
       const statuses = await Promise.all(clients.map(({ maintenance }) => maintenance.status()));
       const late = statuses.find(({ storageVersion }) => storageVersion !== version);
-      return late === undefined ? null : `a member's data is still of version ${late.storageVersion}`;
+      return late === undefined ? null : `a member's storage version is still ${late.storageVersion}`;
     });
   } finally {
     for (const client of clients) client.close();

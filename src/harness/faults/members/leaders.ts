@@ -1,3 +1,4 @@
+/** Tracks the cluster's leader by polling the members. */
 import { setTimeout as delay } from "node:timers/promises";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
@@ -5,24 +6,24 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
 
 const LEADER_INTERVAL_MS = 100;
-/** An election that has no winner at first takes a few times its timeout, which is a second by itself. */
-const ELECTION_MAX_MS = 5000;
+/** After a split vote, an election takes several election timeouts (1 s by default). */
+const ELECTION_WAIT_MS = 5000;
 
 export interface LeaderWatchOptions {
   readonly cluster: Pick<Cluster, "leader">;
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
-  /** Ends the watch; it resolves soon afterwards. */
+  /** Stops the polling; `watchLeaders` resolves shortly afterwards. */
   readonly signal: AbortSignal;
 }
 
-/** Records the leader at first and in every new term. */
+/** Records a `leader` event for the first leader and for every new term. */
 export async function watchLeaders({ cluster, nowNs, record, signal }: LeaderWatchOptions): Promise<void> {
   let knownTerm = 0;
   while (!signal.aborted) {
     const leader = await cluster.leader();
-    // A term has one leader; an older one comes from members that have not heard of the newer.
+    // A term has one leader. A lower term comes from members that have not yet heard of the new one.
     if (leader !== null && leader.term > knownTerm) {
       knownTerm = leader.term;
       record({ atNs: nowNs(), kind: "leader", ...leader });
@@ -31,11 +32,11 @@ export async function watchLeaders({ cluster, nowNs, record, signal }: LeaderWat
   }
 }
 
-/** Who leads, when that is settled: the fault before may have cost the cluster its leader. Null: nobody does for long, or until the signal. */
+/** Waits for a leader, since an earlier fault may have caused an election. Returns null on timeout or abort. */
 export async function soonLeader(
   cluster: Pick<Cluster, "leader">,
   signal: AbortSignal,
 ): Promise<Awaited<ReturnType<Cluster["leader"]>>> {
-  const polling = { clock: nodeClock, intervalMs: LEADER_INTERVAL_MS, timeoutMs: ELECTION_MAX_MS, signal };
+  const polling = { clock: nodeClock, intervalMs: LEADER_INTERVAL_MS, timeoutMs: ELECTION_WAIT_MS, signal };
   return await pollUntil(() => cluster.leader(), polling);
 }

@@ -1,3 +1,6 @@
+/**
+ * Adds and removes members through etcd's Cluster API, and restores the original membership when the fault is undone.
+ */
 import type { EtcdClient } from "../../../client/client.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
@@ -10,151 +13,162 @@ import { Operator } from "./operator.ts";
 import { comeBack } from "./rolling.ts";
 import { takeTurn } from "./turns.ts";
 
-/** Go etcd refuses changes until its members have been connected for 5 s; a learner gets the whole store first. */
-const CHANGE_LIMIT_MS = 60_000;
-const IN_VAIN = ` within ${CHANGE_LIMIT_MS / 1000} s`;
+/** Go etcd rejects changes until its members have been connected for 5 s, and a learner must catch up first. */
+const CHANGE_TIMEOUT_MS = 60_000;
+const TIMED_OUT = ` within ${CHANGE_TIMEOUT_MS / 1000} s`;
 
-/** The place of a member that is to join. */
-interface Seat {
-  /** Where peers find it. */
+/** The state of a member that is about to be added. */
+interface Joiner {
   readonly peerUrls: readonly string[];
-  /** Of the member that was here, until its removal has been confirmed. */
+  /** The id of the member being replaced, until its removal is confirmed. */
   oldId: bigint | null;
-  /** Of the one that has been added, and has an empty disk. */
+  /** The id of the new member, once it has been added and its disk wiped. */
   newId: bigint | null;
-  /** No other fault may start it before: what it stores belongs to a member that was removed. */
+  /**
+   * Releases the hold that keeps the member down. Until then its data belongs to a removed member, so no fault may
+   * start it.
+   */
   readonly start: Release;
 }
 
 /**
- * Changes who belongs to the cluster. When the fault is undone, those that were taken out come back and those that were let in go. The
- * list of members that one of them gives may be old, so ids tell whether it has heard of a change.
+ * Changes the cluster's membership. Undoing the fault re-adds removed members and removes added ones. A member's
+ * MemberList may be stale, so ids are compared to tell whether it has seen a change.
  */
 export class Membership {
   readonly #context: FaultContext;
   readonly #operator: Operator;
-  readonly #out = new Map<string, Seat>();
-  readonly #guests = new Map<string, Seat>();
-  #endTurn: (() => void) | null = null;
+  readonly #removed = new Map<string, Joiner>();
+  readonly #added = new Map<string, Joiner>();
+  #unlock: (() => void) | null = null;
 
   constructor(context: FaultContext) {
     this.#context = context;
     this.#operator = new Operator(context);
-    context.undo(() => this.#restore().finally(() => this.#leaveTurn()));
-  }
-
-  /** Stops it first, as if its machine were gone: the others must have a quorum. Waits for its turn where another fault changes members. */
-  async takeOut(member: string): Promise<void> {
-    const { cluster } = this.#context;
-    await this.#turn();
-    if (!isMember(cluster, member)) throw new Error(`${member} has left the cluster`);
-    const { id, peerUrls } = await this.#until(member, "found", async (client) => {
-      const found = (await membersOf(client)).find(({ name }) => name === member);
-      if (found === undefined) throw new Error("the cluster does not know it");
-      return found;
-    });
-    const seat: Seat = { peerUrls, oldId: id, newId: null, start: await keepDown(cluster, [member]) };
-    this.#out.set(member, seat);
-    await cluster.terminate(member);
-    await this.#until(member, "removed", (client) => remove(client, id));
-    seat.oldId = null;
+    context.undo(() => this.#restore().finally(() => this.#releaseLock()));
   }
 
   /**
-   * All that are out, one after the other, as etcd's own guide has it: each must serve before the next is added, or there might be no quorum.
-   * `asLearners`: they get the store before they may vote.
+   * Stops a member, as if its host had failed, then removes it; the others must have a quorum. Waits for other faults'
+   * membership changes.
    */
-  async bringBack(asLearners: boolean): Promise<void> {
-    for (const [member, seat] of this.#out) {
-      await this.#join(member, seat, asLearners);
-      this.#out.delete(member);
-      await comeBack(member, this.#context);
-    }
-    this.#leaveTurn();
+  async takeOut(member: string): Promise<void> {
+    const { cluster } = this.#context;
+    await this.#acquireLock();
+    if (!isMember(cluster, member)) throw new Error(`${member} has left the cluster`);
+    const { id, peerUrls } = await this.#retry(member, "found", async (client) => {
+      const found = (await membersOf(client)).find(({ name }) => name === member);
+      if (found === undefined) throw new Error("it is not in the member list");
+      return found;
+    });
+    const joiner: Joiner = { peerUrls, oldId: id, newId: null, start: await keepDown(cluster, [member]) };
+    this.#removed.set(member, joiner);
+    await cluster.terminate(member);
+    await this.#retry(member, "removed", (client) => remove(client, id));
+    joiner.oldId = null;
   }
 
-  /** Adds a spare, and resolves when it votes and serves. Waits for its turn as `takeOut` does. */
+  /**
+   * Re-adds all removed members one at a time, as etcd's guide prescribes: each must serve before the next is added, or
+   * quorum could be lost. With `asLearners` they catch up before they may vote.
+   */
+  async bringBack(asLearners: boolean): Promise<void> {
+    for (const [member, joiner] of this.#removed) {
+      await this.#join(member, joiner, asLearners);
+      this.#removed.delete(member);
+      await comeBack(member, this.#context);
+    }
+    this.#releaseLock();
+  }
+
+  /** Adds a spare, and resolves when it votes and serves. Waits for other faults' membership changes. */
   async letIn({ name, peerUrl }: SpareMember, asLearner: boolean): Promise<void> {
-    await this.#turn();
+    await this.#acquireLock();
     const start = await keepDown(this.#context.cluster, [name]);
-    const seat: Seat = { peerUrls: [peerUrl], oldId: null, newId: null, start };
-    this.#guests.set(name, seat);
-    await this.#join(name, seat, asLearner);
+    const joiner: Joiner = { peerUrls: [peerUrl], oldId: null, newId: null, start };
+    this.#added.set(name, joiner);
+    await this.#join(name, joiner, asLearner);
     await comeBack(name, this.#context);
   }
 
-  /** Removes all that were let in, the last first. They run meanwhile: of two members, one alone could not remove the other. */
+  /**
+   * Removes the added members in reverse order. They keep running until removed: one of two members has no quorum
+   * alone.
+   */
   async sendAway(): Promise<void> {
     const { cluster } = this.#context;
-    for (const [member, seat] of [...this.#guests].reverse()) {
+    for (const [member, joiner] of [...this.#added].reverse()) {
       cluster.expectRemoval(member);
-      await this.#until(member, "removed", async (client) => {
-        // Its addition may have been done and never answered.
-        const id = seat.newId ?? (await membersOf(client)).find((each) => isAt(seat, each))?.id;
+      await this.#retry(member, "removed", async (client) => {
+        // The MemberAdd may have succeeded although its response was lost.
+        const id = joiner.newId ?? (await membersOf(client)).find((each) => hasPeerUrls(joiner, each))?.id;
         if (id !== undefined) await remove(client, id);
       });
       const release = await keepDown(cluster, [member]);
       await cluster.removeSpare(member);
-      await Promise.all([release(), seat.start()]);
-      this.#guests.delete(member);
+      await Promise.all([release(), joiner.start()]);
+      this.#added.delete(member);
     }
-    this.#leaveTurn();
+    this.#releaseLock();
   }
 
   async #restore(): Promise<void> {
-    if (this.#guests.size > 0) await this.sendAway();
+    if (this.#added.size > 0) await this.sendAway();
     else await this.bringBack(false);
   }
 
-  #leaveTurn(): void {
-    this.#endTurn?.();
-    this.#endTurn = null;
+  #releaseLock(): void {
+    this.#unlock?.();
+    this.#unlock = null;
   }
 
-  async #turn(): Promise<void> {
-    this.#endTurn ??= await takeTurn(this.#context.cluster);
+  async #acquireLock(): Promise<void> {
+    this.#unlock ??= await takeTurn(this.#context.cluster);
   }
 
-  /** Goes on where an earlier try has failed. */
-  async #join(member: string, seat: Seat, asLearner: boolean): Promise<void> {
-    if (seat.newId === null) await this.#add(member, seat, asLearner);
-    await seat.start();
-    if (seat.newId === null) return;
-    await this.#until(member, "promoted", async (client) => {
-      const found = (await membersOf(client)).find(({ id }) => id === seat.newId);
-      if (found === undefined) throw new Error("who was asked has not heard of it");
+  /** Adds, starts and promotes a member. Resumes where an earlier attempt failed. */
+  async #join(member: string, joiner: Joiner, asLearner: boolean): Promise<void> {
+    if (joiner.newId === null) await this.#add(member, joiner, asLearner);
+    await joiner.start();
+    if (joiner.newId === null) return;
+    await this.#retry(member, "promoted", async (client) => {
+      const found = (await membersOf(client)).find(({ id }) => id === joiner.newId);
+      if (found === undefined) throw new Error("the responding member does not list it yet");
       if (found.isLearner) await client.cluster.memberPromote(found.id);
     });
   }
 
-  async #add(member: string, seat: Seat, isLearner: boolean): Promise<void> {
-    const { peerUrls } = seat;
-    const members = await this.#until(member, "added", async (client) => {
+  async #add(member: string, joiner: Joiner, isLearner: boolean): Promise<void> {
+    const { peerUrls } = joiner;
+    const members = await this.#retry(member, "added", async (client) => {
       const members = await membersOf(client);
-      const found = members.find((each) => isAt(seat, each));
+      const found = members.find((each) => hasPeerUrls(joiner, each));
       if (found === undefined) return (await client.cluster.memberAdd({ peerUrls, isLearner })).members;
-      // It could not be removed, so what it stores is still its own: without that it would break its word.
-      if (found.id === seat.oldId) return null;
+      // The removal failed, so the member keeps its data: wiping it would lose votes and entries that it acknowledged.
+      if (found.id === joiner.oldId) return null;
       // A member has no name until it has started.
-      if (found.name !== "") throw new Error("who was asked has not heard that the one before it was removed");
+      if (found.name !== "") throw new Error("the responding member still lists its predecessor");
       return members;
     });
     if (members === null) return;
     const joins = members.flatMap((each) => each.peerUrls);
     await this.#context.cluster.prepareToJoin(member, joins);
-    seat.newId = members.find((each) => isAt(seat, each))?.id ?? null;
+    joiner.newId = members.find((each) => hasPeerUrls(joiner, each))?.id ?? null;
   }
 
-  /** Asks one of the others that are in, another each time, until `step` has been done. `done` is for people: "removed". */
-  async #until<T>(member: string, done: string, step: (client: EtcdClient) => Promise<T>): Promise<T> {
+  /**
+   * Retries `step` against the other running members in turn until it succeeds. `done` is the verb for the error, such
+   * as "removed".
+   */
+  async #retry<T>(member: string, done: string, step: (client: EtcdClient) => Promise<T>): Promise<T> {
     const { cluster, interrupted } = this.#context;
     let turn = 0;
     let reason = "";
     const attempt = async (): Promise<{ readonly result: T } | null> => {
-      const able = cluster.members.filter(({ name, pid }) => pid !== null && name !== member && !this.#out.has(name));
+      const candidates = cluster.members.filter(({ name, pid }) => pid !== null && name !== member && !this.#removed.has(name));
       try {
-        const { name } = able[turn++ % able.length] ?? {};
-        if (name === undefined) throw new Error("nobody runs");
+        const { name } = candidates[turn++ % candidates.length] ?? {};
+        if (name === undefined) throw new Error("no member is running");
         return { result: await step(this.#operator.at(name)) };
       } catch (error) {
         reason = error instanceof Error ? error.message : String(error);
@@ -162,28 +176,31 @@ export class Membership {
         throw new Error(`${member} could not be ${done}: ${reason}`);
       }
     };
-    const succeeded = await pollUntil(attempt, { clock: nodeClock, intervalMs: 250, timeoutMs: CHANGE_LIMIT_MS });
-    if (succeeded === null) throw new Error(`${member} could not be ${done}${IN_VAIN}: ${reason}`);
+    const succeeded = await pollUntil(attempt, { clock: nodeClock, intervalMs: 250, timeoutMs: CHANGE_TIMEOUT_MS });
+    if (succeeded === null) throw new Error(`${member} could not be ${done}${TIMED_OUT}: ${reason}`);
     return succeeded.result;
   }
 }
 
-/** Whether a fault is unproven because a change was asked for in vain for all its time. */
+/**
+ * Whether an "unproven" reason says that a membership change timed out. Stored runs have this text, so it must not
+ * change.
+ */
 export function saysNotChanged(reason: string): boolean {
-  return new RegExp(` could not be \\w+${IN_VAIN}: `).test(reason);
+  return new RegExp(` could not be \\w+${TIMED_OUT}: `).test(reason);
 }
 
 async function membersOf({ cluster }: EtcdClient): Promise<readonly Member[]> {
   return (await cluster.memberList()).members;
 }
 
-/** An earlier try may have been done and never answered. */
+/** Removes a member. "Not found" counts as success: an earlier attempt may have succeeded without a response. */
 async function remove({ cluster }: EtcdClient, id: bigint): Promise<void> {
   await cluster.memberRemove(id).catch((error: Error) => {
     if (!error.message.includes("member not found")) throw error;
   });
 }
 
-function isAt({ peerUrls }: Seat, member: Member): boolean {
+function hasPeerUrls({ peerUrls }: Joiner, member: Member): boolean {
   return member.peerUrls.join() === peerUrls.join();
 }

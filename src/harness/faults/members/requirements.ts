@@ -1,9 +1,10 @@
+/** Merges what several faults require of the members' flags and disks. */
 import type { DiskNeeds } from "../../cluster/disk-faults.ts";
 
-/** "--quota-backend-bytes" -> 1000 */
+/** Numeric member flags by name, such as "--quota-backend-bytes". */
 export type FlagNumbers = Readonly<Record<string, number>>;
 
-/** Of all of these each flag once, with the smallest of its numbers. */
+/** Merges flag sets. A flag that occurs more than once gets its smallest value. */
 export function leastOf(all: readonly FlagNumbers[]): FlagNumbers {
   const least: Record<string, number> = {};
   for (const [name, value] of all.flatMap((flags) => Object.entries(flags)))
@@ -11,7 +12,7 @@ export function leastOf(all: readonly FlagNumbers[]): FlagNumbers {
   return least;
 }
 
-/** Disks that do for all of these: where sizes differ, the largest. */
+/** Merges disk requirements. If sizes differ, the largest applies. */
 export function allNeeds(all: readonly DiskNeeds[]): DiskNeeds {
   const sizes = all.flatMap(({ megabytes }) => (megabytes === undefined ? [] : [megabytes]));
   return {

@@ -1,3 +1,4 @@
+/** Restarts members one at a time, and waits for a restarted member to serve. */
 import { setTimeout as delay } from "node:timers/promises";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
@@ -6,24 +7,24 @@ import type { FaultContext } from "../fault.ts";
 import { isHeld } from "../holds.ts";
 import { keepDown } from "./down.ts";
 
-/** For a member to come back after a restart and confirm a read: it may have a large store to open. */
-const BACK_LIMIT_MS = 60_000;
-const SERVES_LIMIT_MS = 1000;
-const NOT_BACK = `does not serve ${BACK_LIMIT_MS / 1000} s after its restart`;
+/** Timeout for a restarted member to serve a linearizable read. It may have a large store to open. */
+const RESTART_TIMEOUT_MS = 60_000;
+const SERVES_TIMEOUT_MS = 1000;
+const NOT_SERVING = `does not serve ${RESTART_TIMEOUT_MS / 1000} s after its restart`;
 
 /** One member's restart. */
 export interface Turn {
   readonly member: string;
-  /** Done while it is down. */
+  /** Runs while the member is down. */
   readonly between?: () => Promise<void>;
-  /** Done once it serves again, before the next one's turn. */
+  /** Runs once the member serves again, before the next restart. */
   readonly after?: () => Promise<void>;
 }
 
 /**
- * Restarts members one by one, evenly over `durationMs`, as operators do: the next one's turn comes when the one before serves again. When
- * the fault's time is over the rest follow without a pause; an interrupted run lets them be. Resolves with the longest time in which one
- * did not serve, in nanoseconds; rejects when a member does not come back.
+ * Restarts members one by one, spread evenly over `durationMs`; each restart waits until the previous member serves.
+ * After `ended` aborts, the remaining restarts follow without a pause; after an interrupt they are skipped. Resolves
+ * with the longest downtime of a member in nanoseconds. Rejects if a member does not come back.
  */
 export async function restartInTurn(
   turns: readonly Turn[],
@@ -50,8 +51,8 @@ export async function restartInTurn(
 }
 
 /**
- * Resolves when it serves, has left the cluster, or the run has been interrupted. Rejects when it crashes, or takes too long. Its
- * time begins anew when another fault has kept it down.
+ * Resolves when the member serves, has left the cluster, or the run is interrupted. Rejects if it crashes or on
+ * timeout. The timeout restarts while another fault holds the member down.
  */
 export async function comeBack(
   member: string,
@@ -60,19 +61,22 @@ export async function comeBack(
   const beganMs = performance.now();
   let startedMs = beganMs;
   const isBack = async (): Promise<boolean> => {
-    if (await cluster.servesLinearizable(member, SERVES_LIMIT_MS)) return true;
+    if (await cluster.servesLinearizable(member, SERVES_TIMEOUT_MS)) return true;
     if (interrupted.aborted || !isMember(cluster, member)) return true;
     if (isHeld(cluster, member, "down")) startedMs = performance.now();
     else if (cluster.members.some(({ name, hasCrashed }) => name === member && hasCrashed))
-      throw new Error(`${member} ended when it was started again`);
-    if (startedMs > beganMs + BACK_LIMIT_MS) throw new Error(`another fault keeps ${member} down`);
-    if (performance.now() > startedMs + BACK_LIMIT_MS) throw new Error(`${member} ${NOT_BACK}`);
+      throw new Error(`${member} crashed after its restart`);
+    if (startedMs > beganMs + RESTART_TIMEOUT_MS) throw new Error(`another fault keeps ${member} down`);
+    if (performance.now() > startedMs + RESTART_TIMEOUT_MS) throw new Error(`${member} ${NOT_SERVING}`);
     return false;
   };
   await pollUntil(isBack, { clock: nodeClock, intervalMs: 50 });
 }
 
-/** Whether a fault is unproven because `comeBack` waited in vain for a member that runs. */
+/**
+ * Whether an "unproven" reason says that a restarted member never served. Stored runs have this text, so it must not
+ * change.
+ */
 export function saysNotBack(reason: string): boolean {
-  return reason.endsWith(NOT_BACK);
+  return reason.endsWith(NOT_SERVING);
 }

@@ -1,12 +1,15 @@
+/** Detects snapshot transfers by tailing the members' logs, for faults with `after: snapshot`. */
 import { closeSync, openSync, readSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
 
-/** Sending a small store takes some milliseconds, and somebody waits for the first of them. */
+/** A small snapshot is sent within milliseconds, and a fault may be waiting to hit that window. */
 const READ_INTERVAL_MS = 2;
-const PIECE_BYTES = 64 * 1024;
-/** As etcd 3.4 has it, later releases, and etcd-ts. Go etcd tells of a client's backup in nearly the same words. */
+const CHUNK_BYTES = 64 * 1024;
+/**
+ * Matches the log lines of etcd 3.4, later releases and etcd-ts, but not Go etcd's similar line for a client's backup.
+ */
 const SENDS = /\b(?:start to send|sending) database snapshot\b(?! to client)/;
 
 export interface SnapshotWatchOptions {
@@ -14,13 +17,15 @@ export interface SnapshotWatchOptions {
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
-  /** Ends the watch; it resolves soon afterwards. */
+  /** Stops the polling; `watchSnapshots` resolves shortly afterwards. */
   readonly signal: AbortSignal;
 }
 
-/** Reads in the members' logs, from their beginning on, when one begins to send a snapshot to another, and records it. */
+/**
+ * Reads the members' logs from their start, and records an event whenever a member begins to send a snapshot to a peer.
+ */
 export async function watchSnapshots({ cluster, nowNs, record, signal }: SnapshotWatchOptions): Promise<void> {
-  const logs = allMemberNames(cluster).map((name) => ({ name, log: new GrowingFile(cluster.logFile(name)) }));
+  const logs = allMemberNames(cluster).map((name) => ({ name, log: new LogTail(cluster.logFile(name)) }));
   try {
     while (!signal.aborted) {
       for (const { name, log } of logs)
@@ -33,24 +38,24 @@ export async function watchSnapshots({ cluster, nowNs, record, signal }: Snapsho
   }
 }
 
-class GrowingFile {
+class LogTail {
   readonly #file: number;
-  readonly #piece = Buffer.alloc(PIECE_BYTES);
-  #begun = "";
+  readonly #chunk = Buffer.alloc(CHUNK_BYTES);
+  #partialLine = "";
 
   constructor(path: string) {
-    // A spare has no log before its first start.
+    // "a+" creates the file: a spare has no log before its first start.
     this.#file = openSync(path, "a+");
   }
 
-  /** Those that have ended since the last look. */
+  /** The lines that were completed since the last call. */
   newLines(): readonly string[] {
     const lines: string[] = [];
-    for (let read = PIECE_BYTES; read === PIECE_BYTES; ) {
-      read = readSync(this.#file, this.#piece);
-      const [first = "", ...others] = this.#piece.toString("latin1", 0, read).split("\n");
-      lines.push(this.#begun + first, ...others);
-      this.#begun = lines.pop() ?? "";
+    for (let read = CHUNK_BYTES; read === CHUNK_BYTES; ) {
+      read = readSync(this.#file, this.#chunk);
+      const [first = "", ...others] = this.#chunk.toString("latin1", 0, read).split("\n");
+      lines.push(this.#partialLine + first, ...others);
+      this.#partialLine = lines.pop() ?? "";
     }
     return lines;
   }

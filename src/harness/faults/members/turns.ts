@@ -1,12 +1,14 @@
-import type { LaunchedCluster } from "../../cluster/cluster.ts";
+/** A per-cluster mutex for faults that change the membership. */
+import { type LaunchedCluster } from "../../cluster/cluster.ts";
 
-/** By cluster: resolves when the last in line has had its turn. */
+/** The tail of each cluster's wait queue: resolves when the last waiter has unlocked. */
 const LAST = new WeakMap<LaunchedCluster, Promise<void>>();
 
 /**
- * For faults that change who belongs to a cluster, or keep a member away until the others have decided something: two of them at a time
- * might leave no quorum, and each would wait for the other. Resolves with what ends the turn. Not to be awaited in `inject`: a phase's
- * load waits for that, and the fault whose turn it is may wait for the load.
+ * Acquires the lock and resolves with the function that releases it. Faults take it to change the membership or to keep
+ * a member down until the others have committed something: two such faults at once could lose quorum and wait for each
+ * other. Never await it in `inject`: the phase's load waits for `inject`, and the lock's holder may be waiting for the
+ * load.
  */
 export async function takeTurn(cluster: LaunchedCluster): Promise<() => void> {
   const before = LAST.get(cluster);

@@ -1,3 +1,4 @@
+/** Cuts links at the proxies, and verifies the cut from the proxies' traffic counters. */
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import type { TrafficJson } from "../../../toxiproxy/traffic.ts";
@@ -8,40 +9,40 @@ import { type Line, proxiesOf } from "./links.ts";
 import { knock } from "./probe-link.ts";
 import { type PlacedToxic, putToxics, removeToxics } from "./toxics.ts";
 
-/** How a line that is cut looks to whoever uses it. */
+/** How a cut link behaves, in the spellings that plan.json stores. */
 export const CUT_WAYS = ["silence", "refusal", "reset", "break"] as const;
 export type CutWay = (typeof CUT_WAYS)[number];
 
 export const CUT_WAYS_TEXT =
-  "Nothing comes back; or connections are refused; or they are reset whenever something is sent; or each of them ends in the middle of a message.";
+  "`drop`: data is silently discarded. `reject`: connections are refused. `reset`: connections are reset when data is sent. `truncate`: each connection is closed in the middle of a message.";
 
 export const cutWay: z.ZodOptional<z.ZodEnum<{ readonly [Way in CutWay]: Way }>> = z
   .enum(CUT_WAYS)
   .optional()
   .describe(`\`silence\` by itself. ${CUT_WAYS_TEXT}`);
 
-/** Bytes that a connection carries before it breaks: with the greetings of HTTP/2 and of members over, and a message begun. */
-const BREAK_BYTES = { least: 200, most: 3000 } as const;
+/** Bytes that a connection carries before it is truncated: past the HTTP/2 and peer handshakes, and into a message. */
+const TRUNCATE_BYTES = { min: 200, max: 3000 } as const;
 
 type Traffic = Readonly<Record<string, TrafficJson>>;
 
 /**
- * Lines that carry nothing, and what the proxies counted meanwhile: that is known at once, however short the cut is. Healing ends the
- * connections that were silent, so that members dial anew instead of going on with a hole.
+ * A set of blocked links. The proxies' counters verify it immediately, however short it is. Healing closes the
+ * connections that dropped data, so that members redial instead of continuing a stream with a gap.
  */
 export class Cut {
   readonly #context: FaultContext;
   readonly #as: CutWay;
   readonly #lines: readonly Line[];
-  /** Must go on: the other way of one-way cuts. */
+  /** The links that must keep working: the reverse direction of a one-way cut. */
   readonly #open: readonly Line[];
   readonly #toxic: ToxicSettings | null;
   #before: Traffic | null = null;
   #placed: Traffic | null = null;
   #isPlaced = false;
-  /** To those who undo the fault. */
-  #isKnown = false;
-  /** Of a refusal: opens the proxies that no other fault keeps closed. */
+  /** Whether the undo step has been registered. */
+  #hasUndo = false;
+  /** For `reject`: re-enables the proxies that no other fault keeps disabled. */
   #reopen: Release | null = null;
   #heldBytes = 0;
   #leakedBytes = 0;
@@ -53,49 +54,52 @@ export class Cut {
     this.#as = as;
     this.#lines = lines;
     this.#open = open;
-    const { least, most } = BREAK_BYTES;
-    const bytes = as === "break" ? least + context.prng.below(most - least) : 0;
+    const { min, max } = TRUNCATE_BYTES;
+    const bytes = as === "break" ? min + context.prng.below(max - min) : 0;
     this.#toxic = toxicOf(as, bytes);
   }
 
-  /** Makes it, also once more after `lift`. Undone with the fault. */
+  /** Applies the cut, or reapplies it after `lift`. It is removed when the fault is undone. */
   async place(): Promise<void> {
     const { toxiproxy, undo } = this.#context;
     this.#before = await toxiproxy.traffic();
-    if (!this.#isKnown) undo(() => this.#remove());
-    this.#isKnown = true;
+    if (!this.#hasUndo) undo(() => this.#remove());
+    this.#hasUndo = true;
     this.#isPlaced = true;
     if (this.#toxic === null) await this.#close();
     else await putToxics(toxiproxy, this.#toxics(this.#toxic));
     this.#placed = await toxiproxy.traffic();
   }
 
-  /** Ends it for a while. */
+  /** Removes the cut temporarily, for flapping. */
   async lift(): Promise<void> {
     await this.#count();
     this.#isPlaced = false;
     await this.#remove();
   }
 
-  /** While it is there for the last time: null when it held something back and let nothing through; undefined: the proxy does not say. */
+  /**
+   * Called just before healing. Returns null if the cut blocked traffic and leaked none, the reason if not, and
+   * undefined if the proxy cannot tell.
+   */
   async prove(): Promise<string | null | undefined> {
-    if (this.#placed === null) return await this.#stands();
+    if (this.#placed === null) return await this.#verifyConfigured();
     if (this.#isPlaced) {
-      if (!(await this.#isFelt())) await knock(proxiesOf(this.#lines), this.#context.toxiproxy);
+      if (!(await this.#hasEvidence())) await knock(proxiesOf(this.#lines), this.#context.toxiproxy);
       await this.#count();
     }
-    const { metric: figure } = this.#context;
-    if (this.#heldBytes > 0) figure({ name: "held back", value: this.#heldBytes, unit: "bytes" });
-    figure({ name: "connections cut", value: this.#connections, unit: "count" });
+    const { metric } = this.#context;
+    if (this.#heldBytes > 0) metric({ name: "held back", value: this.#heldBytes, unit: "bytes" });
+    metric({ name: "connections cut", value: this.#connections, unit: "count" });
     const between = [...new Set(this.#lines.map(({ from, to }) => `${from} to ${to}`))].join(", ");
-    if (this.#as !== "break" && this.#leakedBytes > 0) return `${this.#leakedBytes} bytes passed from ${between}`;
+    if (this.#as !== "break" && this.#leakedBytes > 0) return `${this.#leakedBytes} bytes leaked from ${between}`;
     if (this.#heldBytes === 0 && this.#connections === 0)
-      return `nothing was sent from ${between} that it could keep back`;
-    if (this.#open.length > 0 && this.#openBytes === 0) return "nothing came the other way, which should be open";
+      return `there was no traffic to block from ${between}`;
+    if (this.#open.length > 0 && this.#openBytes === 0) return "no traffic passed in the reverse direction, which should be open";
     return null;
   }
 
-  /** What it does while it lasts, and what it says at its end. */
+  /** The `ActiveFault` hooks of this cut. With `everyMs` it flaps. */
   effect(everyMs: number | undefined): Pick<ActiveFault, "sustain" | "verifyAtEnd"> {
     const lasted = (): ReturnType<Cut["prove"]> => this.prove();
     if (everyMs === undefined) return { verifyAtEnd: lasted };
@@ -103,8 +107,11 @@ export class Cut {
     return { verifyAtEnd: lasted, sustain: (ended) => comeAndGo(everyMs, steps, ended) };
   }
 
-  /** The real server counts nothing while connections are open, but says what stands on its lines. Whether a break came about it does not. */
-  async #stands(): Promise<string | null | undefined> {
+  /**
+   * Verification for Shopify's Toxiproxy, which has no counters for open connections: checks that the toxics are still
+   * in place. It cannot tell whether a connection was truncated.
+   */
+  async #verifyConfigured(): Promise<string | null | undefined> {
     if (this.#as === "break") return undefined;
     if (!this.#isPlaced) return null;
     const { toxiproxy } = this.#context;
@@ -116,13 +123,13 @@ export class Cut {
       const there = await toxiproxy.toxics(name);
       const isCut =
         toxic === null ? !enabled : ours.every((each) => each.proxy !== name || there.includes(each.toxic.name));
-      if (!isCut) return `${name} no longer kept anything back`;
+      if (!isCut) return `${name} was no longer blocking traffic`;
     }
     return null;
   }
 
-  /** Whether all that `prove` wants has been seen by now. */
-  async #isFelt(): Promise<boolean> {
+  /** Whether the counters already show all the traffic that verification needs. */
+  async #hasEvidence(): Promise<boolean> {
     const now = await this.#context.toxiproxy.traffic();
     const { held, open, connections } = this.#since(now);
     return held + connections > 0 && (this.#open.length === 0 || open > 0);
@@ -145,7 +152,7 @@ export class Cut {
         0,
       );
     const leaked = grown(this.#lines, "sentBytes");
-    // Connections that hear nothing end when the cut does.
+    // Under `drop`, connections that are still open count as cut: healing closes them.
     const silent = this.#as === "silence";
     const ended = (proxy: string): number =>
       (now[proxy]?.closed ?? 0) + (silent ? (now[proxy]?.open ?? 0) : 0) - (before[proxy]?.closed ?? 0);

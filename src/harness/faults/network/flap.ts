@@ -1,12 +1,13 @@
+/** Flapping: the `every` setting, which switches a network fault on and off. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { z } from "zod";
 import { duration } from "../../plan/duration.ts";
 
 export const every: z.ZodOptional<typeof duration> = duration
   .optional()
-  .describe("It comes and goes: so long it is there, so long it is not.");
+  .describe("Flap: the fault is alternately on and off for this long. Default: always on.");
 
-/** As a record of a plan keeps it: absent, or in milliseconds. */
+/** Renames `every` to `everyMs`, as plan.json stores it, and omits it if it is unset. */
 export function withEvery<T extends { readonly every?: number | undefined }>({
   every: everyMs,
   ...rest
@@ -14,12 +15,12 @@ export function withEvery<T extends { readonly every?: number | undefined }>({
   return { ...rest, ...(everyMs === undefined ? {} : { everyMs }) };
 }
 
-/** The end of a description. */
+/** The suffix for the description of a flapping fault. */
 export function everyText(everyMs: number | undefined): string {
-  return everyMs === undefined ? "" : `; it comes and goes every ${everyMs} ms`;
+  return everyMs === undefined ? "" : `; flapping every ${everyMs} ms`;
 }
 
-/** Something that is in place: takes it away and puts it back, each for `everyMs`, until the fault's time is over. */
+/** Alternately lifts and reapplies a fault that is in place, every `everyMs`, until `ended` aborts. */
 export async function comeAndGo(
   everyMs: number,
   { lift, place }: { readonly lift: () => Promise<void>; readonly place: () => Promise<void> },

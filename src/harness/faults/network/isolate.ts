@@ -1,3 +1,4 @@
+/** Partition topologies: which directed member pairs are cut for an isolation, a bridge or a ring. */
 import type { Prng } from "../../../base/prng.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
@@ -8,17 +9,17 @@ import { type Line, peerLines } from "./links.ts";
 export const GROUP_CHOICES = ["leader", "follower", "minority", "majority"] as const;
 export type GroupChoice = (typeof GROUP_CHOICES)[number];
 
-/** Which members no longer reach which. */
+/** A partition of the cluster. */
 export interface Isolation {
-  /** Those that are cut off. */
+  /** The members that the fault reports as affected. */
   readonly members: readonly string[];
-  /** Ordered pairs: what the first sends to the second is lost. */
+  /** Directed pairs: traffic from the first member to the second is blocked. */
   readonly pairs: readonly (readonly [string, string])[];
 }
 
 /**
- * A minority is cut off as one group, whose members still reach each other; of a majority each is cut off alone, so that nobody has a
- * quorum. `way`: as the cut members see it; null: both.
+ * Isolates one member, a minority or a majority. A minority stays connected internally; each member of a majority is
+ * isolated alone, so that no quorum remains. `way` is the direction as the isolated members see it, or null for both.
  */
 export async function isolate(
   choice: GroupChoice,
@@ -31,7 +32,7 @@ export async function isolate(
     ? [await chooseMember(choice, context)]
     : inAnyOrder(all, context.prng).slice(0, choice === "minority" ? all.length - quorum : quorum);
   const apart = choice === "majority";
-  // Who joins during the cut must not reach across it.
+  // Spares are included, so that a member that joins during the partition cannot reach across it.
   const pairs = members.flatMap((inside) =>
     allMemberNames(context.cluster)
       .filter((other) => other !== inside && (apart || !members.includes(other)))
@@ -49,16 +50,16 @@ function isOne(choice: GroupChoice): choice is MemberChoice {
 }
 
 /**
- * Two halves that reach each other only through one member, a follower: of an odd number, each half has a quorum with it.
- * `later`: who may join meanwhile.
+ * Two halves that are connected only through one follower. In a cluster of odd size, each half has a quorum with that
+ * follower. `later` lists the members that may join during the fault.
  */
 export function bridge(
   members: readonly string[],
   leader: string,
-  chance: Prng,
+  prng: Prng,
   later: readonly string[] = [],
 ): Isolation {
-  const [middle = "", ...others] = inAnyOrder(members, chance).toSorted(
+  const [middle = "", ...others] = inAnyOrder(members, prng).toSorted(
     (a, b) => Number(a === leader) - Number(b === leader),
   );
   const half = others.slice(0, Math.floor(others.length / 2));
@@ -66,9 +67,9 @@ export function bridge(
   return { members: [middle], pairs: bothWays(half.flatMap((a) => rest.map((b) => [a, b] as const))) };
 }
 
-/** Each reaches only its neighbours on either side: all have a quorum, and no two have the same. */
-export function ring(members: readonly string[], chance: Prng): Isolation {
-  const order = inAnyOrder(members, chance);
+/** Each member reaches only its nearest neighbours on either side, so that each sees a different majority. */
+export function ring(members: readonly string[], prng: Prng): Isolation {
+  const order = inAnyOrder(members, prng);
   const reach = Math.ceil(Math.floor(order.length / 2) / 2);
   const pairs = order.flatMap((a, i) =>
     order.slice(i + 1).flatMap((b, steps) => {

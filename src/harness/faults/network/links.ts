@@ -1,6 +1,7 @@
+/** Maps the traffic between two parties to the proxies and streams that carry it. */
 import { clientProxy, peerProxy } from "../../cluster/proxies.ts";
 
-/** What one sends to another on the connections that a proxy carries. */
+/** One direction of the connections through one proxy. */
 export interface Line {
   readonly proxy: string;
   readonly stream: "upstream" | "downstream";
@@ -8,7 +9,7 @@ export interface Line {
   readonly to: string;
 }
 
-/** All that one member sends to another: on the connections it opens, and on those that the other does. */
+/** The links that carry data from one member to another: on connections that either of the two dialled. */
 export function peerLines(from: string, to: string): readonly Line[] {
   return [
     { proxy: peerProxy(from, to), stream: "upstream", from, to },
@@ -16,7 +17,7 @@ export function peerLines(from: string, to: string): readonly Line[] {
   ];
 }
 
-/** Between a member and its clients, both ways. */
+/** The links between a member and its clients, in both directions. */
 export function clientLines(member: string): readonly Line[] {
   const proxy = clientProxy(member);
   return [
@@ -25,7 +26,7 @@ export function clientLines(member: string): readonly Line[] {
   ];
 }
 
-/** Each once. */
+/** The distinct proxies of these links. */
 export function proxiesOf(lines: readonly Line[]): readonly string[] {
   return [...new Set(lines.map(({ proxy }) => proxy))];
 }

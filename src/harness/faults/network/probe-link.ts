@@ -1,14 +1,15 @@
+/** Sends traffic through proxies, so that a cut can be verified on idle links. */
 import { connect } from "node:net";
 import type { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 
-/** As long as a proxy on this machine may take to count what it was sent. */
-const LIMIT_MS = 200;
-/** Every etcd answers it, on each of its ports; etcd-ts hangs up on peers' ports. */
-const QUESTION = "GET /version HTTP/1.1\r\nHost: faultline\r\nConnection: close\r\n\r\n";
+/** Long enough for a local proxy to count the bytes that it received. */
+const PROBE_TIMEOUT_MS = 200;
+/** Go etcd responds to this on every port; etcd-ts closes the connection on its peer port. */
+const REQUEST = "GET /version HTTP/1.1\r\nHost: faultline\r\nConnection: close\r\n\r\n";
 
 /**
- * Sends a question through each proxy, so that a cut shows also on lines that members have nothing to say on. Leaves out those that listen
- * elsewhere than on this machine. Never rejects: what comes of it is in the proxies' counts.
+ * Sends one request through each of these proxies that is enabled and listens on 127.0.0.1. Never rejects: the result
+ * shows in the proxies' counters.
  */
 export async function knock(proxies: readonly string[], toxiproxy: ToxiproxyClient): Promise<void> {
   const states = await toxiproxy.proxies().catch(() => []);
@@ -16,14 +17,14 @@ export async function knock(proxies: readonly string[], toxiproxy: ToxiproxyClie
     const port = /^127\.0\.0\.1:(\d+)$/.exec(listen)?.[1];
     return port !== undefined && enabled && proxies.includes(name) ? [Number(port)] : [];
   });
-  await Promise.all(ports.map(ask));
+  await Promise.all(ports.map(probePort));
 }
 
-/** Resolves when it is answered, refused or ended, or after a while. */
-function ask(port: number): Promise<void> {
+/** Resolves on a response, an error, a closed connection or a timeout. */
+function probePort(port: number): Promise<void> {
   return new Promise((resolve) => {
-    const socket = connect({ host: "127.0.0.1", port, timeout: LIMIT_MS });
-    socket.on("connect", () => socket.write(QUESTION));
+    const socket = connect({ host: "127.0.0.1", port, timeout: PROBE_TIMEOUT_MS });
+    socket.on("connect", () => socket.write(REQUEST));
     for (const end of ["data", "timeout", "error"] as const) socket.on(end, () => socket.destroy());
     socket.on("close", () => resolve());
   });

@@ -1,3 +1,4 @@
+/** Chooses the Toxiproxy server for the process runtime: the embedded one or Shopify's. */
 import { accessSync, constants, readFileSync, statSync } from "node:fs";
 import { delimiter, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -6,7 +7,10 @@ import { LaunchError } from "../../cluster/cluster.ts";
 import type { ProxyProgram } from "../../cluster/proxies.ts";
 import type { ProxyChoice } from "../../model/plan.ts";
 
-/** The embedded server, as a process of its own: the load's event loop must not carry its bytes. */
+/**
+ * The embedded server runs as a separate process, so that proxied traffic does not occupy the load generator's event
+ * loop.
+ */
 export const EMBEDDED_TOXIPROXY: ProxyProgram = {
   name: "embedded toxiproxy",
   version: null,
@@ -27,8 +31,8 @@ export const EMBEDDED_TOXIPROXY: ProxyProgram = {
 const REAL_NAME = "toxiproxy-server";
 
 /**
- * The server for members that are processes: the embedded one unless the real one was asked for, which is TOXIPROXY_SERVER (a
- * path) or on the PATH. Throws LaunchError when it is not on this machine.
+ * Returns the embedded server unless `choice` is "toxiproxy". Shopify's server is taken from TOXIPROXY_SERVER (a path)
+ * or the PATH. Throws `LaunchError` if it is not found.
  */
 export function proxyProgram(choice: ProxyChoice, environment: NodeJS.ProcessEnv): ProxyProgram {
   if (choice !== "toxiproxy") return EMBEDDED_TOXIPROXY;
@@ -40,7 +44,7 @@ export function proxyProgram(choice: ProxyChoice, environment: NodeJS.ProcessEnv
   const binary = candidates.find(isProgram);
   if (binary === undefined)
     throw new LaunchError(
-      `there is no ${named === "" ? `${REAL_NAME} on the PATH` : `program ${named}`}: install Shopify's Toxiproxy, name it with TOXIPROXY_SERVER, or take --proxy embedded`,
+      `cannot find ${named === "" ? `${REAL_NAME} on the PATH` : `program ${named}`}: install Shopify's Toxiproxy, set TOXIPROXY_SERVER to its path, or use --proxy embedded`,
     );
   return {
     name: "Shopify's toxiproxy",
@@ -50,7 +54,9 @@ export function proxyProgram(choice: ProxyChoice, environment: NodeJS.ProcessEnv
   };
 }
 
-/** Built with go install it calls itself "git"; but Go notes in each binary which version of which module it is. */
+/**
+ * Reads the version from Go's build info in the binary: a server built with `go install` reports its version as "git".
+ */
 function moduleVersion(binary: string): string | null {
   return /\bmod\tgithub\.com\/Shopify\/toxiproxy\/v2\tv(\d[\w.-]*)/.exec(readFileSync(binary, "latin1"))?.[1] ?? null;
 }

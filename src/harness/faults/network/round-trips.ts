@@ -1,3 +1,4 @@
+/** Measures round-trip times to members with requests that change nothing. */
 import type { Prng } from "../../../base/prng.ts";
 import { EtcdClient } from "../../../client/client.ts";
 import type { Login } from "../../../client/login.ts";
@@ -7,42 +8,42 @@ import { nodeStreams } from "../../../env/node/streams.ts";
 import type { TxnRequest } from "../../../proto/gen/etcdserverpb.ts";
 
 const SAMPLES = 10;
-/** After that long no other question is asked. */
-const ASK_MS = 500;
-const PROBE = new TextEncoder().encode("faultline/probe");
+/** No further sample is started after this time. */
+const SAMPLING_MS = 500;
+const PROBE_KEY = new TextEncoder().encode("faultline/probe");
 
-/** A question whose answer takes as long as its way. None leaves a trace in the store. */
+/** A request whose latency is dominated by the network. It never changes the store. */
 export interface Question {
-  /** Who has to agree: the member that is asked alone, or a quorum. */
+  /** Whether the member responds on its own or needs a quorum. */
   readonly confirmedBy: "member" | "quorum";
-  /** Bytes that it carries to them; 0: next to nothing. */
+  /** The payload size. 0 sends a minimal request. */
   readonly bytes: number;
   readonly timeoutMs: number;
-  /** Whose it is, where members ask. */
+  /** The credentials, if authentication is on. */
   readonly user?: Login | undefined;
 }
 
-/** Nanoseconds; null: no answer in time. */
+/** Round-trip times by member, in nanoseconds. Null if the member did not respond in time. */
 export type RoundTrips = Readonly<Record<string, number | null>>;
 
-/** The round trip (`roundTripMs`) to each endpoint, name -> URL, side by side. Ends early, without answers, when the signal aborts. */
+/** Measures all endpoints (member name to URL) concurrently. An abort ends the measurement early, with null results. */
 export async function measureRoundTrips(
   endpoints: ReadonlyMap<string, string>,
-  question: Question,
+  probe: Question,
   prng: Prng,
   signal: AbortSignal,
 ): Promise<RoundTrips> {
   const trips = [...endpoints].map(async ([name, url]) => {
     const options = { endpoints: [url], network: nodeStreams, clock: nodeClock, prng: prng.fork(), pinned: true };
-    const client = new EtcdClient({ ...options, user: question.user });
+    const client = new EtcdClient({ ...options, user: probe.user });
     const close = (): void => client.close();
     signal.addEventListener("abort", close, { once: true });
     try {
-      const untilMs = nodeClock.monotonicMs() + ASK_MS;
-      const samplesMs = [await timed(client, question)];
+      const untilMs = nodeClock.monotonicMs() + SAMPLING_MS;
+      const samplesMs = [await timed(client, probe)];
       while (samplesMs.length < SAMPLES && nodeClock.monotonicMs() < untilMs)
-        samplesMs.push(await timed(client, question));
-      return [name, Math.round(roundTripMs(samplesMs, question.bytes) * 1e6)] as const;
+        samplesMs.push(await timed(client, probe));
+      return [name, Math.round(roundTripMs(samplesMs, probe.bytes) * 1e6)] as const;
     } catch {
       return [name, null] as const;
     } finally {
@@ -54,32 +55,32 @@ export async function measureRoundTrips(
 }
 
 /**
- * What the way takes, by questions that followed one another. For a delay it is the shortest: a busy machine only makes answers later.
- * For questions that carry `bytes` it is the mean: a bandwidth holds on average only, because Toxiproxy makes up for a late timer by
- * letting the next bytes pass at once.
+ * Reduces consecutive samples to one round-trip time. For a delay this is the minimum, since a busy host only adds
+ * latency. For probes with a payload it is the mean: Toxiproxy enforces a bandwidth only on average, and compensates
+ * for a late timer with a burst.
  */
 export function roundTripMs(samplesMs: readonly number[], bytes: number): number {
   return bytes === 0 ? Math.min(...samplesMs) : samplesMs.reduce((sum, ms) => sum + ms, 0) / samplesMs.length;
 }
 
-async function timed(client: EtcdClient, question: Question): Promise<number> {
+async function timed(client: EtcdClient, probe: Question): Promise<number> {
   const startMs = nodeClock.monotonicMs();
-  await ask(client, question);
+  await send(client, probe);
   return nodeClock.monotonicMs() - startMs;
 }
 
-async function ask({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs }: Question): Promise<void> {
+async function send({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs }: Question): Promise<void> {
   const options = { timeoutMs };
   if (confirmedBy === "member")
     await kv.range({ key: new Uint8Array(Math.max(1, bytes)).fill(46), serializable: true }, options);
-  else if (bytes === 0) await kv.range({ key: PROBE }, options);
+  else if (bytes === 0) await kv.range({ key: PROBE_KEY }, options);
   else await kv.txn(neverWritten(bytes), options);
 }
 
-/** A write that no store makes, because what it compares is never so; but the quorum gets all of it before that is known. */
+/** A transaction whose comparison always fails: it is replicated in full to a quorum, but writes nothing. */
 export function neverWritten(bytes: number): Partial<TxnRequest> {
   return {
-    compare: [compare(PROBE, { version: -1 })],
-    success: [op.put({ key: PROBE, value: new Uint8Array(bytes) })],
+    compare: [compare(PROBE_KEY, { version: -1 })],
+    success: [op.put({ key: PROBE_KEY, value: new Uint8Array(bytes) })],
   };
 }

@@ -1,3 +1,4 @@
+/** Injects a partition between members, for `partition`, `bridge` and `ring`. */
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { Cut, type CutWay } from "./cut.ts";
 import { everyText } from "./flap.ts";
@@ -10,8 +11,8 @@ export interface Separation {
 }
 
 /**
- * Keeps members apart from each other; clients still reach all of them. Only the proxies are asked whether it took effect: a member that
- * confirms reads without a quorum is what the run is to find, and no sign of a cut that leaks.
+ * Cuts the given pairs; clients still reach all members. Only the proxies are consulted to verify the cut: a member
+ * that serves linearizable reads without a quorum is a bug for the checks to find, not a sign of a leaking cut.
  */
 export async function keepApart(
   { members, pairs }: Isolation,

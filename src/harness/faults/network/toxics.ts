@@ -1,13 +1,14 @@
+/** Adds and removes sets of Toxiproxy toxics. */
 import type { ToxicSpec, ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import type { FaultContext } from "../fault.ts";
 
 export interface PlacedToxic {
-  /** By its name in network.ts. */
+  /** The proxy's name, from `peerProxy` or `clientProxy`. */
   readonly proxy: string;
   readonly toxic: ToxicSpec;
 }
 
-/** Puts them all on their proxies, until the fault is undone. */
+/** Adds the toxics, and registers their removal as an undo step. */
 export async function addToxics(
   { toxiproxy, undo }: Pick<FaultContext, "toxiproxy" | "undo">,
   placed: readonly PlacedToxic[],
@@ -16,17 +17,17 @@ export async function addToxics(
   await putToxics(toxiproxy, placed);
 }
 
-/** The same once more, after they were removed for a while. */
+/** Adds the toxics without registering an undo step. */
 export async function putToxics(toxiproxy: ToxiproxyClient, placed: readonly PlacedToxic[]): Promise<void> {
   await all(placed.map(({ proxy, toxic }) => toxiproxy.addToxic(proxy, toxic)));
 }
 
-/** Those that are gone already are fine. */
+/** Removes the toxics. A toxic that is already gone is not an error. */
 export async function removeToxics(toxiproxy: ToxiproxyClient, placed: readonly PlacedToxic[]): Promise<void> {
   await all(placed.map(({ proxy, toxic }) => toxiproxy.removeToxic(proxy, toxic.name)));
 }
 
-/** Waits for every one, so that no toxic comes after it was taken away, and rejects as the first that failed. */
+/** Waits for all requests before rejecting with the first failure, so that no toxic is added after its removal. */
 async function all(requests: readonly Promise<void>[]): Promise<void> {
   for (const result of await Promise.allSettled(requests)) if (result.status === "rejected") throw result.reason;
 }

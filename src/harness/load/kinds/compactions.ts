@@ -1,3 +1,4 @@
+/** The workload `compactions`: a client that compacts at random intervals. */
 import { z } from "zod";
 import { CompactionRequest } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
@@ -17,21 +18,21 @@ const EVERY_MIN_MS = 10;
 const settings: z.ZodType<Compactions> = z
   .strictObject({
     every: duration
-      .refine((ms) => ms >= EVERY_MIN_MS, { message: `at least ${EVERY_MIN_MS}ms` })
-      .describe("On average: the times between are drawn."),
+      .refine((ms) => ms >= EVERY_MIN_MS, { message: `must be at least ${EVERY_MIN_MS}ms` })
+      .describe("Mean interval between compactions (exponentially distributed)."),
   })
   .transform(({ every }) => ({ everyMs: every }));
 
 /**
- * Unlike the fault `compact` it waits for nothing: neither until the data is gone, nor for hashes. So reads, watches and crashes come
- * while members are still at it.
+ * Unlike the fault `compact`, this waits neither for the physical compaction nor for hashes, so that reads, watches and
+ * crashes hit members while they are still compacting.
  */
 export const COMPACTIONS: WorkloadKind<Compactions> = {
   name: "compactions",
   description:
-    "A client that compacts again and again up to the newest change that anybody was told of, through each member in turn.",
+    "A client that repeatedly compacts up to the latest observed change, through each member in turn.",
   settings,
-  // It takes the history of everybody's keys.
+  // A compaction affects all keys in the store, not only the run's.
   requires: ["own-cluster"],
   recordsAllWrites: true,
   async open({ everyMs }, context) {
@@ -58,9 +59,9 @@ class Compactor {
     const pauses = new Pauses(this.#context.clock, ended);
     for (let turn = 0; !ended.aborted; turn++) {
       await pauses.wait(this.#context.prng.exponential(this.#everyMs));
-      const place = turn % this.#links.length;
+      const index = turn % this.#links.length;
       const { newestChange } = this.#context.kv;
-      if (!ended.aborted && newestChange > this.#compacted) await this.#compact(place, newestChange);
+      if (!ended.aborted && newestChange > this.#compacted) await this.#compact(index, newestChange);
     }
   }
 
@@ -68,9 +69,9 @@ class Compactor {
     for (const link of this.#links) link.close();
   }
 
-  async #compact(place: number, revision: number): Promise<void> {
+  async #compact(index: number, revision: number): Promise<void> {
     const { members, nowNs, recorder, deadlineMs } = this.#context;
-    const connection = this.#links[place]?.connection ?? null;
+    const connection = this.#links[index]?.connection ?? null;
     if (connection === null) return;
     const startNs = nowNs();
     const outcome = await new Promise<CompactionRecord["outcome"]>((resolve) => {
@@ -79,7 +80,7 @@ class Compactor {
       );
     });
     if (outcome.kind === "ok") this.#compacted = revision;
-    const { name: member } = members[place] as LoadMember;
+    const { name: member } = members[index] as LoadMember;
     recorder.other({ type: "compaction", member, revision, startNs, endNs: nowNs(), outcome });
   }
 }

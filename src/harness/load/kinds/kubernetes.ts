@@ -1,3 +1,4 @@
+/** The workload `kubernetes`: settings, validation and setup of the simulated API servers. */
 import { z } from "zod";
 import { MEMBERS_MAX } from "../../model/plan.ts";
 import { asksFor } from "../../plan/checks.ts";
@@ -5,58 +6,58 @@ import { duration } from "../../plan/duration.ts";
 import { ApiServer, type KubernetesPlan } from "../api-server.ts";
 import type { LoadMember, WorkloadKind } from "../kind.ts";
 
-/** Of one list every time: what an API server lists is kept whole. */
+/** Maximum number of keys, because every list response is recorded in full. */
 const LISTED_KEYS_MAX = 5000;
 const LIST_MIN_MS = 50;
 
 const settings: z.ZodType<KubernetesPlan> = z
   .strictObject({
-    apiServers: z.int().min(1).max(MEMBERS_MAX),
-    pageKeys: z.int().min(1).max(LISTED_KEYS_MAX),
-    listEvery: duration,
-    compactEvery: duration,
-    keysPerLease: z.int().min(1).max(100_000),
+    apiServers: z.int().min(1).max(MEMBERS_MAX).describe("Number of API servers, assigned to the members round-robin."),
+    pageKeys: z.int().min(1).max(LISTED_KEYS_MAX).describe("Keys per page of a paginated list."),
+    listEvery: duration.describe("Pause between an API server's lists."),
+    compactEvery: duration.describe("Pause between an API server's compaction rounds."),
+    keysPerLease: z.int().min(1).max(100_000).describe("Number of `update` operations that share one lease."),
   })
   .transform(({ listEvery, compactEvery, ...rest }, context): KubernetesPlan => {
     for (const [name, ms] of Object.entries({ listEvery, compactEvery }))
-      if (ms < LIST_MIN_MS) context.addIssue({ code: "custom", path: [name], message: `at least ${LIST_MIN_MS}ms` });
+      if (ms < LIST_MIN_MS) context.addIssue({ code: "custom", path: [name], message: `must be at least ${LIST_MIN_MS}ms` });
     return { ...rest, listEveryMs: listEvery, compactEveryMs: compactEvery };
   });
 
 export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   name: "kubernetes",
-  description: "API servers of Kubernetes, which list, count, ask for progress and compact while the phases run.",
+  description: "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
   settings,
-  // It compacts, and that takes the history of everybody's keys.
+  // It compacts, which affects all keys in the store, not only the run's.
   requires: ["own-cluster"],
-  // What they agree on compaction by: Kubernetes' `compact_rev_key`.
   recordsAllWrites: true,
+  /** The last key serves as Kubernetes' `compact_rev_key`. */
   reservedKeys: 1,
   validate(_, plan) {
     const { count } = plan.keys;
-    const message = `API servers list all keys, and agree by the last one: 2 to ${LISTED_KEYS_MAX} of them`;
+    const message = `must be 2 to ${LISTED_KEYS_MAX} with \`kubernetes\`, which lists all keys and reserves the last one`;
     return [
       ...(count < 2 || count > LISTED_KEYS_MAX ? [{ path: ["keys", "count"], message }] : []),
       ...(asksFor(plan, "rewrite")
-        ? [{ path: ["kubernetes"], message: "a `rewrite` deletes the key by which API servers agree" }]
+        ? [{ path: ["kubernetes"], message: "cannot be combined with `rewrite`, which deletes the API servers' compaction key" }]
         : []),
     ];
   },
   async open(plan, context) {
     const { members, prng, watchers, nowNs, onEvent } = context;
-    // They are not waited for: without a connection they do nothing.
+    // No need to wait for their connections: an API server is idle until it has one.
     const apiServers = Array.from({ length: plan.apiServers }, (_, index) => {
-      const place = index % members.length;
-      const { name, address, scheme = "http" } = members[place] as LoadMember;
+      const memberIndex = index % members.length;
+      const { name, address, scheme = "http" } = members[memberIndex] as LoadMember;
       return new ApiServer({
         ...context,
         plan,
         index,
         member: name,
-        client: place,
-        // To compact is for those who may do everything.
+        client: memberIndex,
+        // Compaction requires the root role.
         link: { ...context, address, scheme, prng: prng.fork(), login: context.operator },
-        watcher: watchers[place] ?? null,
+        watcher: watchers[memberIndex] ?? null,
         note: (text) => onEvent({ atNs: nowNs(), kind: "note", text }),
       });
     });

@@ -1,3 +1,4 @@
+/** The workload `leases`: settings, validation and setup. */
 import { z } from "zod";
 import { duration } from "../../plan/duration.ts";
 import type { WorkloadKind } from "../kind.ts";
@@ -6,33 +7,36 @@ import { type LeasePlan, Leases } from "../leases.ts";
 
 const LEASES_MAX = 100_000;
 const KEEPALIVE_MIN_MS = 10;
-/** Each leaves a record of its own. */
+/** Limits the history's size: each keepalive adds one record. */
 const KEEPALIVES_MAX = 500_000;
-/** Each leaves two. */
+/** Limits the history's size: each replacement adds two records. */
 const REPLACEMENTS_MAX = 100_000;
 
 const settings: z.ZodType<LeasePlan> = z
   .strictObject({
-    count: z.int().min(1).max(LEASES_MAX),
-    ttl: duration,
-    keepAliveEvery: duration,
-    through: z.enum(["any", "followers", "every"]).default("any"),
-    replaceEvery: duration.describe("After this a lease is revoked and another one taken. By itself never.").optional(),
+    count: z.int().min(1).max(LEASES_MAX).describe("Number of leases."),
+    ttl: duration.describe("TTL of each lease, in whole seconds."),
+    keepAliveEvery: duration.describe("Interval between a lease's keepalives."),
+    through: z.enum(["any", "followers", "every"]).default("any").describe("Where a lease's keepalives go: to one member (`any`), to one of the initial followers (`followers`), or to every member (`every`)."),
+    replaceEvery: duration.describe("Revoke each lease after this long and grant a new one. Default: never.").optional(),
   })
   .transform(({ count, ttl, keepAliveEvery, through, replaceEvery }, context): LeasePlan => {
     if (ttl < 1000 || ttl % 1000 !== 0)
-      context.addIssue({ code: "custom", path: ["ttl"], message: "a lease lives for whole seconds, 1s or more" });
+      context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
     if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
       context.addIssue({
         code: "custom",
         path: ["keepAliveEvery"],
-        message: `at least ${KEEPALIVE_MIN_MS}ms and less than the ttl`,
+        message: `must be at least ${KEEPALIVE_MIN_MS}ms and less than the ttl`,
       });
     const replaced = replaceEvery === undefined ? {} : { replaceEveryMs: replaceEvery };
     return { count, ttlSeconds: ttl / 1000, keepAliveEveryMs: keepAliveEvery, through, ...replaced };
   });
 
-/** Granted before the first phase, and kept alive until the last has ended, or replaced all the time. */
+/**
+ * Leases are granted before the first phase and kept alive until the last one ends, unless they are replaced on the
+ * way.
+ */
 export const LEASES: WorkloadKind<LeasePlan> = {
   name: "leases",
   description: "Leases that clients hold and keep alive while the phases run.",
@@ -42,7 +46,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
     const durationMs = phases.reduce((sum, phase) => sum + phase.durationMs, 0);
     const keepalives = count * (through === "every" ? members : 1) * (durationMs / keepAliveEveryMs);
     const replacements = count * (durationMs / replaceEveryMs);
-    const tooMany = `${Math.ceil(keepalives)} keepalives in one run are more than ${KEEPALIVES_MAX}: fewer leases, or rarer keepalives`;
+    const tooMany = `${Math.ceil(keepalives)} keepalives in one run exceed the limit of ${KEEPALIVES_MAX}; use fewer leases or a longer keepAliveEvery`;
     return [
       ...(through === "followers" && members === 1
         ? [{ path: ["leases", "through"], message: "a single member has no followers" }]
@@ -52,7 +56,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
         ? [
             {
               path: ["leases", "replaceEvery"],
-              message: `${Math.ceil(replacements)} new leases in one run are more than ${REPLACEMENTS_MAX}`,
+              message: `${Math.ceil(replacements)} new leases in one run exceed the limit of ${REPLACEMENTS_MAX}`,
             },
           ]
         : []),
@@ -74,7 +78,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
         const text =
           left === 0
             ? "revoked the run's leases"
-            : `${left} leases of this run could not be revoked and stay until they run out`;
+            : `${left} leases of this run could not be revoked and remain until they expire`;
         onEvent({ atNs: nowNs(), kind: "note", text });
       },
       close: () => leases.close(),

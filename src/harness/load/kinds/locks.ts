@@ -1,3 +1,4 @@
+/** The workload `locks`: settings, validation and setup. */
 import { z } from "zod";
 import { asksFor } from "../../plan/checks.ts";
 import { duration } from "../../plan/duration.ts";
@@ -6,36 +7,36 @@ import { type LockPlan, Locks, lockName } from "../locks.ts";
 
 const CLIENTS_MAX = 1000;
 const HOLD_MIN_MS = 10;
-/** A store that goes on without the run keeps for so long what nobody could give back. */
+/** Bounds how long a lock that could not be released stays in an external cluster. */
 const TTL_MAX_MS = 60_000;
 
 const settings: z.ZodType<LockPlan> = z
   .strictObject({
-    clients: z.int().min(1).max(CLIENTS_MAX),
-    names: z.int().min(1).max(CLIENTS_MAX).default(1).describe("So many locks, of which each client asks for any."),
+    clients: z.int().min(1).max(CLIENTS_MAX).describe("Number of clients that compete for the locks."),
+    names: z.int().min(1).max(CLIENTS_MAX).default(1).describe("Number of locks. Each attempt picks one at random."),
     ttl: duration
-      .refine((ms) => ms >= 1000 && ms <= TTL_MAX_MS && ms % 1000 === 0, { message: "whole seconds, 1s to 60s" })
+      .refine((ms) => ms >= 1000 && ms <= TTL_MAX_MS && ms % 1000 === 0, { message: "must be whole seconds, 1s to 60s" })
       .prefault("2s")
-      .describe("Of the lease that each turn has."),
+      .describe("TTL of the lease that is granted for each attempt."),
     hold: duration
-      .refine((ms) => ms >= HOLD_MIN_MS, { message: `at least ${HOLD_MIN_MS}ms` })
+      .refine((ms) => ms >= HOLD_MIN_MS, { message: `must be at least ${HOLD_MIN_MS}ms` })
       .prefault("200ms")
-      .describe("On average: how long a lock is held is drawn."),
+      .describe("Mean time for which a lock is held (uniformly distributed)."),
   })
   .transform(({ clients, names, ttl, hold }) => ({ clients, names, ttlSeconds: ttl / 1000, holdMs: hold }));
 
 export const LOCKS: WorkloadKind<LockPlan> = {
   name: "locks",
   description:
-    "Clients that ask etcd's Lock service for a lock, hold it and give it back, again and again; every fourth time one lets its lease run out meanwhile.",
+    "Clients that repeatedly acquire, hold and release locks through etcd's Lock service. A quarter of the attempts send no keepalives, so their lease can expire.",
   settings,
   validate(_, plan) {
     const { prefix } = plan.keys;
-    const message = `locks have keys such as ${lockName(prefix, 0)}: take another`;
+    const message = `overlaps the locks' keys, such as ${lockName(prefix, 0)}; choose another prefix`;
     return [
       ...(lockName(prefix, 0).startsWith(prefix) ? [{ path: ["keys", "prefix"], message }] : []),
       ...(asksFor(plan, "rewrite")
-        ? [{ path: ["locks"], message: "a `rewrite` deletes all keys behind its own, and those of locks may be there" }]
+        ? [{ path: ["locks"], message: "cannot be combined with `rewrite`, whose open-ended delete may remove the locks' keys" }]
         : []),
     ];
   },
