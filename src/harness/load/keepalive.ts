@@ -4,7 +4,7 @@ import type { ClientStream } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
 import { LeaseKeepAliveRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Lease } from "../../proto/gen/rpc.ts";
-import type { LeaseRecord } from "../model/history.ts";
+import { DEADLINE_REASON, type LeaseRecord } from "../model/history.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 
@@ -67,12 +67,12 @@ export class KeepAliveStream {
   expire(): void {
     const { nowNs, deadlineNs } = this.#options;
     const [oldestNs] = this.#inFlight.values();
-    if (oldestNs !== undefined && nowNs() - oldestNs >= deadlineNs) this.#cancel("no answer by the deadline");
+    if (oldestNs !== undefined && nowNs() - oldestNs >= deadlineNs) this.#cancel(DEADLINE_REASON);
   }
 
   close(): void {
     this.#closed = true;
-    this.#cancel("the load is over");
+    this.#cancel("the load ended");
     this.#reopen?.cancel();
     this.#link.close();
   }

@@ -125,7 +125,7 @@ export class Watcher {
     this.#reopen?.cancel();
     this.#progressTimer?.cancel();
     this.#rewatchTimer?.cancel();
-    this.#ended("the run is over");
+    this.#ended("the run ended");
     this.#link.close();
   }
 
@@ -179,7 +179,7 @@ export class Watcher {
     this.#rewatchTimer = clock.after(againEveryMs, () => {
       if (this.#stream !== stream) return;
       this.#stream = null;
-      this.#ended("given up for another");
+      this.#ended("cancelled to start a new watch");
       stream.cancel();
       const { connection } = this.#link;
       if (connection !== null) this.#watch(connection);

@@ -1,3 +1,4 @@
+/** Tests the fault controller's scheduling, verification and healing, against real proxies and fake members. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
@@ -21,7 +22,7 @@ const PHASE: Phase = {
 
 interface Controlled extends FakeCluster {
   readonly controller: FaultController;
-  /** With a load that is over at once. */
+  /** Runs the faults with a load that finishes immediately. */
   readonly run: (planned: readonly PlannedFault[], signal: AbortSignal) => Promise<readonly FaultResult[]>;
   readonly events: RunEvent[];
   readonly toxics: () => Promise<boolean>;
@@ -55,7 +56,7 @@ const partition = (atMs: number, durationMs: number, name = "partition-leader"):
 });
 const kinds = (events: readonly RunEvent[]): readonly string[] => events.map((event) => event.kind);
 
-test("a fault comes at its time, is proven, lasts and heals", { timeout }, async (t) => {
+test("a fault is injected on schedule, verified, and healed after its duration", { timeout }, async (t) => {
   const { run, events, toxics } = await control(t);
   const results = await run([partition(5, 600)], new AbortController().signal);
   assert.deepEqual(results, [{ fault: "partition-leader", members: ["n2"], unproven: null, healed: true }]);
@@ -65,7 +66,7 @@ test("a fault comes at its time, is proven, lasts and heals", { timeout }, async
   assert.equal(await toxics(), false);
 });
 
-test("a fault that lasts as long as its phase is there before the load and until it has ended, however that ends", {
+test("a phase-long fault is injected before the load and healed after it, even if the load fails", {
   timeout,
 }, async (t) => {
   const { controller, events, toxics } = await control(t);
@@ -104,16 +105,16 @@ test("an abort heals at once and keeps later faults from starting", { timeout },
 test("a fault for the leader waits until there is one", { timeout }, async (t) => {
   const { run, claims, cluster } = await control(t);
   claims.leader = null;
-  let asked = 0;
+  let polls = 0;
   cluster.leader = async () => {
-    if (++asked === 2) claims.leader = { member: "n3", term: 4 };
+    if (++polls === 2) claims.leader = { member: "n3", term: 4 };
     return claims.leader;
   };
   const [result] = await run([partition(0, 300)], new AbortController().signal);
   assert.deepEqual(result?.members, ["n3"]);
 });
 
-test("a fault that fails or cannot be proven is recorded and told, never silent", { timeout }, async (t) => {
+test("a fault that cannot be injected or verified is recorded as unproven", { timeout }, async (t) => {
   const { run, events, claims, toxiproxy, toxics } = await control(t);
   const { signal } = new AbortController();
   const stop = { ...partition(0, 1), fault: { kind: "stop", member: "leader" } };
@@ -123,7 +124,7 @@ test("a fault that fails or cannot be proven is recorded and told, never silent"
   const leaking = run([partition(0, 500)], signal);
   await eventually(toxics);
   await toxiproxy.reset();
-  assert.match((await leaking)[0]?.unproven ?? "", /^\d+ bytes passed from n1 to n2, /);
+  assert.match((await leaking)[0]?.unproven ?? "", /^\d+ bytes leaked from n1 to n2, /);
   const settings = { between: "members", of: null, way: null, delayMs: 100, jitterMs: 0, kilobytesPerSecond: null };
   const latency = { ...partition(0, 1, "slow"), fault: { kind: "latency", ...settings } };
   const [unmeasured] = await run([latency], signal);
@@ -131,7 +132,7 @@ test("a fault that fails or cannot be proven is recorded and told, never silent"
   assert.equal(kinds(events).filter((kind) => kind === "fault-unproven").length, 3);
 });
 
-test("a cut of a moment is proven by what the proxies held back", { timeout }, async (t) => {
+test("a 1 ms partition is verified by the bytes that the proxies blocked", { timeout }, async (t) => {
   const { run, events } = await control(t);
   const [result] = await run([partition(0, 1)], new AbortController().signal);
   assert.equal(result?.unproven, null);
@@ -140,7 +141,7 @@ test("a cut of a moment is proven by what the proxies held back", { timeout }, a
   assert.ok(measured.figures.some(({ name, value }) => name === "held back" && value > 0));
 });
 
-test("a proxy that does not count says whether the cut still stood", { timeout }, async (t) => {
+test("without traffic counters, a partition is verified by the proxy's configuration", { timeout }, async (t) => {
   const { run, toxiproxy, toxics } = await control(t);
   toxiproxy.traffic = async () => null;
   const { signal } = new AbortController();
@@ -151,13 +152,13 @@ test("a proxy that does not count says whether the cut still stood", { timeout }
   const lifted = run([partition(0, 500)], signal);
   await eventually(toxics);
   await toxiproxy.reset();
-  assert.match((await lifted)[0]?.unproven ?? "", /^peer-\S+ no longer kept anything back$/);
+  assert.match((await lifted)[0]?.unproven ?? "", /^peer-\S+ was no longer blocking traffic$/);
 });
 
-test("a fault draws by its name: what else the plan has changes nothing for it", { timeout }, async (t) => {
+test("a fault's random choices depend on its name, not on the plan's other faults", { timeout }, async (t) => {
   const { run } = await control(t);
   const follower = (name: string): PlannedFault => ({
-    ...{ name, fault: { kind: "pause", member: "follower" }, phase: "steady", atMs: 0, durationMs: 1 },
+    name, fault: { kind: "pause", member: "follower" }, phase: "steady", atMs: 0, durationMs: 1,
   });
   const names = ["a", "b", "c", "d", "e", "f"];
   const hits = async (planned: readonly string[]): Promise<ReadonlyMap<string, string>> => {
@@ -170,7 +171,7 @@ test("a fault draws by its name: what else the plan has changes nothing for it",
   assert.deepEqual(await hits(some), new Map(some.map((name) => [name, all.get(name)])));
 });
 
-test("a heal that fails is tried again", { timeout }, async (t) => {
+test("a failed undo step is retried", { timeout }, async (t) => {
   const { run, toxiproxy, toxics } = await control(t);
   const removeToxic = toxiproxy.removeToxic.bind(toxiproxy);
   let failures = 3;
@@ -183,7 +184,7 @@ test("a heal that fails is tried again", { timeout }, async (t) => {
   assert.equal(await toxics(), false);
 });
 
-test("leaders are recorded once a term, and an old leader's claim is no news", { timeout }, async () => {
+test("a leader is recorded once per term, and a stale leader is ignored", { timeout }, async () => {
   const abort = new AbortController();
   const events: RunEvent[] = [];
   const answers = [
@@ -193,10 +194,10 @@ test("leaders are recorded once a term, and an old leader's claim is no news", {
     { member: "n3", term: 5 },
     { member: "n1", term: 2 },
   ];
-  let asked = 0;
+  let polls = 0;
   const leader = async () => {
-    if (asked === answers.length) abort.abort();
-    return answers[asked++] ?? null;
+    if (polls === answers.length) abort.abort();
+    return answers[polls++] ?? null;
   };
   await watchLeaders({
     cluster: { leader },
@@ -210,11 +211,11 @@ test("leaders are recorded once a term, and an old leader's claim is no news", {
   ]);
 });
 
-test("a fault may wait for another to heal, or for another leader; one whose moment never comes is told", {
+test("a fault can wait for another fault to heal or for a leader change, and is unproven if its trigger never fires", {
   timeout,
 }, async (t) => {
   const { controller, events } = await control(t);
-  const after = (moment: string, name: string): PlannedFault => ({ ...partition(0, 1, name), after: moment });
+  const after = (trigger: string, name: string): PlannedFault => ({ ...partition(0, 1, name), after: trigger });
   const planned = [
     partition(0, 1, "first"),
     after("first", "second"),
@@ -235,6 +236,6 @@ test("a fault may wait for another to heal, or for another leader; one whose mom
   });
   assert.deepEqual(
     results.map(({ unproven }) => unproven),
-    [null, null, null, "the load ended before fifth came"],
+    [null, null, null, "the load ended before its trigger (after: fifth)"],
   );
 });

@@ -1,4 +1,4 @@
-/** Faults that overlap: healing one does not heal the other. */
+/** Tests overlapping faults: healing one must not heal the other. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
@@ -14,33 +14,33 @@ test("a member that two faults hold down starts when the second has healed", asy
   const all = begin({ kind: "kill", member: "all" }, cluster);
   await all.effect;
   const leader = begin({ kind: "stop", member: "leader" }, cluster);
-  const { verifyAtEnd: lasted } = await leader.effect;
+  const { verifyAtEnd } = await leader.effect;
   await all.heal();
-  assert.deepEqual([up(), await lasted?.()], [["n1", "n3"], null]);
+  assert.deepEqual([up(), await verifyAtEnd?.()], [["n1", "n3"], null]);
   await leader.heal();
   assert.deepEqual(up(), ["n1", "n2", "n3"]);
 });
 
 test("a rolling restart waits for a member that is killed, and does not start it", { timeout }, async (t) => {
   const cluster = mortal(await fakeCluster(t));
-  let askedInVain = 0;
+  let failedProbes = 0;
   cluster.servesLinearizable = async (member) => {
     const runs = cluster.members.some(({ name, pid }) => name === member && pid !== null);
-    askedInVain += Number(!runs);
+    failedProbes += Number(!runs);
     return runs;
   };
   const kill = begin({ kind: "kill", member: "leader" }, cluster);
-  const { verifyAtEnd: lasted } = await kill.effect;
+  const { verifyAtEnd } = await kill.effect;
   const rolling = begin({ kind: "rolling-restart" }, cluster);
-  const going = (await rolling.effect).sustain?.(AbortSignal.abort());
-  await Promise.race([going, eventually(() => askedInVain >= 2)]);
-  assert.equal(await lasted?.(), null);
+  const sustained = (await rolling.effect).sustain?.(AbortSignal.abort());
+  await Promise.race([sustained, eventually(() => failedProbes >= 2)]);
+  assert.equal(await verifyAtEnd?.(), null);
   await kill.heal();
-  await going;
+  await sustained;
   assert.ok(rolling.figures.has("longest restart"));
 });
 
-test("a member that two faults freeze wakes up once, when the second has healed", async (t) => {
+test("a member that two faults pause is resumed once, when the second has healed", async (t) => {
   const { cluster } = await fakeCluster(t);
   const resume = t.mock.method(cluster, "resume");
   const faults = [1, 2].map((seed) => begin({ kind: "pause", member: "leader" }, cluster, seed));
@@ -64,7 +64,7 @@ test("a proxy that two cuts close opens when the second has healed", { timeout }
   assert.equal(await closed(), 0);
 });
 
-test("a hold waits for an end that is under way, and an end that failed is tried again", async (t) => {
+test("a hold waits for a reversal in progress, and a failed reversal is retried", async (t) => {
   const { cluster } = await fakeCluster(t);
   let fail = (_: Error): void => undefined;
   const first = await hold(cluster, ["n1"], "down", () => new Promise((_, reject) => (fail = reject)));

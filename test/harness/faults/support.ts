@@ -1,3 +1,4 @@
+/** Helpers for fault tests: a fake cluster with real proxies, and injection of one fault without a controller. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { namedPrng } from "../../../src/base/named-prng.ts";
@@ -13,7 +14,7 @@ import { echo, startServer, startToxiproxy } from "../../toxiproxy/support.ts";
 
 const MEMBERS = ["n1", "n2", "n3"] as const;
 
-/** What the members would say, set by the test. */
+/** What the fake members report; tests may change it. */
 export interface Claims {
   leader: { readonly member: string; readonly term: number } | null;
   revision: number | null;
@@ -24,11 +25,11 @@ export interface FakeCluster {
   readonly cluster: LaunchedCluster;
   readonly toxiproxy: ToxiproxyClient;
   readonly claims: Claims;
-  /** Proxy name -> "host:port". */
+  /** The "host:port" of each proxy, by name. */
   readonly listen: ReadonlyMap<string, string>;
 }
 
-/** Real proxies as a cluster has them, each before an echo server; members only in name. */
+/** A cluster with real proxies, each in front of an echo server. Its members have no processes. */
 export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
   const toxiproxy = await startToxiproxy(t);
   const { address } = await startServer(t, echo);
@@ -86,7 +87,7 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
   return { cluster, toxiproxy, claims, listen: new Map(states.map((state) => [state.name, state.listen])) };
 }
 
-/** Members whose processes end and begin when they are told to. */
+/** Wraps a fake cluster so that `kill`, `terminate` and `restart` change its members' pids. */
 export function mortal({ cluster }: FakeCluster): FakeCluster["cluster"] {
   const down = new Set<string>();
   return Object.defineProperties(Object.create(cluster), {
@@ -98,21 +99,21 @@ export function mortal({ cluster }: FakeCluster): FakeCluster["cluster"] {
 }
 
 export interface Begun {
-  /** Rejects when it could not be injected; `heal` is due all the same. */
+  /** Rejects if the fault could not be injected; `heal` must still be called. */
   readonly effect: Promise<Omit<ActiveFault, "prove"> & { prove(): Promise<string | null> }>;
-  /** What was measured, by when. */
+  /** The recorded round trips, by "before", "during" and "after". */
   readonly trips: ReadonlyMap<string, RoundTrips>;
-  /** What it measured of itself, by name. */
+  /** The metrics that the fault reported, by name. */
   readonly figures: ReadonlyMap<string, number>;
-  /** What was said of members that hold different data. */
+  /** The hash divergences that the fault reported. */
   readonly differences: readonly string[];
   /** Members that exited rather than serve damaged data. */
   readonly refusals: readonly string[];
-  /** Takes back what was done so far, as the controller does. */
+  /** Runs the undo steps, as the controller does. */
   heal(): Promise<void>;
 }
 
-/** One fault of the catalogue, for as long as a test wants it. */
+/** Injects a built-in fault, which lasts until the test calls `heal`. */
 export function begin(
   fault: Fault,
   cluster: LaunchedCluster,
@@ -122,10 +123,10 @@ export function begin(
 ): Begun {
   const kind = FAULT_KINDS.find(({ name }) => name === fault.kind);
   assert.ok(kind !== undefined);
-  const done = new UndoList();
+  const undoSteps = new UndoList();
   const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
   const name = `test-${seed}`;
-  const undo = (step: () => Promise<void>): void => done.add(step);
+  const undo = (step: () => Promise<void>): void => undoSteps.add(step);
   const trips = new Map<string, RoundTrips>();
   const measured = (when: string, each: RoundTrips): unknown => trips.set(when, each);
   const figures = new Map<string, number>();
@@ -133,7 +134,6 @@ export function begin(
   const refusals: string[] = [];
   const { signal } = new AbortController();
   const context: FaultContext = {
-    ...{
       name,
       durationMs: 1000,
       interrupted,
@@ -142,7 +142,6 @@ export function begin(
       prng: namedPrng(seed, name),
       undo,
       recordRoundTrips: measured,
-    },
     metric: ({ name, value }) => figures.set(name, value),
     putLarge,
     record: () => undefined,
@@ -154,7 +153,7 @@ export function begin(
   const effect = kind.inject(fault, context).then((made) => ({
     ...made,
     async prove() {
-      assert.ok(made.verify !== undefined, `${fault.kind} has no look of its own: ask whether it lasted`);
+      assert.ok(made.verify !== undefined, `${fault.kind} has no verify; use verifyAtEnd`);
       return await made.verify(signal);
     },
   }));
@@ -167,7 +166,7 @@ export function begin(
     refusals,
     async heal() {
       const made = await effect.catch(() => null);
-      assert.deepEqual(await done.run(), []);
+      assert.deepEqual(await undoSteps.run(), []);
       await made?.afterHeal?.();
     },
   };

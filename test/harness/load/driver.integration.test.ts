@@ -1,3 +1,4 @@
+/** Tests the load driver against a small in-memory store, over real sockets. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -21,7 +22,7 @@ import type { Phase } from "../../../src/harness/model/plan.ts";
 import { TinyServer } from "./tiny-server.ts";
 
 const MEMBERS = 3;
-/** Where time is not what is tested, none may pass for a failure: a busy machine stands still for seconds. */
+/** A timeout that never fires in tests that are not about time: a busy host can stall for seconds. */
 const LONG_MS = 60_000;
 const open: Phase = {
   name: "open",
@@ -43,14 +44,14 @@ const plan: LoadOptions["plan"] = {
   phases: [closed, open],
 };
 
-interface Scene {
+interface Fixture {
   readonly server: TinyServer;
   readonly driver: LoadDriver;
   readonly events: RunEvent[];
   readonly abort: AbortController;
 }
 
-async function withDriver(use: (scene: Scene) => Promise<void>, changes: Partial<LoadOptions> = {}): Promise<void> {
+async function withDriver(use: (scene: Fixture) => Promise<void>, changes: Partial<LoadOptions> = {}): Promise<void> {
   const server = new TinyServer();
   const abort = new AbortController();
   const events: RunEvent[] = [];
@@ -90,7 +91,7 @@ function ofType<Type extends HistoryRecord["type"]>(
   );
 }
 
-/** The store's contents as the acknowledged writes say, in the order of their revisions. */
+/** The store's contents after applying the acknowledged writes in revision order. */
 function replay(operations: readonly OperationRecord[]): Map<string, string> {
   const writes = operations.flatMap(({ request, outcome }) => {
     if (outcome.kind !== "ok" || request.kind === "get") return [];
@@ -105,7 +106,7 @@ function replay(operations: readonly OperationRecord[]): Map<string, string> {
   return store;
 }
 
-test("what a server cannot do is left out of what API servers do, and said once: lists without a stream", async () => {
+test("API servers fall back to Range if RangeStream is unimplemented, with one note per member", async () => {
   const phase = { ...closed, durationMs: 50 };
   const kubernetes = { apiServers: MEMBERS, pageKeys: 5, listEveryMs: 5, compactEveryMs: LONG_MS, keysPerLease: 10 };
   const changes = { plan: { ...plan, phases: [phase], kubernetes } };
@@ -123,7 +124,7 @@ test("what a server cannot do is left out of what API servers do, and said once:
     assert.deepEqual(
       notes.sort(),
       ["n1", "n2", "n3"].map(
-        (n) => `${n} knows no RangeStream (new in etcd 3.7): there is no list as a stream from it`,
+        (n) => `${n} does not implement RangeStream (new in etcd 3.7); listing with Range instead`,
       ),
     );
     const lists = ofType(driver, "list");
@@ -131,7 +132,7 @@ test("what a server cannot do is left out of what API servers do, and said once:
   }, changes);
 });
 
-test("a whole run against a correct store: every operation answered, every event seen, the last reads agree", async () => {
+test("against a correct store every operation succeeds, every event arrives, and the final reads match the writes", async () => {
   await withDriver(async ({ driver, events }) => {
     assert.equal(driver.initialRevision, 1);
     const runs = [await driver.runPhase(closed), await driver.runPhase(open), await driver.finalReads(LONG_MS)];
@@ -188,10 +189,10 @@ function assertInOrder(events: readonly WatchEventRecord[]): void {
   }
 }
 
-test("a phase may ask the leader alone, or the others: who that is as it begins", async () => {
-  const asked = (ask: "leader" | "follower" | "any"): Phase => ({ ...closed, name: ask, durationMs: 30, ask });
+test("a phase can send only to the leader or only to followers, as of its start", async () => {
+  const withSetting = (ask: "leader" | "follower" | "any"): Phase => ({ ...closed, name: ask, durationMs: 30, ask });
   const each: Phase = { ...open, name: "each", ask: { put: "follower", delete: "leader" } };
-  const phases = [asked("leader"), asked("follower"), asked("any"), each];
+  const phases = [withSetting("leader"), withSetting("follower"), withSetting("any"), each];
   let leader: string | null = "n2";
   const changes = { plan: { ...plan, phases }, leader: async () => leader };
   await withDriver(async ({ driver, events }) => {
@@ -210,14 +211,14 @@ test("a phase may ask the leader alone, or the others: who that is as it begins"
       [members("each", /put/), members("each", /delete/), members("each", /get/)],
       [["n1", "n3"], ["n2"], ["n1", "n2", "n3"]],
     );
-    assert.ok(!events.some((event) => event.kind === "note" && /nobody leads/.test(event.text)));
-    leader = "somebody else";
+    assert.ok(!events.some((event) => event.kind === "note" && /no leader is known/.test(event.text)));
+    leader = "not a member";
     await driver.runPhase(phases[0] as Phase);
-    assert.ok(events.some((event) => event.kind === "note" && event.text.startsWith("leader: nobody leads")));
+    assert.ok(events.some((event) => event.kind === "note" && event.text.startsWith("leader: no leader is known")));
   }, changes);
 });
 
-test("a range is written down as a read of one of its keys, by which a single key that it lacks is found", async () => {
+test("a range is recorded as a read of one key, which exposes a single missing key", async () => {
   const phase: Phase = { ...closed, mix: { put: 1, range: 1, connect: 1 }, durationMs: 200 };
   const verdicts: string[] = [];
   for (const omitted of [null, "k/07"])
@@ -236,7 +237,7 @@ test("a range is written down as a read of one of its keys, by which a single ke
   assert.deepEqual(verdicts, ["valid", "invalid"]);
 });
 
-test("large values beside the load fill the store, and are written down and read back as all others", async () => {
+test("extra large puts are recorded and checked like other operations", async () => {
   for (const { name, loop } of [closed, open]) {
     const phase: Phase = { ...open, name, loop, mix: { "get-linearizable": 1 } };
     await withDriver(
@@ -259,7 +260,7 @@ test("large values beside the load fill the store, and are written down and read
   }
 });
 
-test("final reads go on as long as any are answered", async () => {
+test("final reads continue as long as they make progress", async () => {
   let now = nodeClock.monotonicMs();
   const changes = {
     clock: { ...nodeClock, monotonicMs: () => now },
@@ -269,14 +270,15 @@ test("final reads go on as long as any are answered", async () => {
     const began = now;
     let isOver = false;
     const reads = driver.finalReads(1000).finally(() => (isOver = true));
-    // Time passes with answers alone, in steps far below the limit, and six times as long altogether.
+    // The clock advances 10 ms per response: each step is far below the idle timeout, and the total is six times that
+    // timeout.
     for (; !isOver; await new Promise(setImmediate)) now = began + 10 * driver.progress().ok;
     await reads;
     assert.equal(driver.progress().ok, MEMBERS * 200);
   }, changes);
 });
 
-test("final reads are made only through the members that they are asked of", async () => {
+test("final reads go only through the given members", async () => {
   for (const through of [["n2"], []])
     await withDriver(async ({ driver }) => {
       await driver.finalReads(LONG_MS, through);
@@ -286,7 +288,7 @@ test("final reads are made only through the members that they are asked of", asy
     });
 });
 
-test("one seed, one sequence of requests in an open loop", async () => {
+test("the same seed gives the same requests in an open loop", async () => {
   const sequence = async (): Promise<unknown> => {
     let requests: unknown;
     await withDriver(
@@ -296,7 +298,7 @@ test("one seed, one sequence of requests in an open loop", async () => {
           request.kind,
           request.key,
           client,
-          // The loop begins a little after the phase: only the gaps are the schedule's.
+          // The loop starts slightly after the phase, so compare offsets from the first operation.
           intendedNs - (ofType(driver, "operation")[0]?.intendedNs ?? startNs),
         ]);
       },
@@ -307,13 +309,13 @@ test("one seed, one sequence of requests in an open loop", async () => {
   assert.deepEqual(await sequence(), await sequence());
 });
 
-test("after a break, clients and watchers come back to their member and nothing is missed", async () => {
+test("after a disconnect, clients and watchers reconnect to their member and miss no event", async () => {
   await withDriver(async ({ driver, server }) => {
     const phase = driver.runPhase(open);
     await until(() => driver.progress().ok > 100);
     server.breakConnections();
     await phase;
-    // Who had seen everything when the connections broke has caught up, and comes back all the same.
+    // Wait for the new watches: a watcher that had seen every event counts as caught up before it reconnects.
     await until(() => opened(driver).length === 2 * MEMBERS);
     await driver.finalReads(LONG_MS);
     assert.equal(await driver.watchersCaughtUp(LONG_MS), true);
@@ -322,12 +324,12 @@ test("after a break, clients and watchers come back to their member and nothing 
     assert.ok(operations.some(({ outcome }) => outcome.kind !== "ok"));
     assert.ok(operations.filter(({ phase }) => phase === "final").every(({ outcome }) => outcome.kind === "ok"));
     assertInOrder(ofType(driver, "event"));
-    const lives = ofType(driver, "watcher").filter(({ watcher }) => watcher === 0);
+    const lifecycle = ofType(driver, "watcher").filter(({ watcher }) => watcher === 0);
     assert.deepEqual(
-      lives.map(({ what }) => what),
+      lifecycle.map(({ what }) => what),
       ["opened", "closed", "opened", "closed"],
     );
-    assert.equal(lives[2]?.revision, (lives[1]?.revision as number) + 1);
+    assert.equal(lifecycle[2]?.revision, (lifecycle[1]?.revision as number) + 1);
   });
 });
 
@@ -352,8 +354,8 @@ test("a watcher of half the keys is waited for like the others", async () => {
   );
 });
 
-/** What the records say of the watches, by the check that judges them in runs. */
-function judged(driver: LoadDriver): string {
+/** The watch check's verdict on the recorded history. */
+function watchVerdict(driver: LoadDriver): string {
   const [operations, events, watchers] = [
     ofType(driver, "operation"),
     ofType(driver, "event"),
@@ -370,7 +372,7 @@ test("a fence shows events dropped at the end as a violation, and late events as
     await driver.runPhase(closed);
     server.dropsEvents = false;
     assert.equal(await driver.watchersCaughtUp(LONG_MS, [], options), true);
-    assert.equal(judged(driver), "invalid");
+    assert.equal(watchVerdict(driver), "invalid");
   });
   await withDriver(async ({ driver, server }) => {
     let release = (): void => {};
@@ -381,14 +383,14 @@ test("a fence shows events dropped at the end as a violation, and late events as
     await until(() => server.revision > loaded);
     release();
     assert.equal(await caughtUp, true);
-    assert.equal(judged(driver), "valid");
+    assert.equal(watchVerdict(driver), "valid");
   });
 });
 
 test("a watcher that keeps receiving events is waited for beyond the idle timeout", async () => {
   await withDriver(
     async ({ driver, server }) => {
-      // One event every 10 ms: the timers are the driver's own, so a slow machine delays both alike.
+      // One event every 10 ms, on the driver's own clock, so that a slow host delays both alike.
       const next = (): Promise<void> => new Promise((resolve) => nodeClock.after(10, resolve));
       let release = (): void => {};
       let queue = new Promise<void>((resolve) => (release = resolve));
@@ -402,7 +404,7 @@ test("a watcher that keeps receiving events is waited for beyond the idle timeou
       while (server.revision < 40) await driver.runPhase(trickle);
       release();
       assert.equal(await driver.watchersCaughtUp(300, [], { mostMs: LONG_MS }), true);
-      assert.equal(judged(driver), "valid");
+      assert.equal(watchVerdict(driver), "valid");
     },
     { plan: { ...plan, phases: [trickle] } },
   );
@@ -412,7 +414,7 @@ function opened(driver: LoadDriver): readonly WatcherRecord[] {
   return ofType(driver, "watcher").filter(({ what }) => what === "opened");
 }
 
-test("watches that begin at the oldest revision are sent everything from there on, as often as they begin", async () => {
+test("each watch that starts at the oldest revision receives all events from there on", async () => {
   const clients = { ...plan.clients, watchAgainEveryMs: 20, watchFrom: "oldest" } as const;
   await withDriver(
     async ({ driver, server }) => {
@@ -426,15 +428,15 @@ test("watches that begin at the oldest revision are sent everything from there o
       assert.deepEqual(new Set(opened(driver).map(({ revision }) => revision)), new Set([2, server.compacted]));
       await driver.runPhase(open);
       assert.equal(await driver.watchersCaughtUp(LONG_MS), true);
-      assert.equal(opened(driver).length, watches, "who is waited for stays with its watch");
+      assert.equal(opened(driver).length, watches, "a watcher that is catching up no longer recreates its watch");
       driver.close();
-      assert.equal(judged(driver), "valid");
+      assert.equal(watchVerdict(driver), "valid");
     },
     { plan: { ...plan, clients } },
   );
 });
 
-test("a key that is deleted and put at once, and one that is looked back at, are taken down as they were", async () => {
+test("rewrite and look-back operations are recorded so that all checks pass", async () => {
   const phase: Phase = { ...closed, mix: { put: 1, delete: 1, rewrite: 3, "look-back": 3, "get-linearizable": 1 } };
   const clients = { ...plan.clients, watchersPerMember: 2 };
   const keys = { ...plan.keys, count: 3 };
@@ -444,14 +446,14 @@ test("a key that is deleted and put at once, and one that is looked back at, are
       assert.equal(await driver.watchersCaughtUp(LONG_MS), true);
       driver.close();
       const [operations, lists] = [ofType(driver, "operation"), ofType(driver, "list")];
-      const asked = (form: string): OperationRecord[] =>
+      const withSetting = (form: string): OperationRecord[] =>
         operations.filter(({ request }) => request.kind === "put" && request.form === form);
-      assert.ok(asked("rewrite").every(({ request }) => request.key === "k/2"));
+      assert.ok(withSetting("rewrite").every(({ request }) => request.key === "k/2"));
       assert.ok(ofType(driver, "event").some(({ anew }) => anew === true));
-      assert.equal(lists.length, asked("look-back").length);
+      assert.equal(lists.length, withSetting("look-back").length);
       assert.equal(checkLinearizable(operations, { initialRevision: 1 }).verdict, "valid");
       assert.equal(checkLists(operations, lists, [], { initialRevision: 1 }).verdict, "valid");
-      assert.equal(judged(driver), "valid");
+      assert.equal(watchVerdict(driver), "valid");
     },
     { plan: { ...plan, keys, clients, phases: [phase] } },
   );
@@ -473,7 +475,7 @@ test("compactions go up to the newest change that is known, as often as the plan
   }, changes);
 });
 
-test("watches may begin ahead of the store, and be of some keys only", async () => {
+test("watches can start at a future revision and cover only some keys", async () => {
   const clients = { ...plan.clients, watchFrom: 5, watchedKeys: 3 };
   await withDriver(
     async ({ driver }) => {
@@ -489,13 +491,13 @@ test("watches may begin ahead of the store, and be of some keys only", async () 
         assert.equal(new Set(seen.map(({ key }) => key)).size, 3);
         assert.ok(selects != null && seen.every(({ key }) => key >= selects.from && key < (selects.to ?? "l")));
       }
-      assert.equal(judged(driver), "valid");
+      assert.equal(watchVerdict(driver), "valid");
     },
     { plan: { ...plan, clients } },
   );
 });
 
-test("a write that is not answered by its deadline is unknown, and its event may still come", async () => {
+test("a write that times out has an unknown outcome, and its event may still arrive", async () => {
   const puts: Phase = {
     ...open,
     name: "puts",
@@ -539,7 +541,7 @@ test("an abort ends a phase early and keeps what was recorded", async () => {
   );
 });
 
-test("a store that holds keys of the run already is refused", async () => {
+test("a store that already has keys under the run's prefix is refused", async () => {
   const server = new TinyServer();
   try {
     const options = await optionsFor(server, [], new AbortController());
@@ -548,7 +550,7 @@ test("a store that holds keys of the run already is refused", async () => {
     first.close();
     await assert.rejects(
       LoadDriver.open(options),
-      (error) => error instanceof LoadError && /are there already/.test(error.message),
+      (error) => error instanceof LoadError && /already exist under/.test(error.message),
     );
   } finally {
     await server.close();

@@ -1,3 +1,4 @@
+/** Tests how KV responses are recorded in the history. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -20,7 +21,7 @@ const LOOK_BACK = OPERATION_CLASSES.indexOf("look-back");
 const keys = new Keys({ prefix: "k", count: 10 });
 const values = new Values(32);
 
-/** What the history says of a read of key 3 that was answered with this pair. */
+/** The value that the history records for a read of key 3 that returned this key and value. */
 function observed(key: Uint8Array, value: Uint8Array): string | undefined {
   const recorder = new Recorder({
     members: ["n1"],
@@ -39,26 +40,26 @@ function observed(key: Uint8Array, value: Uint8Array): string | undefined {
     1,
     RangeResponse.create({ header: ResponseHeader.create({ revision: 12 }), kvs: [kv] }),
   );
-  // The answer's own revision, 12, may be the change of any key.
+  // The header's revision, 12, may belong to a change of any key, so it must not count.
   assert.equal(workload.newestChange, Buffer.compare(key, keys.bytes(3)) === 0 ? 9 : 0);
   const [record] = recorder.records();
   assert.ok(record?.type === "operation" && record.outcome.kind === "ok" && record.outcome.response.kind === "get");
   return record.outcome.response.kv?.value;
 }
 
-test("a value of ours reads as the id of its put", () => {
+test("a value that the run wrote is recorded as the id of its put", () => {
   assert.equal(observed(keys.bytes(3), values.write(77)), "77");
 });
 
-test("a damaged value, somebody else's value and an answer about another key name no put", () => {
+test("a damaged value, a foreign value and a response for another key match no put", () => {
   const damaged = values.write(77).slice();
   damaged[20] = 0;
   assert.match(observed(keys.bytes(3), damaged) ?? "", /^77\.+.*not written by this run/s);
   assert.match(observed(keys.bytes(3), values.write(77).subarray(1)) ?? "", /31 bytes, not written/);
-  assert.match(observed(keys.bytes(4), values.write(77)) ?? "", /^k4 .* answered instead$/);
+  assert.match(observed(keys.bytes(4), values.write(77)) ?? "", /^k4 .* returned instead$/);
 });
 
-test("a look back is taken down as a put, with what the key was at the revision that was asked for", () => {
+test("a look-back is recorded as a put and a list of the key at the requested revision", () => {
   const recorder = new Recorder({
     members: ["n1"],
     clients: [0],
@@ -87,7 +88,7 @@ test("a look back is taken down as a put, with what the key was at the revision 
   assert.deepEqual(list.outcome.kvs, [{ key: "k3", value: "77", createRevision: 5, modRevision: 6, version: 0 }]);
 });
 
-test("looks back go to every revision so far, and often to the newest, which no compaction has taken", () => {
+test("look-backs read every past revision, and often the latest, which cannot be compacted", () => {
   const names = {
     members: ["n1"],
     clients: [0],

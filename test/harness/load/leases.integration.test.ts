@@ -1,3 +1,4 @@
+/** Tests the lease workload against fake Lease services. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -21,14 +22,14 @@ import {
 import { Lease } from "../../../src/proto/gen/rpc.ts";
 
 const PLAN: LeasePlan = { count: 6, ttlSeconds: 5, keepAliveEveryMs: 10, through: "any" };
-/** Top bit set: as a signed number it is below zero. */
+/** Close to the largest signed 64-bit id. */
 const FIRST_LEASE = 0x7fff_ffff_ffff_fff0n;
 
-/** A store of leases behind one address. */
+/** A fake Lease service on one address. */
 class LeaseServer {
   readonly gone = new Set<bigint>();
   readonly revoked: bigint[] = [];
-  /** While set, keepalives are taken and not answered. */
+  /** While set, keepalives get no response. */
   silent = false;
   unanswered = 0;
   streamsOpened = 0;
@@ -84,11 +85,11 @@ class LeaseServer {
   }
 }
 
-interface Scene {
+interface Fixture {
   readonly servers: readonly LeaseServer[];
   readonly leases: Leases;
   records(): readonly LeaseRecord[];
-  /** Waits until the records satisfy it. */
+  /** Waits until the recorded lease requests satisfy the condition. */
   until(what: (records: readonly LeaseRecord[]) => boolean): Promise<void>;
 }
 
@@ -100,7 +101,7 @@ interface Changes {
   readonly grants?: boolean;
 }
 
-async function withLeases(changes: Changes, use: (scene: Scene) => Promise<void>): Promise<void> {
+async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<void>): Promise<void> {
   const { plan, leader = "n1", deadlineMs = 60_000, openMs, grants = true } = changes;
   const servers = Array.from({ length: 3 }, (_, i) => new LeaseServer(grants, FIRST_LEASE - BigInt(1000 * i)));
   const recorder = new Recorder({ members: [], clients: [], watchers: [], phases: [], keyText: String });
@@ -139,14 +140,14 @@ function kept(records: readonly LeaseRecord[]): readonly LeaseRecord[] {
   return records.filter(({ action, outcome }) => action === "keepalive" && outcome.kind === "ok");
 }
 
-/** How many different leases have been kept alive through each of these members. */
+/** The number of distinct leases that each of these members has renewed. */
 function leasesOf(records: readonly LeaseRecord[], ...members: readonly string[]): readonly number[] {
   return members.map(
     (name) => new Set(kept(records).flatMap(({ member, lease }) => (member === name ? [lease] : []))).size,
   );
 }
 
-test("leases are granted, kept alive through the members in turn, and asked for at the end", async () => {
+test("leases are granted, kept alive through the members in turn, and queried at the end", async () => {
   await withLeases({}, async ({ leases, records, until }) => {
     await until((all) => leasesOf(all, "n1", "n2", "n3").every((count) => count === 2) && kept(all).length > 12);
     await leases.end();
@@ -154,14 +155,14 @@ test("leases are granted, kept alive through the members in turn, and asked for 
     const granted = all.filter(({ action }) => action === "grant");
     assert.equal(granted.length, 6);
     assert.ok(all.every(({ startNs, endNs }) => startNs <= endNs));
-    const asked = all.filter(({ action }) => action === "time-to-live");
-    assert.deepEqual(asked.map(({ lease }) => lease).sort(), granted.map(({ lease }) => lease).sort());
-    for (const { outcome } of asked) assert.deepEqual(outcome, { kind: "ok", ttlSeconds: 4 });
+    const queried = all.filter(({ action }) => action === "time-to-live");
+    assert.deepEqual(queried.map(({ lease }) => lease).sort(), granted.map(({ lease }) => lease).sort());
+    for (const { outcome } of queried) assert.deepEqual(outcome, { kind: "ok", ttlSeconds: 4 });
     assert.ok(kept(all).length > 12, "each was kept more than twice");
   });
 });
 
-test("through followers, nobody asks whoever led when the load began", async () => {
+test("through followers, the initial leader gets no requests", async () => {
   await withLeases({ plan: { through: "followers" }, leader: "n2" }, async ({ servers, until }) => {
     await until((all) => leasesOf(all, "n1", "n3").every((count) => count === 3));
     assert.equal(servers[1]?.connections, 0);
@@ -174,7 +175,7 @@ test("through every member, a lease is kept alive by each", async () => {
   });
 });
 
-test("a lease that the store does not know is recorded once and left alone", async () => {
+test("a lease that the store has lost is recorded once and gets no more keepalives", async () => {
   await withLeases({ plan: { count: 1 } }, async ({ servers, leases, records, until }) => {
     await until((all) => kept(all).length > 0);
     servers[0]?.gone.add(FIRST_LEASE);
@@ -193,7 +194,7 @@ test("a lease that the store does not know is recorded once and left alone", asy
   });
 });
 
-test("leases that are replaced are given back, the oldest first, and nobody asks for them any more", async () => {
+test("replaced leases are revoked oldest first, and get no requests afterwards", async () => {
   await withLeases({ plan: { count: 3, replaceEveryMs: 60 } }, async ({ servers, leases, records, until }) => {
     const [server] = servers as [LeaseServer];
     await until((all) => all.filter(({ action, member }) => action === "grant" && member === "n1").length > 4);
@@ -212,7 +213,7 @@ test("leases that are replaced are given back, the oldest first, and nobody asks
   });
 });
 
-test("a keepalive without an answer by the deadline is of unknown outcome, and a new stream goes on", async () => {
+test("a keepalive that times out has an unknown outcome, and a new stream takes over", async () => {
   await withLeases({ plan: { count: 1 }, deadlineMs: 30 }, async ({ servers, until }) => {
     const server = servers[0] as LeaseServer;
     await until((all) => kept(all).length > 0);
@@ -230,7 +231,7 @@ test("a keepalive without an answer by the deadline is of unknown outcome, and a
   });
 });
 
-test("after its connection broke a client comes back to its member and goes on", async () => {
+test("after a disconnect a client reconnects to its member and resumes its keepalives", async () => {
   await withLeases({ plan: { count: 2 } }, async ({ servers, until, records }) => {
     await until((all) => leasesOf(all, "n1", "n2").every((count) => count === 1));
     const brokenNs = Math.max(...records().map(({ endNs }) => endNs));
@@ -240,28 +241,28 @@ test("after its connection broke a client comes back to its member and goes on",
   });
 });
 
-test("what is in flight when the load ends is of unknown outcome, and close may be called again", async () => {
+test("a keepalive in flight at close has an unknown outcome, and close is idempotent", async () => {
   await withLeases({ plan: { count: 1 } }, async ({ servers, leases, records }) => {
     const server = servers[0] as LeaseServer;
     server.silent = true;
     while (server.unanswered === 0) await delay(5);
     leases.close();
     leases.close();
-    assert.deepEqual(records().at(-1)?.outcome, { kind: "unknown", reason: "the load is over" });
+    assert.deepEqual(records().at(-1)?.outcome, { kind: "unknown", reason: "the load ended" });
   });
 });
 
-test("a store that grants no leases is told so at once", async () => {
+test("opening fails at once if the store does not implement LeaseGrant", async () => {
   await assert.rejects(
     withLeases({ grants: false }, () => Promise.resolve()),
     (error) => error instanceof LoadError && /the target does not grant leases \(unimplemented: /.test(error.message),
   );
 });
 
-test("without a leader there are no followers to go through", async () => {
+test("through followers, opening fails if there is no leader", async () => {
   await assert.rejects(
     withLeases({ plan: { through: "followers" }, leader: null }, () => Promise.resolve()),
-    /there is no leader, so no followers/,
+    /through followers: there is no leader/,
   );
 });
 

@@ -1,4 +1,4 @@
-/** Clients that take locks of a small Lock service in turns, and what they take down of it. */
+/** Tests the lock workload and its records against a fake Lock service. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -23,22 +23,22 @@ import { eventually } from "../../support/etcd-server.ts";
 
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 
-interface Place {
+interface Waiter {
   readonly name: string;
   readonly lease: bigint;
   readonly granted: () => void;
 }
 
-/** Each name has a line, whose first has the lock. Leases never end. */
+/** A fake Lock service: each name has a wait queue whose head holds the lock. Leases never expire. */
 class LockServer {
-  /** A lie: whoever asks is given the lock at once. */
+  /** Injected bug: every request gets the lock immediately. */
   givesAll = false;
-  /** Nobody is given anything. */
+  /** While set, no lock is granted. */
   silent = false;
-  readonly line: Place[] = [];
+  readonly queue: Waiter[] = [];
   readonly kept = new Set<bigint>();
-  /** Of each revision, who held what. */
-  readonly #holders: (readonly Place[])[] = [[]];
+  /** The wait queues at each revision. */
+  readonly #holders: (readonly Waiter[])[] = [[]];
   #leases = 0n;
 
   async withLocks(plan: Partial<LockPlan>, use: (locks: Locks, records: () => LockRecord[]) => Promise<void>) {
@@ -56,14 +56,14 @@ class LockServer {
       );
       server.unary(Lock.Lock, async ({ name, lease }) => {
         await new Promise<void>((granted) => {
-          this.line.push({ name: textOf(name), lease, granted });
+          this.queue.push({ name: textOf(name), lease, granted });
           this.#changed();
         });
         return LockResponse.create({ header: this.#header(), key: Buffer.from(`${textOf(name)}/${lease}`) });
       });
       server.unary(Lock.Unlock, ({ key }) => {
-        this.line.splice(
-          this.line.findIndex(({ name, lease }) => `${name}/${lease}` === textOf(key)),
+        this.queue.splice(
+          this.queue.findIndex(({ name, lease }) => `${name}/${lease}` === textOf(key)),
           1,
         );
         this.#changed();
@@ -101,19 +101,19 @@ class LockServer {
   }
 
   #changed(): void {
-    this.#holders.push([...this.line]);
+    this.#holders.push([...this.queue]);
     if (this.silent) return;
-    for (const place of this.line)
-      if (this.givesAll || place === this.line.find(({ name }) => name === place.name)) place.granted();
+    for (const waiter of this.queue)
+      if (this.givesAll || waiter === this.queue.find(({ name }) => name === waiter.name)) waiter.granted();
   }
 }
 
-test("clients take every lock in turns, look who stood in line, and give all back when the phase ends", async () => {
+test("clients acquire every lock, read its wait queue, and release it by the end of the phase", async () => {
   const server = new LockServer();
   await server.withLocks({}, async (locks, records) => {
     const phase = new AbortController();
     const running = locks.run(phase.signal);
-    await eventually(async () => records().length > 200, "some turns");
+    await eventually(async () => records().length > 200, "some attempts");
     phase.abort();
     await running;
     const done = (action: string): number =>
@@ -125,25 +125,25 @@ test("clients take every lock in turns, look who stood in line, and give all bac
   });
 });
 
-test("a lock that is given to all who ask is found", async () => {
+test("a lock that is granted to several clients at once is a violation", async () => {
   const server = new LockServer();
   server.givesAll = true;
   await server.withLocks({ names: 1 }, async (locks, records) => {
     const phase = new AbortController();
     const running = locks.run(phase.signal);
-    await eventually(async () => checkLocks(records(), []).verdict === "invalid", "a contradiction");
+    await eventually(async () => checkLocks(records(), []).verdict === "invalid", "a violation");
     phase.abort();
     await running;
   });
 });
 
-test("who waits keeps its lease alive, but for some, and gives up when the phase ends", async () => {
+test("most waiting clients keep their lease alive, and all cancel when the phase ends", async () => {
   const server = new LockServer();
   server.silent = true;
   await server.withLocks({ clients: 40, ttlSeconds: 1 }, async (locks, records) => {
     const phase = new AbortController();
     const running = locks.run(phase.signal);
-    await eventually(async () => server.line.length === 40 && server.kept.size > 20, "all wait");
+    await eventually(async () => server.queue.length === 40 && server.kept.size > 20, "all wait");
     phase.abort();
     await running;
     assert.ok(server.kept.size < 40);

@@ -1,3 +1,4 @@
+/** Tests the open and closed loops on a manual clock. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -10,7 +11,7 @@ import { Bench } from "./manual.ts";
 const MS = 1e6;
 const PUT = 2;
 
-/** An open loop of 1,000 puts a second for 100 ms. */
+/** Runs an open loop of puts for 100 ms. */
 function openLoop(bench: Bench, ratePerSecond = 1000): Promise<number> {
   const arrivals = new Arrivals({ kind: "open", ratePerSecond, arrivals: "even" }, 100 * MS, new Prng(1));
   return runOpenLoop(bench.options, bench.source(), arrivals, () => 0, 100 * MS);
@@ -20,7 +21,7 @@ function endless(): LaneSource {
   return { client: 0, kind: PUT, key: 0, next: () => true };
 }
 
-test("an open loop starts operations when they are due, though none is answered", async () => {
+test("an open loop starts operations when they are due, even if none gets a response", async () => {
   const bench = new Bench(1000);
   const loop = openLoop(bench);
   bench.clock.advanceTo(50);
@@ -52,9 +53,9 @@ test("after a stall of the driver everything due starts at once, and latency sti
   assert.ok(stalled.every(({ startNs }) => startNs === 80 * MS));
 });
 
-test("above the cap on operations in flight they are counted, not dropped silently", async () => {
+test("operations beyond the in-flight limit are counted as dropped", async () => {
   const bench = new Bench(1000);
-  // 500,000/s for 100 ms: 49,999 due.
+  // At 500,000/s for 100 ms, 49,999 operations are due.
   const loop = openLoop(bench, 500_000);
   bench.clock.advanceTo(100);
   assert.equal(bench.calls.inFlight, IN_FLIGHT_MAX);
@@ -63,7 +64,7 @@ test("above the cap on operations in flight they are counted, not dropped silent
   assert.equal(await loop, 49_999 - IN_FLIGHT_MAX);
 });
 
-test("at its deadline an operation is recorded as unknown, canceled, and a late answer is ignored", async () => {
+test("at its deadline an operation is recorded as unknown, canceled, and a late response is ignored", async () => {
   const bench = new Bench(30);
   const loop = openLoop(bench, 10_000);
   bench.clock.advanceTo(300);
@@ -74,7 +75,7 @@ test("at its deadline an operation is recorded as unknown, canceled, and a late 
   assert.equal(bench.calls.tally.ok, 0);
   for (const { startNs, endNs, outcome } of bench.operations()) {
     assert.deepEqual(outcome, { kind: "unknown", reason: "no answer by the deadline" });
-    // Looked for every 10 ms.
+    // Deadlines are checked every 10 ms.
     assert.ok(endNs - startNs >= 30 * MS && endNs - startNs <= 41 * MS);
   }
 });

@@ -1,3 +1,4 @@
+/** A fixture for testing the load loops on a manual clock. */
 import { Prng } from "../../../src/base/prng.ts";
 import type { GrpcConnection } from "../../../src/grpc/connection.ts";
 import type { GrpcError } from "../../../src/grpc/status.ts";
@@ -15,14 +16,14 @@ import { ManualClock } from "../../support/manual-clock.ts";
 
 type Done = (error: GrpcError | null, answer: Answer | null) => void;
 
-/** Everything of a driver but its sockets: one client whose server is the test. */
+/** A load driver without sockets: it has one client, and the test plays the server. */
 export class Bench {
   readonly clock: ManualClock = new ManualClock();
   readonly recorder: Recorder;
   readonly calls: Calls;
   readonly abort: AbortController = new AbortController();
   readonly canceled: number[] = [];
-  /** Calls sent and not answered yet, oldest first. */
+  /** The calls that await a response, oldest first. */
   readonly waiting: Done[] = [];
   /** Called for each call in place of queueing it. */
   serve: ((done: Done) => void) | null = null;
@@ -82,7 +83,7 @@ export class Bench {
     done?.(null, PutResponse.create({ header: ResponseHeader.create({ revision: 2 }) }));
   }
 
-  /** What was recorded, once everything has ended. */
+  /** The recorded operations. Call it after all have finished. */
   operations(): OperationRecord[] {
     return [...this.recorder.records()].filter((record) => record.type === "operation");
   }

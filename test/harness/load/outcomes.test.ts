@@ -1,14 +1,15 @@
+/** Tests which errors count as definite failures and which as unknown outcomes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { SpaceRefusals } from "../../../src/harness/load/no-space.ts";
 import { outcomeOf, reasonOf } from "../../../src/harness/load/outcomes.ts";
 
-test("what never reached the server has failed, whatever its code", () => {
+test("a request that never reached the server has failed, whatever its status code", () => {
   for (const code of Object.values(StatusCode)) assert.equal(outcomeOf(new GrpcError(code, "gone", false)), "failed");
 });
 
-test("refusals from before the proposal have failed", () => {
+test("errors raised before the proposal are definite failures", () => {
   const refused: readonly [number, string][] = [
     [StatusCode.INVALID_ARGUMENT, "etcdserver: key is not provided"],
     [StatusCode.OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted"],
@@ -37,7 +38,7 @@ test("everything else is unknown: it may have taken effect", () => {
   for (const [code, text] of open) assert.equal(outcomeOf(new GrpcError(code, text)), "unknown", text);
 });
 
-test("what a full store refuses has failed for certain once the alarm is known, and until it takes writes again", () => {
+test("a NOSPACE error is a definite failure from the alarm until the next successful write", () => {
   const refusals = new SpaceRefusals();
   const second = 1e9;
   assert.equal(refusals.refused(0, 0, second), false, "it may be one of those that filled the store");
@@ -46,7 +47,7 @@ test("what a full store refuses has failed for certain once the alarm is known, 
   assert.equal(refusals.refused(0, second, 2 * second), true);
   refusals.accepted();
   assert.equal(refusals.refused(0, 3 * second, 9 * second), false);
-  assert.equal(refusals.refused(0, 9 * second, 10 * second), false, "nobody had agreed on the alarm in time");
+  assert.equal(refusals.refused(0, 9 * second, 10 * second), false, "the alarm may not have been committed in time");
   assert.equal(refusals.refused(0, 10 * second, 11 * second), true);
 });
 

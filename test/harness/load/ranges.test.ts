@@ -1,3 +1,4 @@
+/** Tests which key of a range response is recorded. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Keys } from "../../../src/harness/load/keys.ts";
@@ -9,8 +10,8 @@ import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 const keys = new Keys({ prefix: "k/", count: 10 });
 const values = new Values(16);
 
-/** Of the keys that it names, each with the revision of its newest change; the store is at revision 100. */
-function answer(shown: Readonly<Record<number, number>>, rest: Partial<RangeResponse> = {}): RangeResponse {
+/** A response at revision 100. `shown` maps each returned key's index to its mod revision. */
+function responseWith(shown: Readonly<Record<number, number>>, rest: Partial<RangeResponse> = {}): RangeResponse {
   const kvs = Object.entries(shown).map(([key, modRevision]) =>
     KeyValue.create({ key: keys.bytes(Number(key)), value: values.write(7).slice(), modRevision, version: 1 }),
   );
@@ -26,41 +27,41 @@ test("a range always reads as many keys, and the last one ends with the prefix",
   assert.equal(new Ranges(keys, values, 1000).from(9), 0);
 });
 
-test("the key that lacks the oldest known change tells most, whether it was shown an older value, still or not at all", () => {
+test("the key that lacks the oldest known change is chosen, whether it is stale, missing or not deleted", () => {
   const ranges = new Ranges(keys, values, 10);
   for (const [key, revision] of [5, 6, 7, 8].entries()) ranges.changed(key, revision, false);
-  const keyOf = (shown: Readonly<Record<number, number>>): number => ranges.tellingOf(0, answer(shown)).key;
+  const keyOf = (shown: Readonly<Record<number, number>>): number => ranges.tellingOf(0, responseWith(shown)).key;
   assert.equal(keyOf({ 0: 5, 1: 4, 2: 4, 3: 8 }), 1);
   assert.equal(keyOf({ 0: 5, 1: 6, 3: 8 }), 2);
   ranges.changed(3, 20, true);
   ranges.changed(3, 19, false);
-  assert.deepEqual(ranges.tellingOf(0, answer({ 0: 5, 1: 6, 2: 7, 3: 19 })).kv?.modRevision, 19);
+  assert.deepEqual(ranges.tellingOf(0, responseWith({ 0: 5, 1: 6, 2: 7, 3: 19 })).kv?.modRevision, 19);
 });
 
-test("where nothing is missing it is the key that was written last: half of an answer may be from before that", () => {
+test("if no change is missing, the key written last is chosen, since the response may be torn", () => {
   const ranges = new Ranges(keys, values, 10);
   ranges.sent(4, 11);
   ranges.sent(8, 12);
   ranges.sent(2, 10);
-  assert.deepEqual(ranges.tellingOf(0, answer({ 8: 3 })).key, 8);
-  assert.deepEqual(ranges.tellingOf(0, answer({ 1: 3 })), { key: 8, kv: null, wrong: null });
+  assert.deepEqual(ranges.tellingOf(0, responseWith({ 8: 3 })).key, 8);
+  assert.deepEqual(ranges.tellingOf(0, responseWith({ 1: 3 })), { key: 8, kv: null, wrong: null });
   ranges.changed(1, 9, false);
-  assert.equal(ranges.tellingOf(0, answer({ 1: 3 })).key, 1);
+  assert.equal(ranges.tellingOf(0, responseWith({ 1: 3 })).key, 1);
 });
 
-test("an answer that no store can give is written down as such", () => {
+test("a malformed response is recorded as such", () => {
   const ranges = new Ranges(keys, values, 4);
   const wrong = (response: RangeResponse): string | null => ranges.tellingOf(2, response).wrong;
-  assert.equal(wrong(answer({ 2: 3, 3: 3, 5: 3 })), null);
-  assert.match(wrong(answer({ 2: 3, 7: 3 })) ?? "", /out of its order or its range/);
-  const { kvs } = answer({ 2: 3, 3: 3 });
-  assert.match(wrong(answer({}, { kvs: kvs.toReversed(), count: 2 })) ?? "", /out of its order or its range/);
-  assert.match(wrong(answer({ 2: 3 }, { count: 4 })) ?? "", /1 keys of 4 and no more/);
-  assert.match(wrong(answer({ 2: 3 }, { more: true })) ?? "", /and more/);
-  // A value of nobody's, and one from the future, are what the key is written down with.
-  const [first, second] = answer({ 2: 3, 3: 3 }).kvs as [KeyValue, KeyValue];
-  const somebodys = { ...second, value: Buffer.from("something else!!") };
-  const foreign = answer({}, { kvs: [first, somebodys], count: 2 });
+  assert.equal(wrong(responseWith({ 2: 3, 3: 3, 5: 3 })), null);
+  assert.match(wrong(responseWith({ 2: 3, 7: 3 })) ?? "", /out of order or out of range/);
+  const { kvs } = responseWith({ 2: 3, 3: 3 });
+  assert.match(wrong(responseWith({}, { kvs: kvs.toReversed(), count: 2 })) ?? "", /out of order or out of range/);
+  assert.match(wrong(responseWith({ 2: 3 }, { count: 4 })) ?? "", /1 keys of 4 and no more/);
+  assert.match(wrong(responseWith({ 2: 3 }, { more: true })) ?? "", /and more/);
+  // A key with a foreign value, or with a revision above the header's, is always the one recorded.
+  const [first, second] = responseWith({ 2: 3, 3: 3 }).kvs as [KeyValue, KeyValue];
+  const foreignValue = { ...second, value: Buffer.from("something else!!") };
+  const foreign = responseWith({}, { kvs: [first, foreignValue], count: 2 });
   assert.equal(ranges.tellingOf(2, foreign).key, 3);
-  assert.equal(ranges.tellingOf(2, answer({ 2: 3, 3: 101 })).key, 3);
+  assert.equal(ranges.tellingOf(2, responseWith({ 2: 3, 3: 101 })).key, 3);
 });

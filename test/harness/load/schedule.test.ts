@@ -1,3 +1,4 @@
+/** Tests the generators of operations, arrival times, keys and values. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -21,12 +22,12 @@ function drawn(seed: number, count: number): { kind: number; key: number }[] {
   });
 }
 
-test("one seed, one sequence of operations; another seed, another", () => {
+test("the seed determines the sequence of operations", () => {
   assert.deepEqual(drawn(7, 500), drawn(7, 500));
   assert.notDeepEqual(drawn(7, 500), drawn(8, 500));
 });
 
-test("classes are drawn by their weights, and one without a weight never", () => {
+test("classes are chosen by weight, and never without one", () => {
   const counts = OPERATION_CLASSES.map((_, kind) => drawn(1, 10_000).filter((one) => one.kind === kind).length);
   const [linearizable, serializable, puts, deletes] = counts as [number, number, number, number];
   assert.equal(serializable + deletes, 0);
@@ -41,12 +42,12 @@ test("even arrivals are evenly spaced; Poisson arrivals have the same rate and e
   const gaps = times.map((time, i) => time - (times[i - 1] ?? 0));
   assert.ok(gaps.every((gap) => gap >= 0));
   assert.ok(Math.abs((times.at(-1) as number) / 20_000 / 1e6 - 1) < 0.03);
-  // Of exponential gaps 1/e are longer than the mean.
+  // In an exponential distribution, 1/e of the gaps exceed the mean.
   assert.ok(Math.abs(gaps.filter((gap) => gap > 1e6).length / 20_000 - Math.exp(-1)) < 0.02);
 });
 
-test("a rate that changes evenly, or in steps, is followed all the way, also by Poisson arrivals", () => {
-  /** Operations due in each fifth of 10 s. */
+test("even and Poisson arrivals follow a linear or stepped ramp", () => {
+  /** The number of operations due in each fifth of a 10 s phase. */
   const fifths = (loop: Partial<OpenLoop>): readonly number[] => {
     const open: OpenLoop = { kind: "open", ratePerSecond: 1000, arrivals: "even", ...loop };
     const arrivals = new Arrivals(open, 10e9, new Prng(5));
@@ -65,21 +66,21 @@ test("a rate that changes evenly, or in steps, is followed all the way, also by 
   isNear(fifths({ ratePerSecond: 5000, to: 1000, steps: 5 }), [10000, 8000, 6000, 4000, 2000], 1);
 });
 
-test("sequential keys come one after the other, and a fifth of hot ones gets four of five operations", () => {
+test("sequential keys cycle in order, and the hot 20 % of keys get 80 % of the operations", () => {
   const prng = new Prng(3);
   const inTurn = keyPicker(3, "sequential");
   assert.deepEqual(
-    [0, 1, 2, 3, 4].map((place) => inTurn(prng, place)),
+    [0, 1, 2, 3, 4].map((sequence) => inTurn(prng, sequence)),
     [0, 1, 2, 0, 1],
   );
   const hot = keyPicker(50, "hot");
-  const drawn = Array.from({ length: 10_000 }, (_, place) => hot(prng, place));
+  const drawn = Array.from({ length: 10_000 }, (_, sequence) => hot(prng, sequence));
   assert.ok(Math.abs(drawn.filter((key) => key < 10).length / 10_000 - 0.8) < 0.02);
   assert.equal(new Set(drawn).size, 50);
   assert.equal(keyPicker(1, "hot")(prng, 0), 0);
 });
 
-test("values have the sizes that are asked for by their weights, and each is known by its own alone", () => {
+test("value sizes follow their weights, and a value of the wrong size matches no put", () => {
   const values = new Values({ 16: 3, 1000: 1, 70: 0 });
   const sizes = Array.from({ length: 10_000 }, (_, id) => {
     const value = values.write(id).slice();
@@ -93,7 +94,7 @@ test("values have the sizes that are asked for by their weights, and each is kno
   assert.deepEqual([...new Set(sizes)].sort(), [1000, 16]);
 });
 
-test("who was the limit is said when the driver had no time left", () => {
+test("a saturated load generator is reported for measured phases only", () => {
   const phase = (name: string, measured: boolean): Phase => {
     return { name, measured, durationMs: 1, mix: { put: 1 }, loop: { kind: "closed", concurrency: 1 } };
   };
@@ -103,7 +104,7 @@ test("who was the limit is said when the driver had no time left", () => {
   }));
   const limits = driverLimits([phase("warm-up", false), phase("steady", true), phase("calm", true)], runs);
   assert.equal(limits.length, 1);
-  assert.match(limits[0] ?? "", /^steady: the load driver itself was the limit, busy for 98 %/);
+  assert.match(limits[0] ?? "", /^steady: the load generator was the bottleneck \(98 % busy\)/);
 });
 
 test("a Zipfian picker draws key i in proportion to 1 / (i + 1)^0.99", () => {
@@ -117,7 +118,7 @@ test("a Zipfian picker draws key i in proportion to 1 / (i + 1)^0.99", () => {
     assert.ok(Math.abs(count / 100_000 - (weights[i] as number) / total) < 0.006, `key ${i}: ${count}`);
 });
 
-test("a key's bytes, text and index name one another, and no other bytes name a key", () => {
+test("a key's bytes, text and index round-trip, and other bytes have no index", () => {
   const keys = new Keys({ prefix: "ключ/", count: 1234 });
   fc.assert(
     fc.property(fc.nat(1233), (index) => {
@@ -132,7 +133,7 @@ test("a key's bytes, text and index name one another, and no other bytes name a 
   );
 });
 
-test("the range end is the first key behind the prefix", () => {
+test("the range end is the first key after the prefix", () => {
   assert.deepEqual([...new Keys({ prefix: "ab", count: 1 }).rangeEnd()], [97, 99]);
   const high = new Keys({ prefix: "a", count: 1 });
   high.prefixBytes.set([0xff]);

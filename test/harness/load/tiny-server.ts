@@ -1,3 +1,4 @@
+/** A minimal in-memory etcd for testing the load driver, with switches that inject bugs. */
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import type { ByteStream, StreamAddress, StreamListener } from "../../../src/env/streams.ts";
@@ -21,7 +22,7 @@ import { KV, Watch } from "../../../src/proto/gen/rpc.ts";
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 
-/** What a watch asked for. */
+/** A watch's key range and start revision. */
 interface Watched {
   readonly key: string;
   readonly rangeEnd: string;
@@ -30,20 +31,20 @@ interface Watched {
 
 const byKey = (a: KeyValue, b: KeyValue): number => Buffer.compare(a.key, b.key);
 
-/** One store in memory, correct and without durability, behind as many listeners as a test wants members. */
+/** One correct in-memory store. Each listener plays one member. */
 export class TinyServer {
   revision = 1;
-  /** Puts wait for this. */
+  /** While set, puts wait for this promise. */
   gate: Promise<void> | null = null;
-  /** Watches that begin at this key are sent their events late. */
+  /** Events for watches whose range starts at `from` are delayed until `until` resolves. */
   late: { readonly from: string; readonly until: Promise<void> } | null = null;
-  /** A lie: events are not sent. */
+  /** Injected bug: no watch events are sent. */
   dropsEvents = false;
-  /** A lie: ranges do not show this key. */
+  /** Injected bug: range responses omit this key. */
   omitted: string | null = null;
   /** Every watch stream that is open. */
   readonly streams: Set<ServerStream<WatchRequest, WatchResponse>> = new Set();
-  /** Watches from an earlier revision are refused. */
+  /** The compaction revision. Watches from an earlier revision are cancelled. */
   compacted = 0;
   readonly #watched = new WeakMap<ServerStream<WatchRequest, WatchResponse>, Watched>();
   readonly #store = new Map<string, KeyValue>();
@@ -78,7 +79,7 @@ export class TinyServer {
     this.#grpc.streaming(Watch.Watch, (stream) => this.#watch(stream));
   }
 
-  /** Another member: another address of the same store. */
+  /** Adds a member: another address for the same store. */
   async listen(): Promise<StreamAddress> {
     const listener = await nodeStreams.listen({ host: "127.0.0.1", port: 0 }, (stream) => {
       this.#sockets.add(stream);
@@ -88,7 +89,7 @@ export class TinyServer {
     return listener.address;
   }
 
-  /** Breaks every connection; clients may come back. */
+  /** Closes every connection; clients may reconnect. */
   breakConnections(): void {
     for (const socket of this.#sockets) socket.destroy();
     this.#sockets.clear();
@@ -108,7 +109,7 @@ export class TinyServer {
     return text(kv.key) >= from && text(kv.key) < end;
   }
 
-  /** Of a put, with a deletion of all from its key on before it, or a read at an earlier revision behind it. */
+  /** Supports only the `rewrite` (delete, then put) and `look-back` (put, then range) transactions. */
   #transact(operations: readonly RequestOp[]): TxnResponse {
     const [first, second] = operations.map(({ request }) => request);
     const put = second?.kind === "requestPut" ? second.value : first?.kind === "requestPut" ? first.value : null;
@@ -131,7 +132,7 @@ export class TinyServer {
     return RangeResponse.create({ kvs: last?.type === EventType.PUT && last.kv !== null ? [last.kv] : [] });
   }
 
-  /** `before`: what the same revision did first. */
+  /** `before` holds earlier events of the same revision. */
   #put(key: Uint8Array, value: Uint8Array, before: readonly Event[] = []): PutResponse {
     this.revision++;
     const old = this.#store.get(text(key));

@@ -67,12 +67,12 @@ test("a plan may hold leases and pause members; what makes no sense is one line,
   assert.ok(load <= 45_000, "with its launch and its end a run stays under a minute");
   const wrong = (from: string, to: string, error: RegExp): void =>
     assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, BUILT_IN), error);
-  wrong("ttl: 3s", "ttl: 1500ms", /leases\.ttl: a lease lives for whole seconds/);
-  wrong("keepAliveEvery: 400ms", "keepAliveEvery: 3s", /leases\.keepAliveEvery: at least 10ms and less than the ttl/);
+  wrong("ttl: 3s", "ttl: 1500ms", /leases\.ttl: must be whole seconds/);
+  wrong("keepAliveEvery: 400ms", "keepAliveEvery: 3s", /leases\.keepAliveEvery: must be at least 10ms and less than the ttl/);
   wrong(
     "leases: { count: 64,",
     "leases: { count: 64000,",
-    /leases\.count: \d+ keepalives in one run are more than 500000/,
+    /leases\.count: \d+ keepalives in one run exceed the limit of 500000/,
   );
   wrong("through: every", "through: all", /leases\.through/);
   const alone = text.replace("members: 3", "members: 1").replace("through: every", "through: followers");
@@ -160,11 +160,11 @@ test("a latency says where, how long and how wide; what makes no sense is one li
     ...{ delayMs: 0, kilobytesPerSecond: 1250 },
   });
   const wrong: readonly (readonly [string, RegExp])[] = [
-    ["between: members", /latency\.delay: a latency has a delay, kilobytesPerSecond or both/],
-    ["between: members, delay: 5ms, jitter: 6ms", /latency\.jitter: no more than the delay/],
-    ["between: members, delay: 11s", /latency\.delay: at most 10s/],
-    ["between: members, delay: 5ms, way: in", /latency\.way: is seen from one member/],
-    ["between: clients, of: leader, delay: 5ms, way: in", /latency\.way: is seen from one member/],
+    ["between: members", /latency\.delay: required unless kilobytesPerSecond is set/],
+    ["between: members, delay: 5ms, jitter: 6ms", /latency\.jitter: must be at most the delay/],
+    ["between: members, delay: 11s", /latency\.delay: must be at most 10s/],
+    ["between: members, delay: 5ms, way: in", /latency\.way: requires `between: members` and `of`/],
+    ["between: clients, of: leader, delay: 5ms, way: in", /latency\.way: requires `between: members` and `of`/],
     ["between: members, kilobytesPerSecond: 0", /latency\.kilobytesPerSecond: Too small/],
     ["delay: 5ms", /latency\.between: .*expected one of "members"/],
   ];

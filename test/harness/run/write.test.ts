@@ -27,11 +27,11 @@ test("where locks are taken revisions move without the operations, and the histo
 test("keys of a run are no locks of it", () => {
   const plan = (prefix: string) => parsePlan(`${WITH_LOCKS}keys: { prefix: ${prefix} }\n`, "p", () => 7, BUILT_IN);
   for (const prefix of ["l", "locks/"])
-    assert.throws(() => plan(prefix), /keys\.prefix: locks have keys such as locks\//);
+    assert.throws(() => plan(prefix), /keys\.prefix: overlaps the locks' keys, such as locks\//);
   plan("locks/a");
 });
 
 test("a rewrite, which deletes all keys behind its own, does not go with locks", () => {
   const text = WITH_LOCKS.replace("mix: { put: 1 }", "mix: { rewrite: 1 }");
-  assert.throws(() => parsePlan(text, "p", () => 7, BUILT_IN), /locks: a `rewrite` deletes all keys behind its own/);
+  assert.throws(() => parsePlan(text, "p", () => 7, BUILT_IN), /locks: cannot be combined with `rewrite`/);
 });

@@ -106,7 +106,7 @@ test("cutting only what a member dials does not isolate it, and the proof says s
       for (const toxic of await toxiproxy.toxics(peerProxy(name, cut)))
         await toxiproxy.removeToxic(peerProxy(name, cut), toxic);
   await eventually(async () => await cluster.servesLinearizable(cut, 1000));
-  assert.match((await lasted?.()) ?? "", /^\d+ bytes passed from /);
+  assert.match((await lasted?.()) ?? "", /^\d+ bytes leaked from /);
   await partition.heal();
 });
 

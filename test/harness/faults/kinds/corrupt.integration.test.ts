@@ -1,3 +1,4 @@
+/** Tests file corruption and the fault `corrupt`. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,7 +29,7 @@ function dataDir(t: TestContext, files: Readonly<Record<string, Buffer>>): strin
   return folder;
 }
 
-test("every kind of damage changes data, and only where it says", async (t) => {
+test("every kind of damage changes the file, and only at the reported offset", async (t) => {
   const folder = dataDir(t, { [WAL]: CONTENT, "member/wal/0000000000000001-0000000000000001.wal": CONTENT });
   for (const damage of DAMAGES)
     for (let seed = 1; seed <= 8; seed++) {

@@ -1,3 +1,4 @@
+/** Tests how `cut-clients` looks to a TCP client in each mode. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
@@ -7,11 +8,11 @@ import { begin, fakeCluster } from "../support.ts";
 
 interface Talk {
   readonly sent: Promise<unknown>;
-  /** "answered", "ended" without an answer, or the error that ended it. */
+  /** "answered", "ended" if the connection closed without a response, or the socket's error code. */
   readonly outcome: Promise<string>;
 }
 
-/** A connection that sends a byte to something that echoes. */
+/** Connects to an echo server and sends one byte. */
 function talk(address: string | undefined): Talk {
   const [host, port] = (address ?? "").split(":");
   const socket = net.connect(Number(port), host);
@@ -24,13 +25,13 @@ function talk(address: string | undefined): Talk {
   return { sent, outcome: outcome.finally(() => socket.destroy()) };
 }
 
-for (const [as, becomes] of [
-  // Healing ends what hung.
+for (const [as, expected] of [
+  // Healing closes the connections that were hanging.
   ["silence", "ended"],
   ["refusal", "ECONNREFUSED"],
   ["reset", "ECONNRESET"],
 ] as const)
-  test(`clients are cut off by ${as}, peers are not, and afterwards nobody is`, async (t) => {
+  test(`cut-clients (${as}) blocks only the member's clients, until it is healed`, async (t) => {
     const { cluster, listen } = await fakeCluster(t);
     const fault = begin({ kind: "cut-clients", member: "leader", as }, cluster);
     assert.deepEqual((await fault.effect).members, ["n2"]);
@@ -38,8 +39,8 @@ for (const [as, becomes] of [
     assert.equal(await talk(listen.get(clientProxy("n1"))).outcome, "answered");
     const { sent, outcome } = talk(listen.get(clientProxy("n2")));
     if (as === "silence") await sent;
-    else assert.equal(await outcome, becomes);
+    else assert.equal(await outcome, expected);
     await fault.heal();
-    assert.equal(await outcome, becomes);
+    assert.equal(await outcome, expected);
     assert.equal(await talk(listen.get(clientProxy("n2"))).outcome, "answered");
   });

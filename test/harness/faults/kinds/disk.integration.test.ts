@@ -1,4 +1,4 @@
-/** Disks that are full, slow or forgetful, of a real member: it may end, and comes back with all that it has acknowledged. */
+/** Tests full, slow and lossy disks on a real member, which must keep every acknowledged write. */
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,8 +15,8 @@ import { clientOf, eventually } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
-/** A busy machine takes its time, which proves nothing. */
-const PATIENT = { timeoutMs: timeout };
+/** A generous request timeout, so that a slow host does not fail the test. */
+const LONG_TIMEOUT = { timeoutMs: timeout };
 const folder = mkdtempSync(join(tmpdir(), "faultline-"));
 const whyNotFull = whyNoOwnDisks();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -29,7 +29,7 @@ before(async () => {
 });
 after(async () => {
   await cluster?.stop();
-  assert.ok(existsSync(join(folder, "run-1", "data", "n1", "member", "wal")), "the data stays when the disks go");
+  assert.ok(existsSync(join(folder, "run-1", "data", "n1", "member", "wal")), "the data is kept after the disks are unmounted");
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -37,65 +37,65 @@ async function serves(): Promise<void> {
   await eventually(() => cluster.servesLinearizable("n1", 1000));
 }
 
-test("a member whose disk is full ends, which is no crash, and comes back when there is room", {
+test("a member exits on a full disk without counting as crashed, and restarts once space is freed", {
   timeout,
   skip: whyNotFull ?? false,
 }, async (t) => {
   const crashes: string[] = [];
   cluster.onExit(({ crashed, member }) => (crashed ? crashes.push(member) : 0));
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
-  await kv.put({ key: bytes("full"), value: bytes("before") }, PATIENT);
+  await kv.put({ key: bytes("full"), value: bytes("before") }, LONG_TIMEOUT);
   const { effect, figures, heal } = begin({ kind: "disk", is: "full", member: "leader" }, cluster);
-  const { sustain: goOn, verifyAtEnd: lasted } = await effect;
+  const { sustain, verifyAtEnd } = await effect;
   const over = new AbortController();
-  const going = goOn?.(over.signal);
-  // Until its log wants its next piece of the disk.
+  const sustained = sustain?.(over.signal);
+  // Write until the WAL needs a new segment and the member exits.
   while (cluster.members[0]?.pid !== null) {
     await kv.put({ key: bytes("filler"), value: new Uint8Array(100_000) }).catch(() => undefined);
     await delay(1);
   }
   await eventually(() => figures.has("ended by itself after"));
-  assert.equal(await lasted?.(), null);
+  assert.equal(await verifyAtEnd?.(), null);
   over.abort();
-  await going;
+  await sustained;
   await heal();
   await serves();
   const again = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
-  const { kvs } = await again.kv.range({ key: bytes("full") }, PATIENT);
+  const { kvs } = await again.kv.range({ key: bytes("full") }, LONG_TIMEOUT);
   assert.equal(new TextDecoder().decode(kvs[0]?.value), "before");
   assert.deepEqual(crashes, []);
 });
 
-test("a slow disk is proven by how long the member's own syncs took", { timeout }, async (t) => {
+test("a slow disk is verified by the member's fsync metrics", { timeout }, async (t) => {
   await serves();
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   const { effect, figures, heal } = begin({ kind: "disk", is: "slow", member: "all", syncMs: 60 }, cluster);
-  const { verifyAtEnd: lasted } = await effect;
-  assert.equal(await lasted?.(), "n1 synced nothing");
-  await kv.put({ key: bytes("slow"), value: bytes("x") }, PATIENT);
-  assert.equal(await lasted?.(), null);
+  const { verifyAtEnd } = await effect;
+  assert.equal(await verifyAtEnd?.(), "n1 made no fsync");
+  await kv.put({ key: bytes("slow"), value: bytes("x") }, LONG_TIMEOUT);
+  assert.equal(await verifyAtEnd?.(), null);
   assert.ok((figures.get("a sync took") ?? 0) >= 60e6);
   await heal();
 });
 
-test("a forgetful disk takes nothing from a member that syncs what it acknowledges", { timeout }, async (t) => {
+test("a lossy disk loses no acknowledged write", { timeout }, async (t) => {
   await serves();
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   const { effect, figures, heal } = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
-  const { sustain: goOn, verifyAtEnd: lasted } = await effect;
-  assert.equal(await lasted?.(), "n1 wrote nothing that could be forgotten");
-  await kv.put({ key: bytes("kept"), value: bytes("x") }, PATIENT);
-  await goOn?.(AbortSignal.abort());
+  const { sustain, verifyAtEnd } = await effect;
+  assert.equal(await verifyAtEnd?.(), "n1 wrote nothing that could be dropped");
+  await kv.put({ key: bytes("kept"), value: bytes("x") }, LONG_TIMEOUT);
+  await sustain?.(AbortSignal.abort());
   assert.equal(cluster.members[0]?.pid, null);
-  assert.equal(await lasted?.(), null);
+  assert.equal(await verifyAtEnd?.(), null);
   assert.ok(figures.has("lost"));
   await heal();
   await serves();
   const again = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
-  assert.equal((await again.kv.range({ key: bytes("kept") }, PATIENT)).kvs.length, 1);
+  assert.equal((await again.kv.range({ key: bytes("kept") }, LONG_TIMEOUT)).kvs.length, 1);
 });
 
-test("what a target cannot have is refused before the run, with the reason", () => {
+test("a disk fault that the target does not support is refused before the run, with the reason", () => {
   const kind = FAULT_KINDS.find(({ name }) => name === "disk");
   const etcd = { kind: "etcd", binary: "etcd", version: "3.7.3", compiler: "go" } as const;
   const other = { kind: "ts", build: { script: ["elsewhere/main.js"], label: "another" } } as const;

@@ -1,4 +1,4 @@
-/** Real members that join a cluster of one, and leave it again. */
+/** Tests the fault `grow`: real members join a single-member cluster and leave it again. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -13,7 +13,7 @@ import { clientOf, eventually } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
-const PATIENT = { timeoutMs: timeout };
+const LONG_TIMEOUT = { timeoutMs: timeout };
 const folder = mkdtempSync(join(tmpdir(), "faultline-"));
 const key = Buffer.from("k");
 const unplanned: MemberExit[] = [];
@@ -21,7 +21,7 @@ let cluster: LaunchedCluster;
 
 before(async () => {
   const options = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
-  // Without the strict check nobody waits 5 s between two changes.
+  // Without the strict check, membership changes need no 5 s pause between them.
   const flags = { "--strict-reconfig-check": false };
   cluster = await launchCluster({ ...options, spares: 2, flags, runDir: join(folder, "run-1") });
   cluster.onExit((exit) => exit.planned || unplanned.push(exit));
@@ -34,37 +34,37 @@ after(async () => {
 const at = (t: TestContext, member: string) =>
   clientOf(t, cluster.members.find(({ name }) => name === member)?.directClientEndpoint ?? "");
 
-/** Resolves when both spares serve, with what ends the fault's time. */
+/** Resolves when both spares serve. The result's `end` ends and heals the fault. */
 async function grown(learner: boolean) {
   const fault = begin({ kind: "grow", by: 2, learner }, cluster);
   const ended = new AbortController();
-  const going = (await fault.effect).sustain?.(ended.signal);
-  await Promise.race([going, eventually(() => fault.figures.has("grown after"))]);
+  const sustained = (await fault.effect).sustain?.(ended.signal);
+  await Promise.race([sustained, eventually(() => fault.figures.has("grown after"))]);
   const end = async (): Promise<void> => {
     ended.abort();
-    await going;
+    await sustained;
     await fault.heal();
   };
   return { ...fault, end };
 }
 
-async function isAlone(t: TestContext): Promise<void> {
+async function assertSingleMember(t: TestContext): Promise<void> {
   assert.deepEqual(Object.keys(await cluster.revisions()), ["n1"]);
   await eventually(() => cluster.servesLinearizable("n1", 1000));
-  const { members } = await at(t, "n1").cluster.memberList({}, PATIENT);
+  const { members } = await at(t, "n1").cluster.memberList({}, LONG_TIMEOUT);
   assert.deepEqual([members.map(({ name }) => name), cluster.members.length, unplanned], [["n1"], 1, []]);
 }
 
-test("one member becomes three with its data, and one again though a newcomer leads", { timeout }, async (t) => {
-  await isAlone(t);
-  await at(t, "n1").kv.put({ key, value: Buffer.from("old") }, PATIENT);
+test("a cluster grows from one member to three and shrinks back with its data, even if a new member leads", { timeout }, async (t) => {
+  await assertSingleMember(t);
+  await at(t, "n1").kv.put({ key, value: Buffer.from("old") }, LONG_TIMEOUT);
   const { end, differences, figures } = await grown(false);
   const n3 = at(t, "n3");
-  assert.equal(String(Buffer.from((await n3.kv.range({ key }, PATIENT)).kvs[0]?.value ?? [])), "old");
-  const { header } = await n3.kv.put({ key, value: Buffer.from("new") }, PATIENT);
+  assert.equal(String(Buffer.from((await n3.kv.range({ key }, LONG_TIMEOUT)).kvs[0]?.value ?? [])), "old");
+  const { header } = await n3.kv.put({ key, value: Buffer.from("new") }, LONG_TIMEOUT);
   await eventually(async () => {
     const { member } = (await cluster.leader()) ?? {};
-    // A busy machine may have an election at any moment.
+    // Retried, because a busy host can cause an election at any time.
     if (member !== undefined)
       await at(t, member)
         .maintenance.moveLeader(header?.memberId ?? 0n)
@@ -72,14 +72,14 @@ test("one member becomes three with its data, and one again though a newcomer le
     return member === "n3";
   });
   await end();
-  await isAlone(t);
+  await assertSingleMember(t);
   assert.deepEqual([differences, figures.has("shrunk again after")], [[], true]);
-  assert.equal(String(Buffer.from((await at(t, "n1").kv.range({ key }, PATIENT)).kvs[0]?.value ?? [])), "new");
+  assert.equal(String(Buffer.from((await at(t, "n1").kv.range({ key }, LONG_TIMEOUT)).kvs[0]?.value ?? [])), "new");
 });
 
-test("learners come to vote, and one that is down when it is removed is not started again", { timeout }, async (t) => {
+test("learners are promoted, and a member that is down when it is removed is not restarted", { timeout }, async (t) => {
   const { end } = await grown(true);
-  const { members } = await at(t, "n3").cluster.memberList({}, PATIENT);
+  const { members } = await at(t, "n3").cluster.memberList({}, LONG_TIMEOUT);
   assert.deepEqual(members.map(({ name, isLearner }) => `${name} ${isLearner}`).toSorted(), [
     "n1 false",
     "n2 false",
@@ -91,7 +91,7 @@ test("learners come to vote, and one that is down when it is removed is not star
   const restart = t.mock.method(cluster, "restart");
   await start();
   assert.equal(restart.mock.callCount(), 0);
-  await isAlone(t);
+  await assertSingleMember(t);
 });
 
 test("a learner that was added and could not be started is removed when the fault is undone", {
@@ -101,5 +101,5 @@ test("a learner that was added and could not be started is removed when the faul
   const { effect, heal } = begin({ kind: "grow", by: 1, learner: true }, cluster);
   await assert.rejects(async () => await (await effect).sustain?.(AbortSignal.abort()), /no disk/);
   await heal();
-  await isAlone(t);
+  await assertSingleMember(t);
 });

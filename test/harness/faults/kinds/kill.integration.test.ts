@@ -1,8 +1,9 @@
+/** Tests the fault `kill` on fake members. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { begin, fakeCluster, mortal } from "../support.ts";
 
-test("the leader, a follower or everybody is killed, stays down, and is started again", async (t) => {
+test("the leader, a follower or all members are killed, stay down, and restart on healing", async (t) => {
   const cluster = mortal(await fakeCluster(t));
   const up = () => cluster.members.filter(({ pid }) => pid !== null).map(({ name }) => name);
   for (const [member, left] of [
@@ -21,9 +22,9 @@ test("the leader, a follower or everybody is killed, stays down, and is started 
   assert.ok(killed === "n1" || killed === "n3", killed);
 });
 
-test("one that somebody else has started meanwhile was not down all the time", async (t) => {
+test("a kill is unproven if the member was restarted during the fault", async (t) => {
   const cluster = mortal(await fakeCluster(t));
   const effect = await begin({ kind: "kill", member: "leader" }, cluster).effect;
   await cluster.restart("n2");
-  assert.deepEqual([await effect.prove(), await effect.verifyAtEnd?.()], ["n2 runs", "n2 runs"]);
+  assert.deepEqual([await effect.prove(), await effect.verifyAtEnd?.()], ["n2 is still running", "n2 is still running"]);
 });

@@ -1,3 +1,4 @@
+/** Tests where the fault `latency` places its toxics, and how round trips verify it. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -15,11 +16,11 @@ const timeout = 90_000;
 
 const latency = (settings: Partial<Fault>): Fault => ({
   kind: "latency",
-  ...{ between: "members", of: null, way: null, delayMs: 0, jitterMs: 0, kilobytesPerSecond: null },
+  between: "members", of: null, way: null, delayMs: 0, jitterMs: 0, kilobytesPerSecond: null,
   ...settings,
 });
 
-/** "proxy stream type" of every toxic. */
+/** Lists every toxic as "PROXY STREAM TYPE". */
 async function toxicsOf(url: string): Promise<readonly string[]> {
   type Answer = Record<string, { readonly toxics: readonly { readonly type: string; readonly stream: string }[] }>;
   const proxies = (await (await fetch(`${url}/proxies`)).json()) as Answer;
@@ -28,9 +29,9 @@ async function toxicsOf(url: string): Promise<readonly string[]> {
     .sort();
 }
 
-test("a latency lies on the ways it is meant for, and on no others", { timeout }, async (t) => {
+test("latency toxics are placed on exactly the selected links", { timeout }, async (t) => {
   const { cluster } = await fakeCluster(t);
-  const ways = async (settings: Partial<Fault>): Promise<readonly string[]> => {
+  const toxicsFor = async (settings: Partial<Fault>): Promise<readonly string[]> => {
     const { effect, heal } = begin(latency({ delayMs: 5, ...settings }), cluster);
     await effect;
     const found = await toxicsOf(cluster.proxyUrl);
@@ -38,29 +39,29 @@ test("a latency lies on the ways it is meant for, and on no others", { timeout }
     assert.deepEqual(await toxicsOf(cluster.proxyUrl), []);
     return found;
   };
-  const all = await ways({});
-  assert.equal(all.length, 12, "six ordered pairs, what the dialler sends and what it is answered");
+  const all = await toxicsFor({});
+  assert.equal(all.length, 12, "six ordered pairs, each with an upstream and a downstream toxic");
   assert.ok(all.every((each) => /^peer-n\d-n\d (up|down)stream latency$/.test(each)));
-  assert.deepEqual(await ways({ of: "leader", way: "out" }), [
+  assert.deepEqual(await toxicsFor({ of: "leader", way: "out" }), [
     "peer-n1-n2 downstream latency",
     "peer-n2-n1 upstream latency",
     "peer-n2-n3 upstream latency",
     "peer-n3-n2 downstream latency",
   ]);
-  assert.deepEqual(await ways({ of: "leader", way: "in" }), [
+  assert.deepEqual(await toxicsFor({ of: "leader", way: "in" }), [
     "peer-n1-n2 upstream latency",
     "peer-n2-n1 downstream latency",
     "peer-n2-n3 downstream latency",
     "peer-n3-n2 upstream latency",
   ]);
-  assert.equal((await ways({ of: "leader" })).length, 8);
-  assert.deepEqual(await ways({ between: "clients", of: "leader", kilobytesPerSecond: 9 }), [
+  assert.equal((await toxicsFor({ of: "leader" })).length, 8);
+  assert.deepEqual(await toxicsFor({ between: "clients", of: "leader", kilobytesPerSecond: 9 }), [
     "client-n2 downstream bandwidth",
     "client-n2 downstream latency",
     "client-n2 upstream bandwidth",
     "client-n2 upstream latency",
   ]);
-  assert.equal((await ways({ between: "clients" })).length, 6);
+  assert.equal((await toxicsFor({ between: "clients" })).length, 6);
 });
 
 async function launch(t: TestContext, members: number, proxy = EMBEDDED_TOXIPROXY): Promise<LaunchedCluster> {
@@ -79,8 +80,8 @@ const shortestMs = ({ trips }: Begun, when: string): number =>
 
 async function measureAll(cluster: LaunchedCluster): Promise<void> {
   const revisions = await cluster.revisions();
-  // A bandwidth is proven with 50 ms of it, of which half is sure.
-  const cases: readonly (readonly [settings: Partial<Fault>, soonestMs: number])[] = [
+  // A bandwidth probe takes 50 ms to transfer, of which half is required.
+  const cases: readonly (readonly [settings: Partial<Fault>, minMs: number])[] = [
     [{ delayMs: 100, jitterMs: 10 }, 180],
     [{ delayMs: 100, of: "leader" }, 200],
     [{ delayMs: 100, of: "follower", way: "in" }, 100],
@@ -89,48 +90,48 @@ async function measureAll(cluster: LaunchedCluster): Promise<void> {
     [{ kilobytesPerSecond: 100, of: "leader", way: "out" }, 25],
     [{ between: "clients", delayMs: 100, kilobytesPerSecond: 100 }, 225],
   ];
-  for (const [settings, soonestMs] of cases) {
+  for (const [settings, minMs] of cases) {
     const begun = begin(latency(settings), cluster);
     const { prove } = await begun.effect;
     assert.equal(await prove(), null, JSON.stringify(settings));
     await begun.heal();
     const [before, during, after] = ["before", "during", "after"].map((when) => shortestMs(begun, when));
-    assert.ok(during !== undefined && during >= soonestMs, `${JSON.stringify(settings)}: ${during} ms`);
-    // How fast the machine is without it does not matter.
+    assert.ok(during !== undefined && during >= minMs, `${JSON.stringify(settings)}: ${during} ms`);
+    // The baseline round trips only have to exist: their size depends on the host.
     assert.ok(before !== undefined && after !== undefined && before > 0 && after > 0);
   }
-  assert.deepEqual(await cluster.revisions(), revisions, "what is asked to measure leaves no trace in the store");
+  assert.deepEqual(await cluster.revisions(), revisions, "the probes do not change the store");
 }
 
-test("members that are further apart answer later, which proves it", { timeout }, async (t) => {
+test("a latency is verified by longer round trips", { timeout }, async (t) => {
   await measureAll(await launch(t, 3));
 });
 
-test("a proxy that makes up for a stall does not disprove its bandwidth; one early answer disproves a delay", () => {
+test("a bandwidth is measured by the mean round trip, and a delay by the minimum", () => {
   const samplesMs = [50, 194, 2, 2, 2, 50];
   assert.equal(roundTripMs(samplesMs, 5000), 50);
   assert.equal(roundTripMs(samplesMs, 0), 2);
 });
 
-// It may have to be built first, which no test's time is made for.
+// Outside any test, because building the real server can exceed a test's timeout.
 const real = await findReal();
-test("the real Toxiproxy does the same", { timeout, skip: typeof real === "string" && real }, async (t) => {
+test("a latency is also verified through Shopify's Toxiproxy", { timeout, skip: typeof real === "string" && real }, async (t) => {
   assert.ok(typeof real !== "string");
   const proxy = proxyProgram("toxiproxy", { TOXIPROXY_SERVER: real.command[0] });
   await measureAll(await launch(t, 3, proxy));
 });
 
-test("a latency without effect is told: an answer came before it could", { timeout }, async (t) => {
+test("a latency is unproven if a response arrives too early, or none arrives", { timeout }, async (t) => {
   const cluster = await launch(t, 1);
   const { effect, heal } = begin(latency({ between: "clients", delayMs: 10_000 }), cluster);
   const { prove, members } = await effect;
   assert.deepEqual(members, ["n1"]);
   await new ToxiproxyClient(cluster.proxyUrl).reset();
-  assert.match((await prove()) ?? "", /^n1 answered after [\d.]+ ms, before 20000\.0 ms had passed$/);
+  assert.match((await prove()) ?? "", /^n1 responded in [\d.]+ ms, expected at least 20000\.0 ms$/);
   await heal();
   const silent = begin(latency({ between: "clients", delayMs: 1 }), cluster);
-  const look = (await silent.effect).prove;
+  const verifySilent = (await silent.effect).prove;
   await cluster.kill("n1");
-  assert.equal(await look(), "nobody answered, so that nothing could be measured");
+  assert.equal(await verifySilent(), "no member responded, so no round trip could be measured");
   await silent.heal();
 });

@@ -1,3 +1,4 @@
+/** Tests the fault `partition` on real proxies in front of echo servers. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { MemberChoice } from "../../../../src/harness/model/plan.ts";
@@ -21,15 +22,15 @@ async function dialAll(t: TestContext, { listen }: FakeCluster): Promise<readonl
   return links;
 }
 
-test("an isolated leader hears and reaches no peer, its clients and the others go on, and healing restores all", {
+test("isolating the leader cuts only its peer links, and healing restores them", {
   timeout,
 }, async (t) => {
   const fake = await fakeCluster(t);
   const before = await dialAll(t, fake);
   const { effect, heal } = partition(fake, "leader");
-  const { members, verifyAtEnd: lasted } = await effect;
+  const { members, verifyAtEnd } = await effect;
   assert.deepEqual(members, ["n2"]);
-  assert.equal(await lasted?.(), null);
+  assert.equal(await verifyAtEnd?.(), null);
   const isCut = (name: string): boolean => name.startsWith("peer-") && name.includes("n2");
   for (const { peer } of before) peer.socket.write("2");
   const open = before.filter(({ name }) => !isCut(name));
@@ -45,7 +46,7 @@ test("an isolated leader hears and reaches no peer, its clients and the others g
   await dialAll(t, fake);
 });
 
-test("a follower is drawn from the seed and is never the leader", { timeout }, async (t) => {
+test("a follower is chosen by the seed and is never the leader", { timeout }, async (t) => {
   const fake = await fakeCluster(t);
   const chosen = new Set<string>();
   for (let seed = 0; seed < 6; seed++) {
@@ -57,33 +58,33 @@ test("a follower is drawn from the seed and is never the leader", { timeout }, a
   assert.deepEqual([...chosen].sort(), ["n1", "n3"]);
 });
 
-test("a partition that leaks is told, in words", { timeout }, async (t) => {
+test("a partition that leaks is unproven, with the leaking links named", { timeout }, async (t) => {
   const fake = await fakeCluster(t);
   const { effect, heal } = partition(fake, "leader");
-  const { verifyAtEnd: lasted } = await effect;
-  // Only what the leader dials stays cut.
+  const { verifyAtEnd } = await effect;
+  // Reopen one link; the connections that the leader dials stay cut.
   for (const stream of ["upstream", "downstream"]) await fake.toxiproxy.removeToxic("peer-n1-n2", `test-1-${stream}`);
   const peer = await dial(t, fake.listen.get("peer-n1-n2") ?? "");
   peer.socket.write("1");
   await peer.until(() => peer.length === 1);
-  assert.match((await lasted?.()) ?? "", /^2 bytes passed from n2 to n1, n1 to n2, /);
+  assert.match((await verifyAtEnd?.()) ?? "", /^2 bytes leaked from n2 to n1, n1 to n2, /);
   await heal();
 });
 
-test("a cut member that says it has a quorum, and goes on, takes nothing from the proof: that is what runs are to find", {
+test("a partition stays verified when the isolated member claims a quorum, which is for the checks to report", {
   timeout,
 }, async (t) => {
   const fake = await fakeCluster(t);
   const { effect, heal } = partition(fake, "leader");
-  const { verifyAtEnd: lasted } = await effect;
+  const { verifyAtEnd } = await effect;
   fake.claims.servesLinearizable = true;
   let revision = 10;
   Object.defineProperty(fake.claims, "revision", { get: () => revision++ });
-  assert.equal(await lasted?.(), null);
+  assert.equal(await verifyAtEnd?.(), null);
   await heal();
 });
 
-test("healing undoes a half-made cut", { timeout }, async (t) => {
+test("healing undoes a partially injected partition", { timeout }, async (t) => {
   const fake = await fakeCluster(t);
   await fake.toxiproxy.removeProxy("peer-n3-n2");
   const { effect, heal } = partition(fake, "leader");

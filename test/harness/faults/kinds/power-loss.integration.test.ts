@@ -1,4 +1,4 @@
-/** A real member on a real ext4 that loses power. */
+/** Tests the fault `power-loss` with a real member on an ext4 image. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -15,11 +15,11 @@ import { clientOf, eventually } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 180_000;
-const PATIENT = { timeoutMs: timeout };
+const LONG_TIMEOUT = { timeoutMs: timeout };
 const target = { kind: "ts" } as const;
 const key = Buffer.from("kept");
 
-describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") ?? false }, () => {
+describe("a power loss", { timeout, skip: whyNoTrouble(target, "power-loss") ?? false }, () => {
   let runDir: string;
   let cluster: ProcessCluster;
   const onDisk = <T>(work: (folder: string) => T) => cluster.disks.use("n1", async (folder) => work(folder));
@@ -37,8 +37,8 @@ describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") 
     rmSync(runDir, { recursive: true, force: true });
   });
 
-  test("takes what was not synced, and nothing that was acknowledged", async (t) => {
-    await clientOf(t, endpoint()).kv.put({ key, value: key }, PATIENT);
+  test("drops unsynced data, but no acknowledged write", async (t) => {
+    await clientOf(t, endpoint()).kv.put({ key, value: key }, LONG_TIMEOUT);
     await onDisk((folder) => {
       writeFileSync(join(folder, "note"), "old", { flush: true });
       writeFileSync(join(folder, "note"), "new", { flag: "r+" });
@@ -49,26 +49,26 @@ describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") 
     assert.notEqual(figures.get("lost"), 0);
     await heal();
     await serves();
-    assert.equal((await clientOf(t, endpoint()).kv.range({ key }, PATIENT)).kvs.length, 1);
+    assert.equal((await clientOf(t, endpoint()).kv.range({ key }, LONG_TIMEOUT)).kvs.length, 1);
   });
 
   test("another fault's restart waits until the disk is back", async (t) => {
     await Promise.all([cluster.disks.cutPower(["n1"]), cluster.restart("n1")]);
     await serves();
-    assert.equal((await clientOf(t, endpoint()).kv.range({ key }, PATIENT)).kvs.length, 1);
+    assert.equal((await clientOf(t, endpoint()).kv.range({ key }, LONG_TIMEOUT)).kvs.length, 1);
   });
 
-  test("no file system is stopped but the one in the named image", async () => {
+  test("only the file system in the named image is shut down", async () => {
     const other = join(runDir, "another.ext4");
     writeFileSync(other, "");
     await assert.rejects(
-      onDisk((folder) => cutPower([{ folder, image: other }], () => assert.fail("nobody is killed"))),
+      onDisk((folder) => cutPower([{ folder, image: other }], () => assert.fail("no member may be killed"))),
       /is not on .*another\.ext4$/,
     );
     await onDisk((folder) => writeFileSync(join(folder, "note"), "still there", { flush: true }));
   });
 
-  test("a full disk can lose power, and what filled it does not come back", async () => {
+  test("a full disk can lose power, and its deleted ballast file does not reappear", async () => {
     await cluster.kill("n1");
     await cluster.disks.fill("n1");
     assert.equal(await cluster.disks.freeBytes("n1"), 0);
@@ -79,7 +79,7 @@ describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") 
     assert.ok((await cluster.disks.freeBytes("n1")) > 1e6);
   });
 
-  test("in the end the data stays, and image and loop device go", async () => {
+  test("stopping keeps the data, and removes the image and the loop device", async () => {
     assert.ok(hasLoopDevice());
     await cluster.stop();
     assert.ok(existsSync(join(runDir, "data", "n1", "member", "wal")));
@@ -88,9 +88,9 @@ describe("a loss of power", { timeout, skip: whyNoTrouble(target, "power-loss") 
   });
 });
 
-test("where there is none, a nemesis that has nothing else to draw is refused before the run", () => {
+test("a nemesis with only power-loss is refused before the run if the host does not support it", () => {
   const builds = { initial: target, others: new Map(), whyNoDiskFault: () => "no root" };
   const refusal = (kinds: object) => FAULT_KINDS.find(({ name }) => name === "nemesis")?.refuse?.({ kinds }, builds);
-  assert.equal(refusal({ "power-loss": 1 }), "no loss of power: no root");
+  assert.equal(refusal({ "power-loss": 1 }), "cannot simulate power loss: no root");
   assert.equal(refusal({ "power-loss": 1, kill: 1 }), null);
 });

@@ -1,4 +1,4 @@
-/** A store that reaches its quota and gets room again by etcd's recipe: a real member, filled by a client. */
+/** Tests the fault `quota` on a real member: a client fills the store, and healing recovers it. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,8 +11,8 @@ import { memberFlags } from "../../../../src/harness/run/extra-targets.ts";
 import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
-/** A busy machine takes its time, which proves nothing. */
-const PATIENT = { timeoutMs: 60_000 };
+/** A generous request timeout, so that a slow host does not fail the test. */
+const LONG_TIMEOUT = { timeoutMs: 60_000 };
 
 /** The flags that members get for these faults. */
 function flagsFor(...faults: readonly object[]): MemberFlags {
@@ -29,14 +29,14 @@ function flagsFor(...faults: readonly object[]): MemberFlags {
   );
 }
 
-test("members get a small quota where a fault is to reach it, and only there", () => {
+test("members get a small quota only if the plan can have a quota fault", () => {
   const quota = (megabytes: number): MemberFlags => ({ "--quota-backend-bytes": megabytes * 1024 * 1024 });
   assert.deepEqual(flagsFor({ quota: { megabytes: 9 } }, { quota: { megabytes: 8 } }), quota(8));
   assert.deepEqual(flagsFor({ nemesis: { kinds: { quota: 1, kill: 1 } } }), quota(16));
   assert.deepEqual(flagsFor({ nemesis: {} }, { compact: {} }), {});
 });
 
-test("a store is filled until writes are refused, and has room again afterwards", { timeout: 60_000 }, async (t) => {
+test("a store is filled until writes are rejected, and accepts writes after healing", { timeout: 60_000 }, async (t) => {
   let end = async (): Promise<void> => undefined;
   const runDir = temporaryDirectory(t, () => end());
   const made = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
@@ -49,28 +49,28 @@ test("a store is filled until writes are refused, and has room again afterwards"
   const putLarge = (): boolean => {
     if (isBusy) return false;
     isBusy = true;
-    const put = kv.put({ key, value: new Uint8Array(512 * 1024) }, PATIENT);
+    const put = kv.put({ key, value: new Uint8Array(512 * 1024) }, LONG_TIMEOUT);
     void put.catch(({ message }: Error) => refusals.push(message)).finally(() => (isBusy = false));
     return true;
   };
   const fault = begin({ kind: "quota", megabytes: 4 }, cluster, 1, undefined, putLarge);
-  const { sustain: goOn, verifyAtEnd: lasted } = await fault.effect;
-  assert.equal(await lasted?.(), "no member says that its store is full");
-  await goOn?.(AbortSignal.abort());
-  assert.equal(await lasted?.(), null);
-  await assert.rejects(kv.put({ key, value: key }, PATIENT), /database space exceeded/);
+  const { sustain, verifyAtEnd } = await fault.effect;
+  assert.equal(await verifyAtEnd?.(), "no member reports the NOSPACE alarm");
+  await sustain?.(AbortSignal.abort());
+  assert.equal(await verifyAtEnd?.(), null);
+  await assert.rejects(kv.put({ key, value: key }, LONG_TIMEOUT), /database space exceeded/);
   await fault.heal();
-  await kv.put({ key, value: key }, PATIENT);
+  await kv.put({ key, value: key }, LONG_TIMEOUT);
   assert.ok((fault.figures.get("freed") ?? 0) > 2 * 1024 * 1024, JSON.stringify([...fault.figures]));
   assert.deepEqual(fault.differences, []);
 });
 
-test("a store that nobody fills does not get full, and that is said", async () => {
-  const nobody = { members: [], proxyUrl: "http://127.0.0.1:1" } as unknown as Parameters<typeof begin>[1];
-  const { effect, heal } = begin({ kind: "quota", megabytes: 4 }, nobody);
+test("a quota fault without load fails, and says that the store was not full", async () => {
+  const emptyCluster = { members: [], proxyUrl: "http://127.0.0.1:1" } as unknown as Parameters<typeof begin>[1];
+  const { effect, heal } = begin({ kind: "quota", megabytes: 4 }, emptyCluster);
   await assert.rejects(
     (await effect).sustain?.(AbortSignal.abort()) ?? Promise.resolve(),
-    /did not get full by 0 large values/,
+    /was not full after 0 large puts/,
   );
   await heal();
 });

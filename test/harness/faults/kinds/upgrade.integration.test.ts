@@ -1,4 +1,4 @@
-/** Members that go on with another build: which builds that can be done between, and that real members do it with what they store. */
+/** Tests which upgrades are allowed, and that real members keep their data through one. */
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ const timeout = 90_000;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const etcd = (version: string): ServerBuild => ({ kind: "etcd", version });
 
-test("Go etcd moves by one minor version, and down only where a member can rewrite its data", () => {
+test("Go etcd moves by one minor version, and downgrades only from 3.6 on", () => {
   const allowed = (from: string, to: string, back: boolean): boolean =>
     upgradeRefusal(etcd(from), etcd(to), back) === null;
   assert.equal(allowed("3.4.23", "3.5.9", false), true);
@@ -28,17 +28,17 @@ test("Go etcd moves by one minor version, and down only where a member can rewri
   assert.equal(allowed("3.7.3", "3.6.17", true), true);
   assert.equal(allowed("3.5.9", "3.5.30", true), true);
   assert.match(upgradeRefusal(etcd("3.5.9"), etcd("3.7.3"), false) ?? "", /one minor version at a time/);
-  assert.match(upgradeRefusal({ kind: "ts" }, etcd("3.7.3"), false) ?? "", /cannot go over/);
+  assert.match(upgradeRefusal({ kind: "ts" }, etcd("3.7.3"), false) ?? "", /cannot switch between them/);
   assert.equal(upgradeRefusal({ kind: "ts" }, { kind: "ts" }, true), null);
 });
 
-test("a cluster is told of an older minor version before the first member goes down to it", () => {
+test("the Downgrade API is needed only for an older minor version", () => {
   assert.equal(announcedDowngrade(etcd("3.7.3"), etcd("3.6.17")), "3.6.0");
   assert.equal(announcedDowngrade(etcd("3.6.17"), etcd("3.7.3")), null);
   assert.equal(announcedDowngrade(etcd("3.6.17"), etcd("3.6.0")), null);
 });
 
-test("a plan whose members cannot go over is refused by its words alone", () => {
+test("an impossible upgrade is refused before any build is fetched", () => {
   const text = `
 name: up
 target: etcd@3.5.9
@@ -69,7 +69,7 @@ async function launch(t: TestContext, others: ReadonlyMap<string, Program>): Pro
   return cluster;
 }
 
-test("every member is replaced in its turn, the others serve meanwhile, and nothing stored is lost", {
+test("an upgrade restarts one member at a time and loses no data", {
   timeout,
 }, async (t) => {
   const cluster = await launch(t, new Map([["other", { kind: "ts" }]]));
@@ -81,9 +81,9 @@ test("every member is replaced in its turn, the others serve meanwhile, and noth
     mostDown = Math.max(mostDown, cluster.members.filter(({ pid }) => pid === null).length);
   });
   const { effect, figures, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
-  const { members, sustain: goOn } = await effect;
+  const { members, sustain } = await effect;
   assert.deepEqual([...members].sort(), ["n1", "n2", "n3"]);
-  await goOn?.(AbortSignal.abort());
+  await sustain?.(AbortSignal.abort());
   assert.equal(mostDown, 1);
   for (const [i, { name, pid }] of cluster.members.entries()) assert.ok(pid !== null && pid !== pids[i], name);
   assert.ok((figures.get("longest restart") ?? 0) > 0);
@@ -92,12 +92,12 @@ test("every member is replaced in its turn, the others serve meanwhile, and noth
   await heal();
 });
 
-test("a member that comes back as something else than it should be is told", { timeout }, async (t) => {
+test("an upgrade fails if a member reports an unexpected version", { timeout }, async (t) => {
   const program = { kind: "ts", version: "9.9.9" } as const;
   const cluster = await launch(t, new Map([["other", program]]));
   const { effect, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
-  const { sustain: goOn } = await effect;
-  await assert.rejects(goOn?.(AbortSignal.abort()) ?? Promise.resolve(), /says that it is 3\.\d+\.\d+$/);
+  const { sustain } = await effect;
+  await assert.rejects(sustain?.(AbortSignal.abort()) ?? Promise.resolve(), /but reports version 3\.\d+\.\d+$/);
   await heal();
   assert.ok(cluster.members.every(({ pid }) => pid !== null));
 });

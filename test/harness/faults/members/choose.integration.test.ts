@@ -1,3 +1,4 @@
+/** Tests how a fault's `member` setting is resolved to a member. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";

@@ -1,11 +1,11 @@
-/** Membership against members whose lists are old, as those of a member that is cut off. */
+/** Tests membership changes when a member's list is stale, as a partitioned member's is. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdClient } from "../../../../src/client/client.ts";
 import { Operator } from "../../../../src/harness/faults/members/operator.ts";
 import { begin, fakeCluster, mortal } from "../support.ts";
 
-test("a member is replaced and promoted though the first who is asked hears of nothing", async (t) => {
+test("a member is replaced and promoted even if the first member contacted has a stale member list", async (t) => {
   const fake = await fakeCluster(t);
   fake.claims.servesLinearizable = true;
   const cluster = mortal(fake);

@@ -1,4 +1,4 @@
-/** What operators do while clients use the cluster, on real members: each piece of work is done, counted, and loses nothing. */
+/** Tests the maintenance faults on real members: each does its work, reports a metric, and loses no data. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,13 +25,13 @@ let client: EtcdClient;
 
 const clientOf = (members: LaunchedCluster["members"]) =>
   new EtcdClient({
-    ...{ endpoints: members.map(({ directClientEndpoint }) => directClientEndpoint) },
-    ...{ network: nodeStreams, clock: nodeClock, prng: new Prng(1) },
+    endpoints: members.map(({ directClientEndpoint }) => directClientEndpoint),
+    network: nodeStreams, clock: nodeClock, prng: new Prng(1),
   });
 
 before(async () => {
   const options = { members: 3, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
-  // So that whoever was away needs a snapshot soon.
+  // Short logs, so that a stopped member soon needs a snapshot.
   const flags = { "--snapshot-count": 300, "--snapshot-catchup-entries": 300 };
   cluster = await launchCluster({ ...options, flags, runDir: join(folder, "run-1") });
   client = clientOf(cluster.members);
@@ -56,17 +56,17 @@ const WORK: readonly (readonly [Fault, string])[] = [
   [{ kind: "fall-behind", member: "follower", transferMs: 50 }, "entries behind"],
 ];
 
-for (const [fault, figure] of WORK)
-  test(`${fault.kind}${"together" in fault ? " together" : ""} does what it says, and the store has all it had`, {
+for (const [fault, metric] of WORK)
+  test(`${fault.kind}${"together" in fault ? " together" : ""} reports its work and loses no keys`, {
     timeout,
   }, async () => {
     await eventually(async () => (await cluster.leader()) !== null);
     const { effect, figures, differences, heal } = begin(fault, cluster);
-    const { sustain: goOn, verifyAtEnd: lasted } = await effect;
-    // Its time is over at once: what it does it does once.
-    await goOn?.(AbortSignal.abort());
-    assert.equal((await lasted?.()) ?? null, null);
-    assert.ok((figures.get(figure) ?? 0) > 0, JSON.stringify([...figures]));
+    const { sustain, verifyAtEnd } = await effect;
+    // With an aborted signal, the fault does its work exactly once.
+    await sustain?.(AbortSignal.abort());
+    assert.equal((await verifyAtEnd?.()) ?? null, null);
+    assert.ok((figures.get(metric) ?? 0) > 0, JSON.stringify([...figures]));
     assert.deepEqual(differences, []);
     await heal();
     await eventually(async () => {
@@ -77,7 +77,7 @@ for (const [fault, figure] of WORK)
     assert.equal(Number(count), KEYS);
   });
 
-test("who takes members out waits until all are back that another fault took out", { timeout }, async () => {
+test("two faults that remove members run one after the other", { timeout }, async () => {
   await eventually(async () => (await cluster.leader()) !== null);
   const faults = [1, 2].map((seed) =>
     begin({ kind: "replace-member", member: "follower", learner: true }, cluster, seed),
@@ -87,14 +87,14 @@ test("who takes members out waits until all are back that another fault took out
   await Promise.all(faults.map(({ heal }) => heal()));
 });
 
-test("who falls behind waits until a cluster that has shrunk has grown again", { timeout }, async () => {
+test("fall-behind waits until a shrunk cluster has grown again", { timeout }, async () => {
   await eventually(async () => (await cluster.leader()) !== null);
   const faults = [
     begin({ kind: "shrink", to: 2 }, cluster),
     begin({ kind: "fall-behind", member: "leader", transferMs: 50 }, cluster),
   ];
   const effects = await Promise.all(faults.map(({ effect }) => effect));
-  await Promise.all(effects.map(({ sustain: goOn }) => goOn?.(AbortSignal.abort())));
+  await Promise.all(effects.map(({ sustain }) => sustain?.(AbortSignal.abort())));
   assert.deepEqual([faults[0]?.figures.has("grown again after"), faults[1]?.figures.has("back after")], [true, true]);
   await Promise.all(faults.map(({ heal }) => heal()));
 });
@@ -104,29 +104,29 @@ test("all members can be replaced, one after the other", { timeout }, async () =
   const ids = async () => (await client.cluster.memberList()).members.map(({ id }) => id);
   const before = await ids();
   const { effect, heal } = begin({ kind: "replace-member", member: "all", learner: true }, cluster);
-  const { sustain: goOn, members } = await effect;
+  const { sustain, members } = await effect;
   assert.deepEqual(members.toSorted(), ["n1", "n2", "n3"]);
-  await goOn?.(AbortSignal.abort());
+  await sustain?.(AbortSignal.abort());
   await heal();
   assert.equal(new Set([...before, ...(await ids())]).size, 6);
   const { count } = await client.kv.range({ key: bytes("k"), rangeEnd: bytes("l"), countOnly: true });
   assert.equal(Number(count), KEYS);
 });
 
-test("a member that stopped and could not be removed comes back with what it stored", { timeout }, async () => {
+test("a member that stopped and could not be removed restarts with its data", { timeout }, async () => {
   await eventually(async () => (await cluster.leader()) !== null);
   const interrupted = new AbortController();
   const emptied: string[] = [];
-  // Nobody is asked twice in an interrupted run, and while nobody seems to run nobody is asked at all.
-  let isDeserted = false;
-  const deserted = new Proxy(cluster, {
+  // Makes the removal fail: an interrupted run does not retry, and with no member running no request is sent.
+  let seemsDown = false;
+  const failing = new Proxy(cluster, {
     get(target, name) {
-      if (name === "members") return target.members.map((member) => (isDeserted ? { ...member, pid: null } : member));
+      if (name === "members") return target.members.map((member) => (seemsDown ? { ...member, pid: null } : member));
       if (name === "prepareToJoin") return async (member: string) => void emptied.push(member);
       if (name === "terminate")
         return async (member: string) => {
           await target.terminate(member);
-          isDeserted = true;
+          seemsDown = true;
           interrupted.abort();
         };
       const value = Reflect.get(target, name, target);
@@ -134,11 +134,11 @@ test("a member that stopped and could not be removed comes back with what it sto
     },
   });
   const fault: Fault = { kind: "replace-member", member: "follower", learner: false };
-  const { effect, heal } = begin(fault, deserted, 1, interrupted.signal);
-  const { sustain: goOn } = await effect;
-  await assert.rejects(goOn?.(interrupted.signal) ?? Promise.resolve(), /could not be removed: nobody runs/);
+  const { effect, heal } = begin(fault, failing, 1, interrupted.signal);
+  const { sustain } = await effect;
+  await assert.rejects(sustain?.(interrupted.signal) ?? Promise.resolve(), /could not be removed: no member is running/);
   assert.ok(cluster.members.some(({ pid }) => pid === null));
-  isDeserted = false;
+  seemsDown = false;
   await heal();
   assert.deepEqual(emptied, []);
   await eventually(async () => {
@@ -148,22 +148,22 @@ test("a member that stopped and could not be removed comes back with what it sto
 });
 
 test("a snapshot that never ends does not outlive an interrupted run", { timeout }, async (t) => {
-  let asked = false;
-  const silent = await startServer(t, (socket) => socket.on("data", () => (asked = true)));
+  let isContacted = false;
+  const silent = await startServer(t, (socket) => socket.on("data", () => (isContacted = true)));
   const [member] = cluster.members;
   const members = [{ ...member, directClientEndpoint: `http://${silent.address}` }];
   const interrupted = new AbortController();
-  const deaf = { members, proxyUrl: cluster.proxyUrl } as unknown as LaunchedCluster;
-  const { effect, heal } = begin({ kind: "save-snapshots", everyMs: 1 }, deaf, 1, interrupted.signal);
-  const { sustain: goOn } = await effect;
-  const going = assert.rejects(goOn?.(interrupted.signal) ?? Promise.resolve(), /no snapshot was done: /);
-  await eventually(() => asked);
+  const unresponsive = { members, proxyUrl: cluster.proxyUrl } as unknown as LaunchedCluster;
+  const { effect, heal } = begin({ kind: "save-snapshots", everyMs: 1 }, unresponsive, 1, interrupted.signal);
+  const { sustain } = await effect;
+  const sustained = assert.rejects(sustain?.(interrupted.signal) ?? Promise.resolve(), /no snapshot succeeded: /);
+  await eventually(() => isContacted);
   interrupted.abort();
-  await going;
+  await sustained;
   await heal();
 });
 
-test("who fell behind comes back, though more is written meanwhile than its narrow line carries", {
+test("a member that fell behind catches up even if the writes exceed its bandwidth limit", {
   timeout,
 }, async (t) => {
   const restart = cluster.restart.bind(cluster);

@@ -1,3 +1,4 @@
+/** Tests the detection of snapshot transfers in member logs, and the flags that provoke them. */
 import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -5,11 +6,11 @@ import { test } from "node:test";
 import type { ClusterMember } from "../../../../src/harness/cluster/cluster.ts";
 import { CATCHUP_ENTRIES_FLAG, flagWords } from "../../../../src/harness/cluster/targets/command-line.ts";
 import { watchSnapshots } from "../../../../src/harness/faults/members/snapshots.ts";
-import { Moments } from "../../../../src/harness/faults/moments.ts";
+import { Moments } from "../../../../src/harness/faults/triggers.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
 
-/** As etcd 3.4, later releases and etcd-ts say it; the last three say something else. */
+/** The first two lines announce a transfer (etcd 3.4; later releases and etcd-ts). The other three must not match. */
 const LINES = [
   "2026-01-01 10:00:00.000000 I | rafthttp: start to send database snapshot [index: 7, to a1]...\n",
   `{"level":"info","msg":"sending database snapshot","snapshot-index":7,"remote-peer-id":"a1"}\n`,
@@ -18,17 +19,17 @@ const LINES = [
   `{"level":"info","msg":"failed to send database snapshot"}\n`,
 ];
 
-test("a member's log tells when it begins to send a snapshot, and that is a moment to wait for", async (t) => {
+test("a snapshot transfer in a member's log is recorded, and fires the snapshot trigger", async (t) => {
   const folder = temporaryDirectory(t);
   const logFile = (member: string): string => join(folder, `${member}.log`);
   const members = ["n1", "n2"].map((name) => ({ name }) as ClusterMember);
   for (const { name } of members) writeFileSync(logFile(name), "it starts\n");
   const events: RunEvent[] = [];
-  const moments = new Moments();
+  const triggers = new Moments();
   const end = new AbortController();
   const record = (event: RunEvent): void => {
     events.push(event);
-    moments.happened(event);
+    triggers.happened(event);
   };
   const watching = watchSnapshots({
     cluster: { members, spares: [], logFile },
@@ -36,11 +37,11 @@ test("a member's log tells when it begins to send a snapshot, and that is a mome
     record,
     signal: end.signal,
   });
-  const came = moments.next("snapshot", end.signal);
+  const fired = triggers.next("snapshot", end.signal);
   const [first = "", ...others] = LINES;
   appendFileSync(logFile("n2"), first.slice(0, 60));
   appendFileSync(logFile("n1"), others.join(""));
-  await came;
+  await fired;
   appendFileSync(logFile("n2"), first.slice(60));
   await eventually(() => events.length === 2);
   end.abort();
@@ -51,7 +52,7 @@ test("a member's log tells when it begins to send a snapshot, and that is a mome
   );
 });
 
-test("members are told to keep few entries only where they know how", () => {
+test("--snapshot-catchup-entries is passed only to builds that support it", () => {
   const flags = { "--snapshot-count": 3, [CATCHUP_ENTRIES_FLAG]: 4 };
   const few = ["--snapshot-count=3", "--snapshot-catchup-entries=4"];
   assert.deepEqual(flagWords({ kind: "ts" }, flags), few);

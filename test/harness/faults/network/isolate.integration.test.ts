@@ -1,4 +1,4 @@
-/** Who is cut off from whom, and that a cut says what it did, whatever it looks like to those who feel it. */
+/** Tests the partition topologies, and that a cut is verified in each of its modes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
@@ -17,14 +17,14 @@ import { begin, fakeCluster } from "../support.ts";
 const timeout = 30_000;
 const names = (count: number): readonly string[] => Array.from({ length: count }, (_, i) => `n${i + 1}`);
 
-/** Whom each member reaches and is reached by, itself included. */
+/** For each member, the members that it is connected to in both directions, itself included. */
 function reach(all: readonly string[], { pairs }: Isolation): ReadonlyMap<string, readonly string[]> {
   const cut = new Set(pairs.map((pair) => pair.join()));
   const both = (a: string, b: string): boolean => !cut.has([a, b].join()) && !cut.has([b, a].join());
   return new Map(all.map((a) => [a, all.filter((b) => a === b || both(a, b))]));
 }
 
-test("a minority goes as a group and leaves a quorum; of a majority everybody is alone", async () => {
+test("a minority is isolated as a group and leaves a quorum; a majority is isolated member by member", async () => {
   for (const count of [3, 4, 5, 7]) {
     const all = names(count);
     const quorum = Math.floor(count / 2) + 1;
@@ -45,15 +45,15 @@ test("a minority goes as a group and leaves a quorum; of a majority everybody is
     const majority = await of("majority");
     assert.equal(majority.members.length, quorum);
     for (const reached of reach(all, majority).values()) assert.ok(reached.length < quorum);
-    const deaf = await of("leader", "in");
+    const inbound = await of("leader", "in");
     assert.deepEqual(
-      deaf.pairs,
+      inbound.pairs,
       all.filter((name) => name !== "n2").map((other) => [other, "n2"]),
     );
   }
 });
 
-test("the halves of a bridge meet in a follower, and nobody in a ring lacks a quorum or shares his", () => {
+test("the halves of a bridge meet in a follower, and each member of a ring sees a different majority", () => {
   for (const count of [3, 5, 7])
     for (let seed = 0; seed < 10; seed++) {
       const all = names(count);
@@ -70,49 +70,49 @@ test("the halves of a bridge meet in a follower, and nobody in a ring lacks a qu
   }
 });
 
-test("one way alone is silent, the other is seen to be open", { timeout }, async (t) => {
+test("a one-way partition blocks one direction and verifies that the other is open", { timeout }, async (t) => {
   const { cluster } = await fakeCluster(t);
   const { effect, figures, heal } = begin({ kind: "partition", isolate: "leader", way: "in" }, cluster);
-  const { verifyAtEnd: lasted } = await effect;
-  assert.equal(await lasted?.(), null);
+  const { verifyAtEnd } = await effect;
+  assert.equal(await verifyAtEnd?.(), null);
   assert.ok((figures.get("held back") ?? 0) > 0);
   await heal();
 });
 
 for (const as of CUT_WAYS)
-  test(`connections that end by ${as} are counted`, { timeout }, async (t) => {
+  test(`connections that a cut (${as}) closes are counted`, { timeout }, async (t) => {
     const { cluster, listen } = await fakeCluster(t);
     const address = listen.get(clientProxy("n2")) ?? "";
     const peer = await dial(t, address);
     const { effect, figures, heal } = begin({ kind: "cut-clients", member: "leader", as }, cluster);
-    const { verifyAtEnd: lasted } = await effect;
-    // What has been refused is closed already.
+    const { verifyAtEnd } = await effect;
+    // A rejected connection is already closed.
     if (!peer.closed) peer.socket.write(Buffer.alloc(5000));
     if (as !== "silence") await eventually(() => peer.closed);
-    else await eventually(async () => (await lasted?.()) === null);
-    assert.equal(await lasted?.(), null);
+    else await eventually(async () => (await verifyAtEnd?.()) === null);
+    assert.equal(await verifyAtEnd?.(), null);
     assert.ok((figures.get("connections cut") ?? 0) >= 1);
     await heal();
   });
 
-test("a cut that somebody else has lifted is told", { timeout }, async (t) => {
+test("a cut whose toxics were removed externally is unproven", { timeout }, async (t) => {
   const { cluster, toxiproxy, listen } = await fakeCluster(t);
   const { effect, heal } = begin({ kind: "cut-clients", member: "leader", as: "silence" }, cluster);
-  const { verifyAtEnd: lasted } = await effect;
+  const { verifyAtEnd } = await effect;
   await toxiproxy.reset();
   const peer = await dial(t, listen.get(clientProxy("n2")) ?? "");
   peer.socket.write("1");
   await peer.until(() => peer.length === 1);
-  assert.match((await lasted?.()) ?? "", /^\d+ bytes passed from clients to n2, n2 to clients$/);
+  assert.match((await verifyAtEnd?.()) ?? "", /^\d+ bytes leaked from clients to n2, n2 to clients$/);
   await heal();
 });
 
-test("what comes and goes is there, is not, and is there again", { timeout }, async (t) => {
+test("a flapping partition is switched off and on repeatedly", { timeout }, async (t) => {
   const { cluster, toxiproxy } = await fakeCluster(t);
   const { effect, figures, heal } = begin({ kind: "partition", isolate: "leader", everyMs: 5 }, cluster);
-  const { sustain: goOn, verifyAtEnd: lasted } = await effect;
+  const { sustain, verifyAtEnd } = await effect;
   const ended = new AbortController();
-  const going = goOn?.(ended.signal);
+  const sustained = sustain?.(ended.signal);
   let changes = 0;
   let cut = true;
   while (changes < 4) {
@@ -121,13 +121,13 @@ test("what comes and goes is there, is not, and is there again", { timeout }, as
     cut = text.includes('"timeout"');
   }
   ended.abort();
-  await going;
-  assert.equal(typeof (await lasted?.()), cut ? "object" : "string", "nothing was sent while it was there");
+  await sustained;
+  assert.equal(typeof (await verifyAtEnd?.()), cut ? "object" : "string", "verification sends traffic only while the cut is on");
   assert.ok(figures.has("connections cut"));
   await heal();
 });
 
-test("who joins during a cut does not reach across it", async (t) => {
+test("a member that joins during a partition is cut off too", async (t) => {
   const { cluster } = await fakeCluster(t);
   const spares = [{ name: "n4", clientEndpoint: "", directClientEndpoint: "", peerUrl: "" }];
   const context = { cluster: { ...cluster, spares }, prng: new Prng(1), interrupted: t.signal };
