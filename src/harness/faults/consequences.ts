@@ -7,7 +7,7 @@ const SAMPLE_INTERVAL_MS = 10;
 /** Maximum wait for writes to resume after a fault has healed. */
 const RECOVERY_TIMEOUT_MS = 10_000;
 
-export interface Witness {
+export interface LoadProgressSource {
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;
   /** The highest revision of a change that the load has observed. */
@@ -15,8 +15,8 @@ export interface Witness {
 }
 
 /** Starts measuring when it is constructed, and holds a timer until `end` is called. */
-export class Consequences {
-  readonly #witness: Witness;
+export class ImpactMeter {
+  readonly #witness: LoadProgressSource;
   readonly #sinceNs: number;
   readonly #timer: NodeJS.Timeout;
   #leaderNs: number | null = null;
@@ -25,7 +25,7 @@ export class Consequences {
   #longestNs = 0;
   #hasWrites = false;
 
-  constructor(progress: Witness) {
+  constructor(progress: LoadProgressSource) {
     this.#witness = progress;
     this.#sinceNs = progress.nowNs();
     this.#changedNs = this.#sinceNs;
@@ -33,7 +33,7 @@ export class Consequences {
     this.#timer = setInterval(() => this.#poll(), SAMPLE_INTERVAL_MS);
   }
 
-  happened(event: RunEvent): void {
+  onEvent(event: RunEvent): void {
     if (event.kind === "leader" && event.atNs > this.#sinceNs) this.#leaderNs ??= event.atNs;
   }
 

@@ -3,22 +3,22 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { RunEvent } from "../model/events.ts";
 import type { Phase, PlannedFault } from "../model/plan.ts";
 import { type FaultResult, Injection, type InjectionOptions } from "./injection.ts";
-import { Moments } from "./moments.ts";
+import { Triggers } from "./moments.ts";
 
 /** Injects and heals a plan's faults on one cluster, and records each step as an event. */
 export class FaultController {
   readonly #options: InjectionOptions;
   readonly #active = new Set<Injection>();
-  readonly #triggers = new Moments();
+  readonly #triggers = new Triggers();
 
   constructor(options: InjectionOptions) {
     this.#options = options;
   }
 
   /** Must receive every event of the run: events trigger `after:` faults and time leader changes. */
-  happened(event: RunEvent): void {
-    this.#triggers.happened(event);
-    for (const injection of this.#active) injection.happened(event);
+  onEvent(event: RunEvent): void {
+    this.#triggers.onEvent(event);
+    for (const injection of this.#active) injection.onEvent(event);
   }
 
   /**

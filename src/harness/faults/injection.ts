@@ -4,11 +4,11 @@ import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
 import type { FaultMetric, RunEvent } from "../model/events.ts";
 import type { PlannedFault } from "../model/plan.ts";
-import { Consequences, type Witness } from "./consequences.ts";
+import { ImpactMeter, type LoadProgressSource } from "./consequences.ts";
 import type { ActiveFault, FaultContext, FaultKind } from "./fault.ts";
 import { UndoList } from "./undo.ts";
 
-export interface InjectionOptions extends Pick<FaultContext, "cluster" | "toxiproxy" | "putLarge">, Witness {
+export interface InjectionOptions extends Pick<FaultContext, "cluster" | "toxiproxy" | "putLarge">, LoadProgressSource {
   readonly kinds: readonly FaultKind[];
   /** Absent if no history is recorded. */
   readonly recordCustom?: FaultContext["record"];
@@ -39,7 +39,7 @@ export class Injection {
   readonly #metrics = new Map<string, FaultMetric>();
   readonly #ended = new AbortController();
   #effect: ActiveFault | null = null;
-  #consequences: Consequences | null = null;
+  #impact: ImpactMeter | null = null;
   #nested: Injection | null = null;
   /** The result of `verify`: null if the fault took effect, the reason if not, undefined while there is no result. */
   #verified: string | null | undefined = undefined;
@@ -63,9 +63,9 @@ export class Injection {
   }
 
   /** Receives the run's events that other components record, such as leader changes. */
-  happened(event: RunEvent): void {
-    this.#consequences?.happened(event);
-    this.#nested?.happened(event);
+  onEvent(event: RunEvent): void {
+    this.#impact?.onEvent(event);
+    this.#nested?.onEvent(event);
   }
 
   /**
@@ -86,7 +86,7 @@ export class Injection {
       record({ atNs: nowNs(), kind: "fault-healed", fault });
       if (!isInterrupted) await this.#effect.afterHeal?.();
     }
-    const consequences = (await this.#consequences?.end(loadOver)) ?? [];
+    const consequences = (await this.#impact?.end(loadOver)) ?? [];
     const figures = [...this.#metrics.values(), ...consequences];
     if (figures.length > 0) record({ atNs: nowNs(), kind: "fault-measured", fault, figures });
     return { fault, members: this.#effect?.members ?? [], unproven, healed };
@@ -123,7 +123,7 @@ export class Injection {
         undo: (step) => {
           // The fault starts with its first undoable step: nothing before that changed the cluster.
           atNs ??= nowNs();
-          this.#consequences ??= new Consequences(this.#options);
+          this.#impact ??= new ImpactMeter(this.#options);
           this.#undoSteps.add(step);
         },
         metric: (metric) => this.#metrics.set(metric.name, metric),

@@ -3,11 +3,11 @@ import type { RunEvent } from "../model/events.ts";
 import { LEADER_CHANGE, SNAPSHOT } from "../model/plan.ts";
 
 /** Turns the run's events into triggers: a leader change, a snapshot transfer, or the healing of a named fault. */
-export class Moments {
+export class Triggers {
   readonly #waiting = new Set<{ readonly trigger: string; readonly fire: () => void }>();
   #hasLeader = false;
 
-  happened(event: RunEvent): void {
+  onEvent(event: RunEvent): void {
     const trigger = this.#triggerOf(event);
     for (const each of this.#waiting) if (each.trigger === trigger) each.fire();
   }

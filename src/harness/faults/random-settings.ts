@@ -7,26 +7,26 @@ import type { FaultSpec } from "../plan/faults.ts";
  * Returns settings in plan syntax. JSON Schema cannot express constraints between settings, so this retries until the
  * fault's own schema accepts them. Throws if it never does.
  */
-export function drawSettings(prng: Prng, { name, settings }: FaultSpec): object {
+export function randomSettings(prng: Prng, { name, settings }: FaultSpec): object {
   const schema = z.toJSONSchema(settings, { io: "input" });
   for (let tries = 0; tries < 100; tries++) {
-    const written = drawValue(prng, schema) as object;
+    const written = randomValue(prng, schema) as object;
     if (settings.safeParse(written).success) return written;
   }
   throw new Error(`cannot generate valid settings for the fault ${name}; add \`examples\` to its schema: ${JSON.stringify(schema)}`);
 }
 
-function drawValue(prng: Prng, schema: z.core.JSONSchema._JSONSchema): unknown {
+function randomValue(prng: Prng, schema: z.core.JSONSchema._JSONSchema): unknown {
   if (typeof schema === "boolean") return null;
   const { type, properties = {}, required = [], anyOf, examples, minimum = 0, maximum = 100 } = schema;
   if (examples !== undefined) return prng.pick(examples);
   if (schema.enum !== undefined) return prng.pick(schema.enum);
-  if (anyOf !== undefined) return drawValue(prng, prng.pick(anyOf));
+  if (anyOf !== undefined) return randomValue(prng, prng.pick(anyOf));
   if (type === "integer" || type === "number") return minimum + prng.below(maximum - minimum + 1);
   if (type === "boolean") return prng.below(2) === 0;
   // A string without `enum` or `examples` is taken for a duration.
   if (type === "string") return prng.pick(["5ms", "50ms", "300ms"]);
   if (type !== "object") return null;
   const wanted = Object.entries(properties).filter(([name]) => required.includes(name) || prng.below(2) === 0);
-  return Object.fromEntries(wanted.map(([name, value]) => [name, drawValue(prng, value)]));
+  return Object.fromEntries(wanted.map(([name, value]) => [name, randomValue(prng, value)]));
 }

@@ -3,9 +3,9 @@ import type { GrpcError } from "../../grpc/status.ts";
 import type { Recorder } from "../history/recorder.ts";
 import { DEADLINE_REASON } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import type { Answer, CallHandle, KvWorkload } from "./kv.ts";
+import type { KvResponse, CallHandle, KvWorkload } from "./kv.ts";
 import type { Connection, Link } from "./link.ts";
-import { SpaceRefusals } from "./no-space.ts";
+import { NoSpaceTracker } from "./no-space.ts";
 import { lacksSpace, outcomeOf, reasonOf } from "./outcomes.ts";
 
 /** With more operations in flight, the load generator would mostly measure its own queue. */
@@ -62,7 +62,7 @@ export class Calls {
   /** The timeout of all calls. May be changed only while none is in flight. */
   deadlineNs: number;
   readonly #options: CallsOptions;
-  readonly #refusals = new SpaceRefusals();
+  readonly #refusals = new NoSpaceTracker();
   #oldest: Call | null = null;
   #newest: Call | null = null;
   #inFlight = 0;
@@ -78,12 +78,12 @@ export class Calls {
   }
 
   /** The number of operations in flight that belong to no lane. */
-  get besideLanes(): number {
+  get outsideLanes(): number {
     return this.#outsideLanes;
   }
 
   /** Whether another operation may start. If not, an open loop counts it as dropped. */
-  get room(): boolean {
+  get hasCapacity(): boolean {
     return this.#inFlight < IN_FLIGHT_MAX && !this.#options.recorder.full;
   }
 
@@ -97,7 +97,7 @@ export class Calls {
     if (lane === NO_LANE) this.#outsideLanes++;
     const id = recorder.begin(phase, client, kind, key, intendedNs ?? startNs, startNs);
     const link = links[client];
-    const own = kind === CONNECT ? (link?.another() ?? null) : null;
+    const own = kind === CONNECT ? (link?.openExtra() ?? null) : null;
     const connection = own ?? link?.connection ?? null;
     if (connection === null) {
       recorder.fail(id, startNs, "failed", NOT_CONNECTED);
@@ -139,7 +139,7 @@ export class Calls {
     }
   }
 
-  #finish(call: Call, error: GrpcError | null, response: Answer | null): void {
+  #finish(call: Call, error: GrpcError | null, response: KvResponse | null): void {
     if (!call.open) return;
     const { recorder, workload, nowNs } = this.#options;
     const endNs = nowNs();

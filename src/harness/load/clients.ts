@@ -7,12 +7,12 @@ import type { ClientPicker } from "./loops.ts";
 export interface Client {
   readonly member: string;
   /** The client's member is a spare, which belongs to the cluster for at most a part of the run. */
-  readonly isOfSpare: boolean;
+  readonly isSpare: boolean;
   readonly link: Pick<Link, "connection">;
 }
 
 /** Whether the phase sends any operation only to the leader or only to followers. */
-export function asksByRole({ ask = "any" }: Pick<Phase, "ask">): boolean {
+export function routesByRole({ ask = "any" }: Pick<Phase, "ask">): boolean {
   return (typeof ask === "string" ? [ask] : Object.values(ask)).some((one) => one !== "any");
 }
 
@@ -29,12 +29,12 @@ export function clientPicker(
   const leads = (client: number): boolean => clients[client]?.member === leader;
   const of = leader === null ? null : { any: all, leader: all.filter(leads), follower: all.filter((i) => !leads(i)) };
   const fitting = OPERATION_CLASSES.map((one) => of?.[typeof ask === "string" ? ask : (ask[one] ?? "any")] ?? all);
-  const initial = fitting.map((candidates) => candidates.filter((client) => clients[client]?.isOfSpare === false));
+  const initial = fitting.map((candidates) => candidates.filter((client) => clients[client]?.isSpare === false));
   return (kind, index) => {
     const candidates = fitting[kind] as readonly number[];
     const client = candidates[index % candidates.length] as number;
-    const { isOfSpare, link } = clients[client] as Client;
-    if (!isOfSpare || link.connection !== null) return client;
+    const { isSpare, link } = clients[client] as Client;
+    if (!isSpare || link.connection !== null) return client;
     const instead = initial[kind] as readonly number[];
     return instead[index % instead.length] ?? client;
   };

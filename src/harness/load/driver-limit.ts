@@ -6,7 +6,7 @@ import type { PhaseRun } from "./driver.ts";
 const BUSY_SHARE = 0.95;
 
 /** Returns a warning for each measured phase in which the load generator was saturated. */
-export function driverLimits(
+export function saturationWarnings(
   phases: readonly Phase[],
   runs: readonly Pick<PhaseRun, "phase" | "busy">[],
 ): readonly string[] {

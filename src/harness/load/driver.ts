@@ -15,7 +15,7 @@ import { FINAL_PHASE } from "../model/history.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { Calls, NO_LANE, type Tally } from "./calls.ts";
-import { asksByRole, type Client, clientPicker } from "./clients.ts";
+import { routesByRole, type Client, clientPicker } from "./clients.ts";
 import { type KeyPicker, Keys, keyPicker } from "./keys.ts";
 import type { WorkloadKind } from "./kind.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
@@ -70,7 +70,7 @@ export interface LoadOptions {
 
 export interface CatchUpOptions {
   /** Timeout for the whole wait. Default: `idleMs`. */
-  readonly mostMs?: number;
+  readonly timeoutMs?: number;
   /** After this long without an event, a key of each lagging watcher is written. Default: never. */
   readonly fenceAfterMs?: number;
 }
@@ -182,9 +182,9 @@ export class LoadDriver {
       const { name, address, scheme = "http" } = all[member] as LoadMember;
       const login = this.#loginOf(client);
       const link = new Link({ network, address, scheme, clock, prng: this.#linkPrng.fork(), login });
-      this.#clients.push({ member: name, isOfSpare: member >= members.length, link });
+      this.#clients.push({ member: name, isSpare: member >= members.length, link });
     }
-    this.#links = this.#clients.flatMap(({ isOfSpare, link }) => (isOfSpare ? [] : [link]));
+    this.#links = this.#clients.flatMap(({ isSpare, link }) => (isSpare ? [] : [link]));
     this.#calls = new Calls({
       links: this.#clients.map(({ link }) => link),
       workload: this.#workload,
@@ -249,7 +249,7 @@ export class LoadDriver {
   /** Resolves the phase's `via` to clients. Falls back to all members if no leader is known. */
   async #clientsFor(phase: Phase): Promise<ClientPicker> {
     const { leader = async () => null, onEvent, clock, signal } = this.#options;
-    if (!asksByRole(phase)) return clientPicker(this.#clients, phase, null);
+    if (!routesByRole(phase)) return clientPicker(this.#clients, phase, null);
     const leading = await pollUntil(leader, { clock, intervalMs: POLL_MS, timeoutMs: LEADER_TIMEOUT_MS, signal });
     if (this.#clients.some(({ member }) => member === leading)) return clientPicker(this.#clients, phase, leading);
     onEvent({ atNs: this.#nowNs(), kind: "note", text: `${phase.name}: no leader is known, so requests go to all members` });
@@ -263,7 +263,7 @@ export class LoadDriver {
   putLarge(): boolean {
     const { plan } = this.#options;
     const phase = plan.phases.findIndex(({ name }) => name === this.#running?.name);
-    if (phase < 0 || !this.#isStarting || !this.#calls.room || this.#calls.besideLanes >= LARGE_IN_FLIGHT_MAX)
+    if (phase < 0 || !this.#isStarting || !this.#calls.hasCapacity || this.#calls.outsideLanes >= LARGE_IN_FLIGHT_MAX)
       return false;
     const number = this.#largePuts++;
     this.#values.writesLarge = true;
@@ -347,14 +347,14 @@ export class LoadDriver {
   async watchersCaughtUp(
     idleMs: number,
     down: readonly string[] = [],
-    { mostMs = idleMs, fenceAfterMs = Number.POSITIVE_INFINITY }: CatchUpOptions = {},
+    { timeoutMs = idleMs, fenceAfterMs = Number.POSITIVE_INFINITY }: CatchUpOptions = {},
   ): Promise<boolean> {
-    for (const watcher of this.#watchers) watcher.stay();
+    for (const watcher of this.#watchers) watcher.stopRewatching();
     const { members, clock, signal } = this.#options;
     const isDown = (watcher: number): boolean => down.includes((members[watcher % members.length] as LoadMember).name);
     const lagging = (): readonly number[] =>
       this.#watchers.flatMap((watcher, i) => (isDown(i) || watcher.hasCaughtUp ? [] : [i]));
-    const untilMs = clock.monotonicMs() + mostMs;
+    const untilMs = clock.monotonicMs() + timeoutMs;
     let reached = 0;
     let fences = 0;
     // Counted in polls rather than by the clock, so that a stall of this process is not blamed on the store.
@@ -379,7 +379,7 @@ export class LoadDriver {
     const { members, plan } = this.#options;
     const clientOfKey = new Map(watchers.map((i) => [(this.#watchers[i] as Watcher).firstKey, i % members.length]));
     for (const [key, client] of clientOfKey)
-      if (key < this.#ordinaryKeys && this.#calls.room)
+      if (key < this.#ordinaryKeys && this.#calls.hasCapacity)
         this.#calls.begin(plan.phases.length, client, PUT_KIND, key, null, NO_LANE);
     while (this.#calls.inFlight > 0) {
       await this.#pause();
@@ -476,7 +476,7 @@ export class LoadDriver {
           start: plan.clients.watchFrom ?? "next",
           prevKv: watcher % 2 === 1,
           progressEveryMs: plan.clients.progressEveryMs ?? null,
-          againEveryMs: plan.clients.watchAgainEveryMs ?? null,
+          rewatchEveryMs: plan.clients.watchAgainEveryMs ?? null,
         }),
       );
     }

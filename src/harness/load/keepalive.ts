@@ -59,7 +59,7 @@ export class KeepAliveStream {
   }
 
   /** Whether the lease has a keepalive in flight. */
-  isAsking(lease: bigint): boolean {
+  isInFlight(lease: bigint): boolean {
     return this.#inFlight.has(lease);
   }
 

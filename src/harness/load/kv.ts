@@ -46,7 +46,7 @@ const NEWEST_SHARE = 0.25;
 /** Default of `keys.perRange`. */
 const PER_RANGE = 1000;
 
-export type Answer = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse;
+export type KvResponse = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse;
 
 export interface KvOptions {
   readonly perRange?: number | undefined;
@@ -109,7 +109,7 @@ export class KvWorkload {
     kind: number,
     key: number,
     id: number,
-    done: (error: GrpcError | null, response: Answer | null) => void,
+    done: (error: GrpcError | null, response: KvResponse | null) => void,
   ): CallHandle {
     const { request, serializable, conditional, form } = BY_NUMBER[kind] as (typeof BY_NUMBER)[number];
     if (request !== "get") this.#ranges.sent(key, id);
@@ -191,7 +191,7 @@ export class KvWorkload {
   }
 
   /** Records the response to operation `id` on `key`. */
-  record(kind: number, key: number, id: number, endNs: number, response: Answer): void {
+  record(kind: number, key: number, id: number, endNs: number, response: KvResponse): void {
     const { request, conditional, form } = BY_NUMBER[kind] as (typeof BY_NUMBER)[number];
     const revision = response.header?.revision ?? 0;
     if (form === "range") this.#recordRange(key, id, endNs, revision, response as RangeResponse);
@@ -243,14 +243,14 @@ export class KvWorkload {
   }
 
   #recordRange(firstKey: number, id: number, endNs: number, revision: number, response: RangeResponse): void {
-    const { key, kv, wrong } = this.#ranges.tellingOf(this.#ranges.from(firstKey), response);
+    const { key, kv, malformed } = this.#ranges.sampleOf(this.#ranges.from(firstKey), response);
     this.#recorder.setKey(id, key);
-    if (wrong === null) {
+    if (malformed === null) {
       this.#recordRead(key, id, endNs, revision, kv ?? undefined);
       return;
     }
     const { createRevision = revision, modRevision = revision, version = 1 } = kv ?? {};
-    const text = `${wrong}${kv === null ? "" : `: ${foreignText(kv.key)}`}`;
+    const text = `${malformed}${kv === null ? "" : `: ${foreignText(kv.key)}`}`;
     const value = this.#recorder.foreign(text);
     this.#recorder.completeGet(id, endNs, revision, value, createRevision, modRevision, version, true);
   }

@@ -224,7 +224,7 @@ export class Leases {
     const { clock, deadlineMs } = this.#options;
     const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
     this.#replaced.add(lease);
-    while (this.#streams.flat().some((stream) => stream.isAsking(lease))) await pause(TICK_MS);
+    while (this.#streams.flat().some((stream) => stream.isInFlight(lease))) await pause(TICK_MS);
     await this.#queryTtl(member, lease);
     if (await this.#revokeOne(lease, clock.monotonicMs() + deadlineMs, member)) this.#gone.add(lease);
     while (this.#timer !== null && (await this.#grant(member, deadlineMs)) !== null) await pause(RETRY_MS);

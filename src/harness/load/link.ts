@@ -48,7 +48,7 @@ export class Link {
   }
 
   /** Opens an extra connection to the member, usable at once. The caller must close it; it is never redialled. */
-  another(): Connection {
+  openExtra(): Connection {
     return this.#withLogin(this.#connect());
   }
 

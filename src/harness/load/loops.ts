@@ -46,7 +46,7 @@ export function runOpenLoop(
     starting = true;
     while (dueNs <= now - beganNs && dueNs < durationNs && !signal.aborted) {
       source.next();
-      if (calls.room) calls.begin(phase, clientFor(source.kind, started), source.kind, source.key, beganNs + dueNs, 0);
+      if (calls.hasCapacity) calls.begin(phase, clientFor(source.kind, started), source.kind, source.key, beganNs + dueNs, 0);
       else unsent++;
       started++;
       dueNs = arrivals.next();
@@ -106,7 +106,7 @@ export function runLanes(options: LoopOptions, lanes: number, source: LaneSource
     };
     const step = (lane: number, now: number): void => {
       if (stopped) return;
-      if (signal.aborted || now >= endNs || !calls.room || !source.next(lane)) {
+      if (signal.aborted || now >= endNs || !calls.hasCapacity || !source.next(lane)) {
         stop();
         return;
       }

@@ -11,7 +11,7 @@ const ALARM_TIMEOUT_NS = 5e9;
  * and still returns the error (etcd-io/etcd 16659). A member returns it only after the alarm is committed, so every
  * write sent to that member afterwards is certainly rejected, until some write succeeds again.
  */
-export class SpaceRefusals {
+export class NoSpaceTracker {
   /** For each client (pinned to one member), the time since which its writes are certainly rejected. */
   readonly #sinceNs = new Map<number, number>();
 

@@ -29,7 +29,7 @@ const CERTAINLY_WITHOUT_EFFECT: readonly { code: number; text: string | null; be
 
 const PREFIX = "etcdserver: ";
 
-/** Whether the error is "database space exceeded". Such a write may still have taken effect: see `SpaceRefusals`. */
+/** Whether the error is "database space exceeded". Such a write may still have taken effect: see `NoSpaceTracker`. */
 export function lacksSpace({ code, message }: GrpcError): boolean {
   return code === StatusCode.RESOURCE_EXHAUSTED && message === `${PREFIX}mvcc: database space exceeded`;
 }

@@ -5,12 +5,12 @@ import type { Keys } from "./keys.ts";
 import type { Values } from "./values.ts";
 
 /** The key that represents a range response in the history. */
-export interface Telling {
+export interface RangeSample {
   readonly key: number;
   /** Null if the response did not contain the key. */
   readonly kv: KeyValue | null;
   /** Why the response is malformed regardless of the store's state, or null if it is well-formed. */
-  readonly wrong: string | null;
+  readonly malformed: string | null;
 }
 
 /**
@@ -64,28 +64,28 @@ export class Ranges {
     return this.#changes.subarray(first, first + count).reduce((newest, each) => Math.max(newest, Math.abs(each)), 0);
   }
 
-  tellingOf(from: number, { kvs, count, more, header }: RangeResponse): Telling {
+  sampleOf(from: number, { kvs, count, more, header }: RangeResponse): RangeSample {
     let oldest = Number.POSITIVE_INFINITY;
     let latest = -1;
-    let chosen: Telling = { key: from, kv: null, wrong: null };
+    let chosen: RangeSample = { key: from, kv: null, malformed: null };
     let next = 0;
     for (let key = from; key < from + this.#perRange; key++) {
       const kv = kvs[next] ?? null;
       const shown = kv !== null && this.#keys.indexOf(kv.key) === key ? kv : null;
       if (shown !== null) next++;
       if (shown !== null && (shown.modRevision > (header?.revision ?? 0) || this.#values.read(shown.value) < 0))
-        return { key, kv: shown, wrong: null };
+        return { key, kv: shown, malformed: null };
       const missed = this.#missed(key, shown);
       const sent = this.#sent[key] as number;
       if (missed < oldest || (oldest === Number.POSITIVE_INFINITY && sent > latest))
-        chosen = { key, kv: shown, wrong: null };
+        chosen = { key, kv: shown, malformed: null };
       oldest = Math.min(oldest, missed);
       latest = Math.max(latest, sent);
     }
     const unexpected = kvs[next];
-    if (unexpected !== undefined) return { key: from, kv: unexpected, wrong: "a key out of order or out of range" };
+    if (unexpected !== undefined) return { key: from, kv: unexpected, malformed: "a key out of order or out of range" };
     if (count !== kvs.length || more)
-      return { key: from, kv: kvs[0] ?? null, wrong: `${kvs.length} keys of ${count} and ${more ? "" : "no "}more` };
+      return { key: from, kv: kvs[0] ?? null, malformed: `${kvs.length} keys of ${count} and ${more ? "" : "no "}more` };
     return chosen;
   }
 

@@ -44,7 +44,7 @@ export interface WatcherOptions {
   /** Interval between progress requests, or null for none. */
   readonly progressEveryMs: number | null;
   /** Interval after which the watch is cancelled and recreated, or null for never. */
-  readonly againEveryMs: number | null;
+  readonly rewatchEveryMs: number | null;
 }
 
 /**
@@ -114,7 +114,7 @@ export class Watcher {
   }
 
   /** Stops the periodic recreation of the watch, so that it can catch up at the end of the run. */
-  stay(): void {
+  stopRewatching(): void {
     this.#rewatchTimer?.cancel();
     this.#rewatchTimer = null;
     this.#keepsWatch = true;
@@ -173,10 +173,10 @@ export class Watcher {
 
   /** Schedules cancelling the watch and creating a new one, if the plan sets `watchAgainEvery`. */
   #scheduleRewatch(stream: ClientStream<WatchRequest>): void {
-    const { clock, againEveryMs } = this.#options;
+    const { clock, rewatchEveryMs } = this.#options;
     this.#rewatchTimer?.cancel();
-    if (againEveryMs === null || this.#keepsWatch) return;
-    this.#rewatchTimer = clock.after(againEveryMs, () => {
+    if (rewatchEveryMs === null || this.#keepsWatch) return;
+    this.#rewatchTimer = clock.after(rewatchEveryMs, () => {
       if (this.#stream !== stream) return;
       this.#stream = null;
       this.#ended("cancelled to start a new watch");

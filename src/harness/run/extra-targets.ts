@@ -1,7 +1,7 @@
 import type { ClusterBuilds, MemberFlags, ServerBuild } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { FaultKind } from "../faults/fault.ts";
-import { allNeeds, leastOf } from "../faults/members/requirements.ts";
+import { mergeDiskNeeds, mergeFlags } from "../faults/members/requirements.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import { parseTarget } from "../plan/target.ts";
 import type { Registry } from "../registry.ts";
@@ -16,13 +16,13 @@ export function otherTargets({ faults }: Plan, registry: Registry): ReadonlyMap<
 /** What members are to be started with by the plan's own words, and by what its faults need, which counts where both say something. */
 export function memberFlags({ faults, flags = {} }: Plan, registry: Registry): MemberFlags {
   const own = Object.entries(flags).map(([name, value]) => [`--${name}`, value] as const);
-  const needed = leastOf(faults.map(({ fault }) => kindOf(fault.kind, registry)?.memberFlags?.(fault) ?? {}));
+  const needed = mergeFlags(faults.map(({ fault }) => kindOf(fault.kind, registry)?.memberFlags?.(fault) ?? {}));
   return { ...Object.fromEntries(own), ...needed };
 }
 
 /** What the plan's faults need members' disks to be. */
 export function diskNeeds({ faults }: Plan, registry: Registry): DiskNeeds {
-  return allNeeds(faults.map(({ fault }) => kindOf(fault.kind, registry)?.diskNeeds?.(fault) ?? {}));
+  return mergeDiskNeeds(faults.map(({ fault }) => kindOf(fault.kind, registry)?.diskNeeds?.(fault) ?? {}));
 }
 
 /** How many members the plan's faults may add to its own. They take turns, so the most that one of them adds. */

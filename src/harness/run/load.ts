@@ -9,7 +9,7 @@ import type { InjectionOptions } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/members/leaders.ts";
 import { watchSnapshots } from "../faults/members/snapshots.ts";
 import { LoadDriver, type PhaseRun } from "../load/driver.ts";
-import { driverLimits } from "../load/driver-limit.ts";
+import { saturationWarnings } from "../load/driver-limit.ts";
 import type { LoadMember } from "../load/kind.ts";
 import type { CpuReading } from "../metrics/cpu.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -62,7 +62,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   const record = (event: RunEvent): void => {
     journal.record(event);
     cpu.happened(event);
-    controller?.happened(event);
+    controller?.onEvent(event);
   };
   let driver: LoadDriver | null = null;
   const controller = controllerOf(context, {
@@ -119,7 +119,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     if (sharesStore(plan) && driver.progress().unknown > 0) await lateWrites(context.progress);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const starvation = await host.stop();
-    return { driver, cpu: await cpu.readings(), unsent, starvation, warnings: driverLimits(plan.phases, runs) };
+    return { driver, cpu: await cpu.readings(), unsent, starvation, warnings: saturationWarnings(plan.phases, runs) };
   } finally {
     clearInterval(display);
     leadersEnd.abort();

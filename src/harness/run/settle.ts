@@ -63,7 +63,7 @@ export async function settle(context: Settling, driver: LoadDriver, shared: bool
   const startedNs = nowNs();
   const caughtUp = await (isChecked
     ? driver.watchersCaughtUp(CATCH_UP_IDLE_MS, [...absent, ...behind], {
-        mostMs: CATCH_UP_MOST_MS,
+        timeoutMs: CATCH_UP_MOST_MS,
         fenceAfterMs: FENCE_AFTER_MS,
       })
     : driver.watchersCaughtUp(UNCHECKED_CATCH_UP_LIMIT_MS, [...absent, ...behind]));

@@ -222,13 +222,13 @@ test("a fault can wait for another fault to heal or for a leader change, and is 
     after("leader-change", "third"),
     after("fifth", "x"),
   ];
-  const leader = (term: number): void => controller.happened({ atNs: 1, kind: "leader", member: "n1", term });
+  const leader = (term: number): void => controller.onEvent({ atNs: 1, kind: "leader", member: "n1", term });
   const healed = (): readonly string[] =>
     events.flatMap((event) => (event.kind === "fault-healed" ? [event.fault] : []));
   leader(1);
   const results = await controller.runPhase(PHASE, planned, new AbortController().signal, async () => {
     await eventually(() => healed().includes("first"));
-    controller.happened({ atNs: 2, kind: "fault-healed", fault: "first" });
+    controller.onEvent({ atNs: 2, kind: "fault-healed", fault: "first" });
     await eventually(() => healed().includes("second"));
     assert.equal(healed().includes("third"), false, "the first leader is no change");
     leader(2);

@@ -4,12 +4,12 @@ import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { hold, isHeld } from "../../../src/harness/faults/holds.ts";
 import { eventually } from "../cluster/support.ts";
-import { begin, fakeCluster, mortal } from "./support.ts";
+import { begin, fakeCluster, killable } from "./support.ts";
 
 const timeout = 30_000;
 
 test("a member that two faults hold down starts when the second has healed", async (t) => {
-  const cluster = mortal(await fakeCluster(t));
+  const cluster = killable(await fakeCluster(t));
   const up = () => cluster.members.filter(({ pid }) => pid !== null).map(({ name }) => name);
   const all = begin({ kind: "kill", member: "all" }, cluster);
   await all.effect;
@@ -22,7 +22,7 @@ test("a member that two faults hold down starts when the second has healed", asy
 });
 
 test("a rolling restart waits for a member that is killed, and does not start it", { timeout }, async (t) => {
-  const cluster = mortal(await fakeCluster(t));
+  const cluster = killable(await fakeCluster(t));
   let failedProbes = 0;
   cluster.servesLinearizable = async (member) => {
     const runs = cluster.members.some(({ name, pid }) => name === member && pid !== null);
@@ -37,7 +37,7 @@ test("a rolling restart waits for a member that is killed, and does not start it
   assert.equal(await verifyAtEnd?.(), null);
   await kill.heal();
   await sustained;
-  assert.ok(rolling.figures.has("longest restart"));
+  assert.ok(rolling.metrics.has("longest restart"));
 });
 
 test("a member that two faults pause is resumed once, when the second has healed", async (t) => {

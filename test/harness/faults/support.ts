@@ -88,7 +88,7 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
 }
 
 /** Wraps a fake cluster so that `kill`, `terminate` and `restart` change its members' pids. */
-export function mortal({ cluster }: FakeCluster): FakeCluster["cluster"] {
+export function killable({ cluster }: FakeCluster): FakeCluster["cluster"] {
   const down = new Set<string>();
   return Object.defineProperties(Object.create(cluster), {
     members: { get: () => cluster.members.map((member) => ({ ...member, pid: down.has(member.name) ? null : 1 })) },
@@ -98,15 +98,15 @@ export function mortal({ cluster }: FakeCluster): FakeCluster["cluster"] {
   }) as FakeCluster["cluster"];
 }
 
-export interface Begun {
+export interface InjectedFault {
   /** Rejects if the fault could not be injected; `heal` must still be called. */
   readonly effect: Promise<Omit<ActiveFault, "prove"> & { prove(): Promise<string | null> }>;
   /** The recorded round trips, by "before", "during" and "after". */
   readonly trips: ReadonlyMap<string, RoundTrips>;
   /** The metrics that the fault reported, by name. */
-  readonly figures: ReadonlyMap<string, number>;
+  readonly metrics: ReadonlyMap<string, number>;
   /** The hash divergences that the fault reported. */
-  readonly differences: readonly string[];
+  readonly divergences: readonly string[];
   /** Members that exited rather than serve damaged data. */
   readonly refusals: readonly string[];
   /** Runs the undo steps, as the controller does. */
@@ -120,7 +120,7 @@ export function begin(
   seed = 1,
   interrupted: AbortSignal = new AbortController().signal,
   putLarge: () => boolean = () => false,
-): Begun {
+): InjectedFault {
   const kind = FAULT_KINDS.find(({ name }) => name === fault.kind);
   assert.ok(kind !== undefined);
   const undoSteps = new UndoList();
@@ -129,8 +129,8 @@ export function begin(
   const undo = (step: () => Promise<void>): void => undoSteps.add(step);
   const trips = new Map<string, RoundTrips>();
   const measured = (when: string, each: RoundTrips): unknown => trips.set(when, each);
-  const figures = new Map<string, number>();
-  const differences: string[] = [];
+  const metrics = new Map<string, number>();
+  const divergences: string[] = [];
   const refusals: string[] = [];
   const { signal } = new AbortController();
   const context: FaultContext = {
@@ -142,12 +142,12 @@ export function begin(
       prng: namedPrng(seed, name),
       undo,
       recordRoundTrips: measured,
-    metric: ({ name, value }) => figures.set(name, value),
+    metric: ({ name, value }) => metrics.set(name, value),
     putLarge,
     record: () => undefined,
     log: () => undefined,
     recordRefusal: (member) => refusals.push(member),
-    recordDivergence: (_, text) => differences.push(text),
+    recordDivergence: (_, text) => divergences.push(text),
     injectNested: async () => undefined,
   };
   const effect = kind.inject(fault, context).then((made) => ({
@@ -161,8 +161,8 @@ export function begin(
   return {
     effect,
     trips,
-    figures,
-    differences,
+    metrics,
+    divergences,
     refusals,
     async heal() {
       const made = await effect.catch(() => null);

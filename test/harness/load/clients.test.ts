@@ -8,7 +8,7 @@ test("a spare gets requests only while it is connected; a disconnected initial m
   const spare: { connection: Connection | null } = { connection: null };
   const clients = ["n1", "n2", "n3"].map((member) => ({
     member,
-    isOfSpare: member === "n3",
+    isSpare: member === "n3",
     link: member === "n3" ? spare : { connection: null },
   }));
   const picks = (ask: "any" | "leader" | "follower", leader: string | null): string =>

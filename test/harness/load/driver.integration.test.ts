@@ -403,7 +403,7 @@ test("a watcher that keeps receiving events is waited for beyond the idle timeou
       };
       while (server.revision < 40) await driver.runPhase(trickle);
       release();
-      assert.equal(await driver.watchersCaughtUp(300, [], { mostMs: LONG_MS }), true);
+      assert.equal(await driver.watchersCaughtUp(300, [], { timeoutMs: LONG_MS }), true);
       assert.equal(watchVerdict(driver), "valid");
     },
     { plan: { ...plan, phases: [trickle] } },

@@ -5,7 +5,7 @@ import type { GrpcError } from "../../../src/grpc/status.ts";
 import { Recorder } from "../../../src/harness/history/recorder.ts";
 import { Calls } from "../../../src/harness/load/calls.ts";
 import { Keys, keyPicker } from "../../../src/harness/load/keys.ts";
-import { type Answer, KvWorkload } from "../../../src/harness/load/kv.ts";
+import { type KvResponse, KvWorkload } from "../../../src/harness/load/kv.ts";
 import type { Link } from "../../../src/harness/load/link.ts";
 import type { LoopOptions } from "../../../src/harness/load/loops.ts";
 import { OperationSource } from "../../../src/harness/load/schedule.ts";
@@ -14,7 +14,7 @@ import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import { PutResponse, ResponseHeader } from "../../../src/proto/gen/etcdserverpb.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-type Done = (error: GrpcError | null, answer: Answer | null) => void;
+type Done = (error: GrpcError | null, answer: KvResponse | null) => void;
 
 /** A load driver without sockets: it has one client, and the test plays the server. */
 export class Bench {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
-import { SpaceRefusals } from "../../../src/harness/load/no-space.ts";
+import { NoSpaceTracker } from "../../../src/harness/load/no-space.ts";
 import { outcomeOf, reasonOf } from "../../../src/harness/load/outcomes.ts";
 
 test("a request that never reached the server has failed, whatever its status code", () => {
@@ -39,7 +39,7 @@ test("everything else is unknown: it may have taken effect", () => {
 });
 
 test("a NOSPACE error is a definite failure from the alarm until the next successful write", () => {
-  const refusals = new SpaceRefusals();
+  const refusals = new NoSpaceTracker();
   const second = 1e9;
   assert.equal(refusals.refused(0, 0, second), false, "it may be one of those that filled the store");
   assert.equal(refusals.refused(0, 0.9 * second, 1.1 * second), false, "sent before the member had refused anything");

@@ -30,12 +30,12 @@ test("a range always reads as many keys, and the last one ends with the prefix",
 test("the key that lacks the oldest known change is chosen, whether it is stale, missing or not deleted", () => {
   const ranges = new Ranges(keys, values, 10);
   for (const [key, revision] of [5, 6, 7, 8].entries()) ranges.changed(key, revision, false);
-  const keyOf = (shown: Readonly<Record<number, number>>): number => ranges.tellingOf(0, responseWith(shown)).key;
+  const keyOf = (shown: Readonly<Record<number, number>>): number => ranges.sampleOf(0, responseWith(shown)).key;
   assert.equal(keyOf({ 0: 5, 1: 4, 2: 4, 3: 8 }), 1);
   assert.equal(keyOf({ 0: 5, 1: 6, 3: 8 }), 2);
   ranges.changed(3, 20, true);
   ranges.changed(3, 19, false);
-  assert.deepEqual(ranges.tellingOf(0, responseWith({ 0: 5, 1: 6, 2: 7, 3: 19 })).kv?.modRevision, 19);
+  assert.deepEqual(ranges.sampleOf(0, responseWith({ 0: 5, 1: 6, 2: 7, 3: 19 })).kv?.modRevision, 19);
 });
 
 test("if no change is missing, the key written last is chosen, since the response may be torn", () => {
@@ -43,15 +43,15 @@ test("if no change is missing, the key written last is chosen, since the respons
   ranges.sent(4, 11);
   ranges.sent(8, 12);
   ranges.sent(2, 10);
-  assert.deepEqual(ranges.tellingOf(0, responseWith({ 8: 3 })).key, 8);
-  assert.deepEqual(ranges.tellingOf(0, responseWith({ 1: 3 })), { key: 8, kv: null, wrong: null });
+  assert.deepEqual(ranges.sampleOf(0, responseWith({ 8: 3 })).key, 8);
+  assert.deepEqual(ranges.sampleOf(0, responseWith({ 1: 3 })), { key: 8, kv: null, wrong: null });
   ranges.changed(1, 9, false);
-  assert.equal(ranges.tellingOf(0, responseWith({ 1: 3 })).key, 1);
+  assert.equal(ranges.sampleOf(0, responseWith({ 1: 3 })).key, 1);
 });
 
 test("a malformed response is recorded as such", () => {
   const ranges = new Ranges(keys, values, 4);
-  const wrong = (response: RangeResponse): string | null => ranges.tellingOf(2, response).wrong;
+  const wrong = (response: RangeResponse): string | null => ranges.sampleOf(2, response).malformed;
   assert.equal(wrong(responseWith({ 2: 3, 3: 3, 5: 3 })), null);
   assert.match(wrong(responseWith({ 2: 3, 7: 3 })) ?? "", /out of order or out of range/);
   const { kvs } = responseWith({ 2: 3, 3: 3 });
@@ -62,6 +62,6 @@ test("a malformed response is recorded as such", () => {
   const [first, second] = responseWith({ 2: 3, 3: 3 }).kvs as [KeyValue, KeyValue];
   const foreignValue = { ...second, value: Buffer.from("something else!!") };
   const foreign = responseWith({}, { kvs: [first, foreignValue], count: 2 });
-  assert.equal(ranges.tellingOf(2, foreign).key, 3);
-  assert.equal(ranges.tellingOf(2, responseWith({ 2: 3, 3: 101 })).key, 3);
+  assert.equal(ranges.sampleOf(2, foreign).key, 3);
+  assert.equal(ranges.sampleOf(2, responseWith({ 2: 3, 3: 101 })).key, 3);
 });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { driverLimits } from "../../../src/harness/load/driver-limit.ts";
+import { saturationWarnings } from "../../../src/harness/load/driver-limit.ts";
 import { Keys, keyPicker } from "../../../src/harness/load/keys.ts";
 import { Arrivals, OperationSource } from "../../../src/harness/load/schedule.ts";
 import { Values } from "../../../src/harness/load/values.ts";
@@ -102,7 +102,7 @@ test("a saturated load generator is reported for measured phases only", () => {
     phase: name,
     busy: name === "calm" ? 0.7 : 0.987,
   }));
-  const limits = driverLimits([phase("warm-up", false), phase("steady", true), phase("calm", true)], runs);
+  const limits = saturationWarnings([phase("warm-up", false), phase("steady", true), phase("calm", true)], runs);
   assert.equal(limits.length, 1);
   assert.match(limits[0] ?? "", /^steady: the load generator was the bottleneck \(98 % busy\)/);
 });

@@ -2,26 +2,26 @@
 import { z } from "zod";
 import { allMemberNames, isMember } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
-import { soonLeader } from "../members/leaders.ts";
-import { cutWay } from "../network/cut.ts";
+import { waitForLeader } from "../members/leaders.ts";
+import { cutMode } from "../network/cut.ts";
 import { every, withEvery } from "../network/flap.ts";
 import { bridge } from "../network/isolate.ts";
-import { keepApart, type Separation } from "../network/separation.ts";
+import { injectPartition, type PartitionSettings } from "../network/separation.ts";
 
-const settings: z.ZodType<Separation> = z.strictObject({ as: cutWay, every }).transform(withEvery);
+const settings: z.ZodType<PartitionSettings> = z.strictObject({ as: cutMode, every }).transform(withEvery);
 
 /** The half without the leader can start elections that disrupt the other half through the bridge member. */
-export const BRIDGE: FaultKind<Separation> = {
+export const BRIDGE: FaultKind<PartitionSettings> = {
   name: "bridge",
   description: "Partitions the members into two halves that are connected only through one follower, the bridge.",
   settings,
   minMembers: () => 3,
   async inject(how, context) {
     const { cluster, prng, interrupted } = context;
-    const leader = (await soonLeader(cluster, interrupted))?.member ?? "";
+    const leader = (await waitForLeader(cluster, interrupted))?.member ?? "";
     const names = cluster.members.map(({ name }) => name);
     const later = allMemberNames(cluster).filter((name) => !isMember(cluster, name));
     const isolation = bridge(names, leader, prng, later);
-    return await keepApart(isolation, how, `cluster split into two halves, bridged only by ${isolation.members[0]}`, context);
+    return await injectPartition(isolation, how, `cluster split into two halves, bridged only by ${isolation.members[0]}`, context);
   },
 };

@@ -1,6 +1,6 @@
 /** The fault `change-users`: keeps changing the auth store under load. */
 import type { FaultKind } from "../fault.ts";
-import { Operator, type Repeated, repeated } from "../members/operator.ts";
+import { Operator, type RepeatSettings, repeatSettings } from "../members/operator.ts";
 
 /** The temporary user has no role, so its password protects nothing. */
 const PASSWORD = "faultline";
@@ -9,17 +9,17 @@ const PASSWORD = "faultline";
  * Each change raises the auth revision, which every request carries, and so forces all clients to authenticate again.
  * Members that disagree on the auth revision apply different requests (etcd-io/etcd 11651).
  */
-export const CHANGE_USERS: FaultKind<Repeated> = {
+export const CHANGE_USERS: FaultKind<RepeatSettings> = {
   name: "change-users",
   description:
     "Repeatedly adds and deletes a user, through each member in turn, which forces all clients to authenticate again.",
-  settings: repeated,
+  settings: repeatSettings,
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);
     let added = 0;
     const description = `a user is added and deleted every ${everyMs} ms`;
-    return operator.keepDoing("change", everyMs, description, async (member) => {
+    return operator.repeating("change", everyMs, description, async (member) => {
       const { auth } = operator.at(member);
       const name = `${context.name}-${added++}`;
       await auth.addUser({ name, password: PASSWORD });

@@ -37,7 +37,7 @@ export const COMPACT: FaultKind<Compact> = {
     const operator = new Operator(context);
     let compacted = 0;
     const description = `the store is compacted every ${everyMs} ms, keeping ${keep} revisions`;
-    return operator.keepDoing("compaction", everyMs, description, async (member) => {
+    return operator.repeating("compaction", everyMs, description, async (member) => {
       const revisions = Object.values(await cluster.revisions()).filter((revision) => revision !== null);
       const revision = Math.max(0, ...revisions) - keep;
       if (revision <= compacted) throw new Error("there was nothing to compact");

@@ -3,20 +3,20 @@ import { z } from "zod";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember } from "../members/choose.ts";
-import { CUT_WAYS, CUT_WAYS_TEXT, Cut, type CutWay } from "../network/cut.ts";
-import { every, everyText, withEvery } from "../network/flap.ts";
-import { clientLines } from "../network/links.ts";
+import { CUT_MODES, CUT_MODES_TEXT, Cut, type CutMode } from "../network/cut.ts";
+import { every, flapText, withEvery } from "../network/flap.ts";
+import { clientLinks } from "../network/links.ts";
 
 interface CutClients {
   readonly member: MemberChoice;
-  readonly as: CutWay;
+  readonly as: CutMode;
   readonly everyMs?: number | undefined;
 }
 
 const settings: z.ZodType<CutClients> = z
   .strictObject({
     member: z.enum(MEMBER_CHOICES),
-    as: z.enum(CUT_WAYS).default("silence").describe(CUT_WAYS_TEXT),
+    as: z.enum(CUT_MODES).default("silence").describe(CUT_MODES_TEXT),
     every,
   })
   .transform(withEvery);
@@ -29,11 +29,11 @@ export const CUT_CLIENTS: FaultKind<CutClients> = {
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   async inject({ member: choice, as, everyMs }, context) {
     const member = await chooseMember(choice, context);
-    const cut = new Cut(context, as, clientLines(member));
+    const cut = new Cut(context, as, clientLinks(member));
     await cut.place();
     return {
       members: [member],
-      description: `${choice} ${member} cut off from its clients, by ${as}${everyText(everyMs)}; its peers still reach it`,
+      description: `${choice} ${member} cut off from its clients, by ${as}${flapText(everyMs)}; its peers still reach it`,
       ...cut.effect(everyMs),
     };
   },

@@ -3,9 +3,9 @@ import { z } from "zod";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
-import { Operator, type Repeated } from "../members/operator.ts";
+import { Operator, type RepeatSettings } from "../members/operator.ts";
 
-interface Defragment extends Repeated {
+interface Defragment extends RepeatSettings {
   readonly together?: number | undefined;
 }
 
@@ -46,7 +46,7 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
       together === undefined
         ? `a member is defragmented every ${everyMs} ms, round-robin`
         : `all members are defragmented together every ${everyMs} ms`;
-    return operator.keepDoing("defragmentation", everyMs, description, async (member) => {
+    return operator.repeating("defragmentation", everyMs, description, async (member) => {
       const members = together === undefined ? [member] : context.cluster.members.map(({ name }) => name);
       await allOf(members.map(defragment));
       await compareHashes(context);

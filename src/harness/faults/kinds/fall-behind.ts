@@ -11,10 +11,10 @@ import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 import { Operator } from "../members/operator.ts";
-import { comeBack } from "../members/rolling.ts";
-import { takeTurn } from "../members/turns.ts";
-import { peerLines } from "../network/links.ts";
-import { neverWritten } from "../network/round-trips.ts";
+import { waitUntilServing } from "../members/rolling.ts";
+import { lockMembership } from "../members/turns.ts";
+import { peerLinks } from "../network/links.ts";
+import { noOpTxn } from "../network/round-trips.ts";
 import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts";
 
 /** Members compact their Raft logs after this many entries, and keep as many for slow followers. */
@@ -79,8 +79,8 @@ async function forceSnapshot(member: string, transferMs: number, operator: Opera
   // Members compact their logs only up to what their backends have persisted. That index is not exposed and can lag far
   // behind fast writes, so retry with twice as many entries until a snapshot is needed.
   for (let behind = kept + 2 * SNAPSHOT_COUNT; ; behind *= 2) {
-    const endTurn = await takeTurn(cluster);
-    undo(async () => endTurn());
+    const unlock = await lockMembership(cluster);
+    undo(async () => unlock());
     untilMs ??= performance.now() + FALL_BEHIND_TIMEOUT_MS;
     if (!isMember(cluster, member)) throw new Error(`${member} has left the cluster`);
     const start = await keepDown(cluster, [member]);
@@ -96,8 +96,8 @@ async function forceSnapshot(member: string, transferMs: number, operator: Opera
     await addToxics(context, toxics);
     const startMs = performance.now();
     await start();
-    endTurn();
-    const back = comeBack(member, context);
+    unlock();
+    const back = waitUntilServing(member, context);
     // Lift the bandwidth limit in time: the load may exceed it, and the member would then never catch up.
     await atMost(START_MS + transferMs, back);
     await removeToxics(context.toxiproxy, toxics);
@@ -124,7 +124,7 @@ async function appendEntries(
     const { kv } = operator.at(members[writer % members.length] ?? "");
     while (written < behind && !interrupted.aborted) {
       if (performance.now() > untilMs) throw new Error(`the other members appended only ${written} entries: ${reason}`);
-      await kv.txn(neverWritten(0), { timeoutMs: WRITE_TIMEOUT_MS }).then(
+      await kv.txn(noOpTxn(0), { timeoutMs: WRITE_TIMEOUT_MS }).then(
         () => written++,
         (error: Error) => (reason = error.message),
       );
@@ -156,8 +156,8 @@ function bandwidthLimits(
   kilobytesPerSecond: number,
 ): readonly PlacedToxic[] {
   const rate = Math.max(1, Math.round(kilobytesPerSecond));
-  const lines = all.flatMap((other) => (other === member ? [] : peerLines(other, member)));
-  return lines.map(({ proxy, stream }) => {
+  const links = all.flatMap((other) => (other === member ? [] : peerLinks(other, member)));
+  return links.map(({ proxy, stream }) => {
     const name = `${fault}-${stream}`;
     return { proxy, toxic: { name, stream, toxicity: 1, type: "bandwidth", attributes: { rate } } };
   });

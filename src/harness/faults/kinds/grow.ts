@@ -48,12 +48,12 @@ export const GROW: FaultKind<Grow> = {
       description: `the cluster grows by ${members.join(", ")}${learner ? ", each added as a learner" : ""}, and shrinks again`,
       async sustain(ended) {
         await timed("grown after", async () => {
-          for (const spare of spares) if (!interrupted.aborted) await membership.letIn(spare, learner);
+          for (const spare of spares) if (!interrupted.aborted) await membership.addSpare(spare, learner);
         });
         if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
         // Compare hashes now: the new members are gone by the run's final comparison.
         await compareHashes(context);
-        await timed("shrunk again after", () => membership.sendAway());
+        await timed("shrunk again after", () => membership.removeSpares());
       },
     };
   },

@@ -1,13 +1,13 @@
 /** The fault `kill`: crashes members with SIGKILL. */
 import type { FaultKind } from "../fault.ts";
-import { type Downed, downed, takeDown } from "../members/down.ts";
+import { type TakeDownSettings, takeDownSettings, takeDown } from "../members/down.ts";
 
 /** Data in the process is lost, but the OS page cache survives: see `power-loss` for losing that too. */
-export const KILL: FaultKind<Downed> = {
+export const KILL: FaultKind<TakeDownSettings> = {
   name: "kill",
   description:
     "Kills a member, or all members, with SIGKILL, and restarts it on its data directory when the fault ends.",
-  settings: downed,
+  settings: takeDownSettings,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   inject: (settings, context) =>
     takeDown(settings, "killed", context, (members) =>

@@ -6,9 +6,9 @@ import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { moment } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember } from "../members/choose.ts";
-import { comeAndGo, every, everyText } from "../network/flap.ts";
-import { clientLines, type Line, peerLines } from "../network/links.ts";
-import { measureRoundTrips, type Question, type RoundTrips } from "../network/round-trips.ts";
+import { flap, every, flapText } from "../network/flap.ts";
+import { clientLinks, type DirectedLink, peerLinks } from "../network/links.ts";
+import { measureRoundTrips, type Probe, type RoundTrips } from "../network/round-trips.ts";
 import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../network/toxics.ts";
 
 const DELAY_MAX_MS = 10_000;
@@ -79,8 +79,8 @@ export const LATENCY: FaultKind<Latency> = {
     const measure = await roundTripMeter(latency, chosen, context);
     const measureBaseline = (): Promise<RoundTrips> => measure(AbortSignal.timeout(BASELINE_TIMEOUT_MS));
     measured("before", await measureBaseline());
-    const lines = linesOf(latency, allMemberNames(cluster), chosen);
-    const toxics = toxicsOf(latency).map((toxic) => lines.map(placed(toxic, name)));
+    const links = affectedLinks(latency, allMemberNames(cluster), chosen);
+    const toxics = toxicsOf(latency).map((toxic) => links.map(placed(toxic, name)));
     for (const each of toxics) await addToxics(context, each);
     const lift = (): Promise<void> => removeToxics(context.toxiproxy, toxics.flat());
     const place = async (): Promise<void> => {
@@ -93,7 +93,7 @@ export const LATENCY: FaultKind<Latency> = {
     });
     return {
       members: chosen === null ? names : [chosen],
-      description: `${describe(latency, chosen)}${everyText(everyMs)}`,
+      description: `${describe(latency, chosen)}${flapText(everyMs)}`,
       async verify(ended) {
         const trips = await measure(ended).finally(seen);
         measured("during", trips);
@@ -102,20 +102,20 @@ export const LATENCY: FaultKind<Latency> = {
       // Flapping starts only after the delay has been measured.
       ...(everyMs === undefined
         ? {}
-        : { sustain: (ended) => measuredOnce.then(() => comeAndGo(everyMs, { lift, place }, ended)) }),
+        : { sustain: (ended) => measuredOnce.then(() => flap(everyMs, { lift, place }, ended)) }),
       afterHeal: async () => measured("after", await measureBaseline()),
     };
   },
 };
 
-function linesOf({ between, way }: Latency, members: readonly string[], chosen: string | null): readonly Line[] {
-  const lines =
+function affectedLinks({ between, way }: Latency, members: readonly string[], chosen: string | null): readonly DirectedLink[] {
+  const links =
     between === "clients"
-      ? members.flatMap(clientLines)
-      : members.flatMap((from) => members.filter((to) => to !== from).flatMap((to) => peerLines(from, to)));
-  const isAffected = ({ from, to }: Line): boolean =>
+      ? members.flatMap(clientLinks)
+      : members.flatMap((from) => members.filter((to) => to !== from).flatMap((to) => peerLinks(from, to)));
+  const isAffected = ({ from, to }: DirectedLink): boolean =>
     chosen === null || (way !== "in" && from === chosen) || (way !== "out" && to === chosen);
-  return lines.filter(isAffected);
+  return links.filter(isAffected);
 }
 
 /**
@@ -129,7 +129,7 @@ function toxicsOf({ delayMs, jitterMs, kilobytesPerSecond }: Latency): readonly 
   ];
 }
 
-function placed(toxic: ToxicSettings, fault: string): (line: Line) => PlacedToxic {
+function placed(toxic: ToxicSettings, fault: string): (line: DirectedLink) => PlacedToxic {
   return ({ proxy, stream }) => {
     return { proxy, toxic: { ...toxic, name: `${fault}-${toxic.type}-${stream}`, stream, toxicity: 1 } };
   };
@@ -158,9 +158,9 @@ async function roundTripMeter(
   );
   const timeoutMs = PROBE_TIMEOUT_MS + 10 * delayMs;
   const user = cluster.logins?.operator;
-  const probe: Question = { confirmedBy: isClients ? "member" : "quorum", bytes, timeoutMs, user };
-  const prng = prng.fork();
-  return (ended) => measureRoundTrips(new Map(urls), probe, prng, ended);
+  const probe: Probe = { confirmedBy: isClients ? "member" : "quorum", bytes, timeoutMs, user };
+  const probePrng = prng.fork();
+  return (ended) => measureRoundTrips(new Map(urls), probe, probePrng, ended);
 }
 
 function transferBytes({ kilobytesPerSecond }: Latency): number {

@@ -1,16 +1,16 @@
 /** The fault `move-leader`: repeated leadership transfers. */
 import type { FaultKind } from "../fault.ts";
-import { Operator, type Repeated, repeated } from "../members/operator.ts";
+import { Operator, type RepeatSettings, repeatSettings } from "../members/operator.ts";
 
-export const MOVE_LEADER: FaultKind<Repeated> = {
+export const MOVE_LEADER: FaultKind<RepeatSettings> = {
   name: "move-leader",
   description: "Repeatedly transfers leadership to a random other member.",
-  settings: repeated,
+  settings: repeatSettings,
   minMembers: () => 2,
   async inject({ everyMs }, context) {
     const { cluster, prng } = context;
     const operator = new Operator(context);
-    return operator.keepDoing("handover", everyMs, `leadership is transferred every ${everyMs} ms`, async () => {
+    return operator.repeating("handover", everyMs, `leadership is transferred every ${everyMs} ms`, async () => {
       const leader = await cluster.leader();
       if (leader === null) throw new Error("there is no leader");
       const next = prng.pick(cluster.members.filter(({ name }) => name !== leader.member));

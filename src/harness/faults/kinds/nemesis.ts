@@ -5,8 +5,8 @@ import { type ClusterBuilds, initialMemberNames } from "../../cluster/cluster.ts
 import type { Fault } from "../../model/plan.ts";
 import { duration, moment } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
-import { allNeeds, leastOf } from "../members/requirements.ts";
-import { drawSettings } from "../random-settings.ts";
+import { mergeDiskNeeds, mergeFlags } from "../members/requirements.ts";
+import { randomSettings } from "../random-settings.ts";
 
 export const NEMESIS = "nemesis";
 const TRIES = 100;
@@ -52,9 +52,9 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
     compacts: true,
     minMembers: () => 1,
     memberFlags: ({ kinds }) =>
-      leastOf(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ memberFlags }) => memberFlags?.({}) ?? {})),
+      mergeFlags(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ memberFlags }) => memberFlags?.({}) ?? {})),
     diskNeeds: ({ kinds }) =>
-      allNeeds(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ diskNeeds }) => diskNeeds?.({}) ?? {})),
+      mergeDiskNeeds(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ diskNeeds }) => diskNeeds?.({}) ?? {})),
     spares: ({ kinds }) =>
       Math.max(0, ...drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ spares }) => spares?.({}) ?? 0)),
     refuse({ kinds }, builds) {
@@ -89,7 +89,7 @@ function draw(
   let reason: string | null = null;
   for (let tries = 0; tries < TRIES; tries++) {
     const kind = pick(all, weights, chance);
-    const settings = kind.settings.parse(drawSettings(chance, kind)) as object;
+    const settings = kind.settings.parse(randomSettings(chance, kind)) as object;
     reason = kind.refuse?.(settings, builds) ?? null;
     if (reason === null && (kind.minMembers?.(settings) ?? 1) <= members) return { kind: kind.name, ...settings };
   }

@@ -1,12 +1,12 @@
 /** The fault `partition`: isolates one member or a group from the other members. */
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
-import { cutWay } from "../network/cut.ts";
+import { cutMode } from "../network/cut.ts";
 import { every, withEvery } from "../network/flap.ts";
 import { GROUP_CHOICES, type GroupChoice, isolate } from "../network/isolate.ts";
-import { keepApart, type Separation } from "../network/separation.ts";
+import { injectPartition, type PartitionSettings } from "../network/separation.ts";
 
-interface Partition extends Separation {
+interface Partition extends PartitionSettings {
   readonly isolate: GroupChoice;
 }
 
@@ -15,7 +15,7 @@ const settings: z.ZodType<Partition> = z
     isolate: z
       .enum(GROUP_CHOICES)
       .describe("A minority is cut off as a group; of a majority each member alone, so that nobody has a quorum."),
-    as: cutWay,
+    as: cutMode,
     way: z
       .enum(["in", "out"])
       .optional()
@@ -42,6 +42,6 @@ export const PARTITION: FaultKind<Partition> = {
       how.way === undefined ? "both directions" : how.way === "in" ? "inbound only" : "outbound only";
     const apart = choice === "majority" ? "each cut off" : "cut off";
     const others = members.length === 1 ? "its peers" : "the others";
-    return await keepApart(isolation, how, `${choice} ${members.join(", ")} ${apart} from ${others}, ${direction}`, context);
+    return await injectPartition(isolation, how, `${choice} ${members.join(", ")} ${apart} from ${others}, ${direction}`, context);
   },
 };

@@ -1,13 +1,13 @@
 /** The fault `power-loss`: kills members and discards what their file systems had not synced. */
 import type { FaultKind } from "../fault.ts";
-import { type Downed, downed, takeDown } from "../members/down.ts";
+import { type TakeDownSettings, takeDownSettings, takeDown } from "../members/down.ts";
 
 /** Unlike `kill` it also drops the page cache, which exposes missing fsyncs of the WAL, the backend and directories. */
-export const POWER_LOSS: FaultKind<Downed> = {
+export const POWER_LOSS: FaultKind<TakeDownSettings> = {
   name: "power-loss",
   description:
     "Kills a member, or all members, and discards everything that its file system had not synced. It restarts on the remaining data when the fault ends.",
-  settings: downed,
+  settings: takeDownSettings,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: () => ({ powerLoss: true }),
   refuse(_, { whyNoDiskFault }) {

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
-import { chooseMember, inAnyOrder } from "../members/choose.ts";
+import { chooseMember, shuffled } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 
 interface ReplaceMember {
@@ -26,7 +26,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   async inject({ member: choice, learner }, context) {
     const { cluster, prng, interrupted, metric } = context;
     const names = initialMemberNames(cluster);
-    const members = choice === "all" ? inAnyOrder(names, prng) : [await chooseMember(choice, context, names)];
+    const members = choice === "all" ? shuffled(names, prng) : [await chooseMember(choice, context, names)];
     const membership = new Membership(context);
     const replaced =
       choice === "all"
@@ -40,8 +40,8 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
         for (const member of members) {
           if (interrupted.aborted) return;
           const startMs = performance.now();
-          await membership.takeOut(member);
-          await membership.bringBack(learner);
+          await membership.remove(member);
+          await membership.readdRemoved(learner);
           longestMs = Math.max(longestMs, performance.now() - startMs);
         }
         metric({ name: "replaced after", value: Math.round(longestMs * 1e6), unit: "ns" });

@@ -1,14 +1,14 @@
 /** The fault `ring`: Jepsen's majorities-ring partition. */
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
-import { cutWay } from "../network/cut.ts";
+import { cutMode } from "../network/cut.ts";
 import { every, withEvery } from "../network/flap.ts";
 import { ring } from "../network/isolate.ts";
-import { keepApart, type Separation } from "../network/separation.ts";
+import { injectPartition, type PartitionSettings } from "../network/separation.ts";
 
-const settings: z.ZodType<Separation> = z.strictObject({ as: cutWay, every }).transform(withEvery);
+const settings: z.ZodType<PartitionSettings> = z.strictObject({ as: cutMode, every }).transform(withEvery);
 
-export const RING: FaultKind<Separation> = {
+export const RING: FaultKind<PartitionSettings> = {
   name: "ring",
   description: "Each member reaches only its neighbours in a ring, so that every member sees a different majority.",
   settings,
@@ -20,7 +20,7 @@ export const RING: FaultKind<Separation> = {
       cluster.members.map(({ name }) => name),
       prng,
     );
-    return await keepApart(
+    return await injectPartition(
       isolation,
       how,
       `members reach only their neighbours: ${isolation.members.join(", ")}`,

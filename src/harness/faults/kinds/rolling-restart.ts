@@ -1,8 +1,8 @@
 /** The fault `rolling-restart`: restarts every member gracefully, one at a time. */
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
-import { inAnyOrder } from "../members/choose.ts";
-import { restartInTurn } from "../members/rolling.ts";
+import { shuffled } from "../members/choose.ts";
+import { rollingRestart } from "../members/rolling.ts";
 
 export const ROLLING_RESTART: FaultKind<object> = {
   name: "rolling-restart",
@@ -12,7 +12,7 @@ export const ROLLING_RESTART: FaultKind<object> = {
   minMembers: () => 1,
   async inject(_, context) {
     const { cluster, prng, metric } = context;
-    const members = inAnyOrder(
+    const members = shuffled(
       cluster.members.map(({ name }) => name),
       prng,
     );
@@ -21,7 +21,7 @@ export const ROLLING_RESTART: FaultKind<object> = {
       description: `members restarted one by one: ${members.join(", ")}`,
       async sustain(ended) {
         const turns = members.map((member) => ({ member }));
-        metric({ name: "longest restart", value: await restartInTurn(turns, context, ended), unit: "ns" });
+        metric({ name: "longest restart", value: await rollingRestart(turns, context, ended), unit: "ns" });
       },
     };
   },

@@ -1,20 +1,20 @@
 /** The fault `save-snapshots`: streams backups from the members under load. */
 import { createHash } from "node:crypto";
 import type { FaultKind } from "../fault.ts";
-import { Operator, type Repeated, repeated } from "../members/operator.ts";
+import { Operator, type RepeatSettings, repeatSettings } from "../members/operator.ts";
 
 const SUM_BYTES = 32;
 
-export const SAVE_SNAPSHOTS: FaultKind<Repeated> = {
+export const SAVE_SNAPSHOTS: FaultKind<RepeatSettings> = {
   name: "save-snapshots",
   description: "Repeatedly streams a snapshot of the store, as a backup job does, from each member in turn.",
-  settings: repeated,
+  settings: repeatSettings,
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);
     let readBytes = 0;
     const description = `a snapshot is saved every ${everyMs} ms, from each member in turn`;
-    return operator.keepDoing("snapshot", everyMs, description, async (member) => {
+    return operator.repeating("snapshot", everyMs, description, async (member) => {
       readBytes += await readSnapshot(operator, member);
       context.metric({ name: "saved", value: readBytes, unit: "bytes" });
     });

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
-import { inAnyOrder } from "../members/choose.ts";
+import { shuffled } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 
 /** Changes the quorum size while clients write, for example from five members to three and back. */
@@ -24,16 +24,16 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
     const { cluster, prng, metric } = context;
     const all = initialMemberNames(cluster);
     const to = wanted ?? Math.floor(all.length / 2) + 1;
-    const leaving = inAnyOrder(all, prng).slice(to);
+    const leaving = shuffled(all, prng).slice(to);
     const membership = new Membership(context);
     return {
       members: leaving,
       description: `the cluster shrinks from ${all.length} members to ${to}, and grows again: without ${leaving.join(", ")}`,
       async sustain(ended) {
-        for (const member of leaving) await membership.takeOut(member);
+        for (const member of leaving) await membership.remove(member);
         if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
         const startMs = performance.now();
-        await membership.bringBack(false);
+        await membership.readdRemoved(false);
         metric({ name: "grown again after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
       },
     };

@@ -4,10 +4,10 @@ import { initialMemberNames, type ServerBuild } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
 import { parseTarget } from "../../plan/target.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { inAnyOrder } from "../members/choose.ts";
-import { announceDowngrade } from "../members/downgrade.ts";
-import { restartInTurn, type Turn } from "../members/rolling.ts";
-import { announcedDowngrade, upgradeRefusal } from "../members/upgrades.ts";
+import { shuffled } from "../members/choose.ts";
+import { enableDowngrade } from "../members/downgrade.ts";
+import { rollingRestart, type Restart } from "../members/rolling.ts";
+import { downgradeVersion, whyNoUpgrade } from "../members/upgrades.ts";
 
 interface Upgrade {
   /** The target to upgrade to, in plan syntax. */
@@ -37,11 +37,11 @@ export const UPGRADE: FaultKind<Upgrade> = {
   settings,
   minMembers: () => 1,
   programs: ({ to }) => [to],
-  refuse: ({ to, back }, { initial: own, others }) => upgradeRefusal(own, others.get(to) as ServerBuild, back),
+  refuse: ({ to, back }, { initial: own, others }) => whyNoUpgrade(own, others.get(to) as ServerBuild, back),
   async inject({ to, back }, context) {
     const { cluster, prng, metric } = context;
     // Spares go first, even those that have not joined: none may join later with a build that all others have left.
-    const members = [...cluster.spares.map(({ name }) => name), ...inAnyOrder(initialMemberNames(cluster), prng)];
+    const members = [...cluster.spares.map(({ name }) => name), ...shuffled(initialMemberNames(cluster), prng)];
     const { initial: own, others } = cluster.builds;
     const other = others.get(to) as ServerBuild;
     return {
@@ -73,9 +73,9 @@ async function switchBuild(
 ): Promise<number> {
   const { cluster, log } = context;
   let late = 0;
-  const older = announcedDowngrade(from, into);
-  if (older !== null) await announceDowngrade(older, context);
-  const turns = members.map((member): Turn => {
+  const older = downgradeVersion(from, into);
+  if (older !== null) await enableDowngrade(older, context);
+  const turns = members.map((member): Restart => {
     let label = "";
     return {
       member,
@@ -91,7 +91,7 @@ async function switchBuild(
       },
     };
   });
-  const longestNs = await restartInTurn(turns, context, ended);
+  const longestNs = await rollingRestart(turns, context, ended);
   // Go etcd takes up to 7 s to shut down while clients are watching.
   if (late > 0) log(`${late} of ${members.length} restarts finished after the fault's duration; lengthen it to keep them under load`);
   return longestNs;

@@ -2,7 +2,7 @@
 import type { Prng } from "../../../base/prng.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultContext } from "../fault.ts";
-import { soonLeader } from "./leaders.ts";
+import { waitForLeader } from "./leaders.ts";
 
 /**
  * The member a fault is meant for, as things stand now: the first that fits in an order of all members that was drawn
@@ -14,11 +14,11 @@ export async function chooseMember(
   { cluster, prng, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
   preferred: readonly string[] = [],
 ): Promise<string> {
-  const order = inAnyOrder(
+  const order = shuffled(
     cluster.members.map(({ name }) => name),
     prng,
   );
-  const leader = await soonLeader(cluster, interrupted);
+  const leader = await waitForLeader(cluster, interrupted);
   if (leader === null) throw new Error(`there is no leader, so no ${choice} to choose`);
   const fitting = order
     .filter((name) => (name === leader.member) === (choice === "leader"))
@@ -31,7 +31,7 @@ export async function chooseMember(
 }
 
 /** Returns a shuffled copy (Fisher-Yates). */
-export function inAnyOrder(items: readonly string[], prng: Prng): readonly string[] {
+export function shuffled(items: readonly string[], prng: Prng): readonly string[] {
   const order = [...items];
   for (let left = order.length; left > 1; left--) {
     const other = prng.below(left);

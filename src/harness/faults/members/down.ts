@@ -6,19 +6,19 @@ import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { chooseMember } from "./choose.ts";
 
-export interface Downed {
+export interface TakeDownSettings {
   readonly member: MemberChoice | "all";
 }
 
 /** The settings of `kill` and `power-loss`. */
-export const downed: z.ZodType<Downed> = z.strictObject({ member: z.enum([...MEMBER_CHOICES, "all"]) });
+export const takeDownSettings: z.ZodType<TakeDownSettings> = z.strictObject({ member: z.enum([...MEMBER_CHOICES, "all"]) });
 
 /**
  * Takes the chosen members down with `end`, and restarts them when the fault is undone. `how` is the verb for the
  * description, such as "killed". Rejects if `end` does.
  */
 export async function takeDown(
-  { member: choice }: Downed,
+  { member: choice }: TakeDownSettings,
   how: string,
   context: FaultContext,
   end: (members: readonly string[]) => Promise<unknown>,

@@ -13,7 +13,7 @@ const READY_TIMEOUT_MS = 60_000;
  * Enables a downgrade to `version` ("3.6.0") and waits until every member has migrated its storage, as etcd's downgrade
  * guide prescribes. Rejects on timeout.
  */
-export async function announceDowngrade(
+export async function enableDowngrade(
   version: string,
   { cluster, prng, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
 ): Promise<void> {

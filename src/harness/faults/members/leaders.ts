@@ -33,7 +33,7 @@ export async function watchLeaders({ cluster, nowNs, record, signal }: LeaderWat
 }
 
 /** Waits for a leader, since an earlier fault may have caused an election. Returns null on timeout or abort. */
-export async function soonLeader(
+export async function waitForLeader(
   cluster: Pick<Cluster, "leader">,
   signal: AbortSignal,
 ): Promise<Awaited<ReturnType<Cluster["leader"]>>> {

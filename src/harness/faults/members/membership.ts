@@ -10,8 +10,8 @@ import type { FaultContext } from "../fault.ts";
 import type { Release } from "../holds.ts";
 import { keepDown } from "./down.ts";
 import { Operator } from "./operator.ts";
-import { comeBack } from "./rolling.ts";
-import { takeTurn } from "./turns.ts";
+import { waitUntilServing } from "./rolling.ts";
+import { lockMembership } from "./turns.ts";
 
 /** Go etcd rejects changes until its members have been connected for 5 s, and a learner must catch up first. */
 const CHANGE_TIMEOUT_MS = 60_000;
@@ -52,7 +52,7 @@ export class Membership {
    * Stops a member, as if its host had failed, then removes it; the others must have a quorum. Waits for other faults'
    * membership changes.
    */
-  async takeOut(member: string): Promise<void> {
+  async remove(member: string): Promise<void> {
     const { cluster } = this.#context;
     await this.#acquireLock();
     if (!isMember(cluster, member)) throw new Error(`${member} has left the cluster`);
@@ -72,30 +72,30 @@ export class Membership {
    * Re-adds all removed members one at a time, as etcd's guide prescribes: each must serve before the next is added, or
    * quorum could be lost. With `asLearners` they catch up before they may vote.
    */
-  async bringBack(asLearners: boolean): Promise<void> {
+  async readdRemoved(asLearners: boolean): Promise<void> {
     for (const [member, joiner] of this.#removed) {
       await this.#join(member, joiner, asLearners);
       this.#removed.delete(member);
-      await comeBack(member, this.#context);
+      await waitUntilServing(member, this.#context);
     }
     this.#releaseLock();
   }
 
   /** Adds a spare, and resolves when it votes and serves. Waits for other faults' membership changes. */
-  async letIn({ name, peerUrl }: SpareMember, asLearner: boolean): Promise<void> {
+  async addSpare({ name, peerUrl }: SpareMember, asLearner: boolean): Promise<void> {
     await this.#acquireLock();
     const start = await keepDown(this.#context.cluster, [name]);
     const joiner: Joiner = { peerUrls: [peerUrl], oldId: null, newId: null, start };
     this.#added.set(name, joiner);
     await this.#join(name, joiner, asLearner);
-    await comeBack(name, this.#context);
+    await waitUntilServing(name, this.#context);
   }
 
   /**
    * Removes the added members in reverse order. They keep running until removed: one of two members has no quorum
    * alone.
    */
-  async sendAway(): Promise<void> {
+  async removeSpares(): Promise<void> {
     const { cluster } = this.#context;
     for (const [member, joiner] of [...this.#added].reverse()) {
       cluster.expectRemoval(member);
@@ -113,8 +113,8 @@ export class Membership {
   }
 
   async #restore(): Promise<void> {
-    if (this.#added.size > 0) await this.sendAway();
-    else await this.bringBack(false);
+    if (this.#added.size > 0) await this.removeSpares();
+    else await this.readdRemoved(false);
   }
 
   #releaseLock(): void {
@@ -123,7 +123,7 @@ export class Membership {
   }
 
   async #acquireLock(): Promise<void> {
-    this.#unlock ??= await takeTurn(this.#context.cluster);
+    this.#unlock ??= await lockMembership(this.#context.cluster);
   }
 
   /** Adds, starts and promotes a member. Resumes where an earlier attempt failed. */
@@ -186,7 +186,7 @@ export class Membership {
  * Whether an "unproven" reason says that a membership change timed out. Stored runs have this text, so it must not
  * change.
  */
-export function saysNotChanged(reason: string): boolean {
+export function isMembershipTimeout(reason: string): boolean {
   return new RegExp(` could not be \\w+${TIMED_OUT}: `).test(reason);
 }
 

@@ -10,12 +10,12 @@ import type { ActiveFault, FaultContext } from "../fault.ts";
 /** Timeout for one maintenance task, generous enough for a large store. */
 const TASK_TIMEOUT_MS = 120_000;
 
-export interface Repeated {
+export interface RepeatSettings {
   readonly everyMs: number;
 }
 
 /** The settings of a fault that only repeats a task. */
-export const repeated: z.ZodType<Repeated> = z
+export const repeatSettings: z.ZodType<RepeatSettings> = z
   .strictObject({ every: duration.prefault("1s").describe("Interval between repetitions.") })
   .transform(({ every }) => ({ everyMs: every }));
 
@@ -47,7 +47,7 @@ export class Operator {
    * Returns a fault that runs `work` every `everyMs`, at least once, on the running members in turn, and reports counts
    * named after `what`. Other faults may make some attempts fail; the fault is unproven only if all of them fail.
    */
-  keepDoing(what: string, everyMs: number, description: string, work: (member: string) => Promise<void>): ActiveFault {
+  repeating(what: string, everyMs: number, description: string, work: (member: string) => Promise<void>): ActiveFault {
     const members = this.#context.cluster.members.map(({ name }) => name);
     return { members, description, sustain: (ended) => this.#repeat(what, everyMs, ended, work) };
   }

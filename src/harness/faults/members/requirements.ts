@@ -5,7 +5,7 @@ import type { DiskNeeds } from "../../cluster/disk-faults.ts";
 export type FlagNumbers = Readonly<Record<string, number>>;
 
 /** Merges flag sets. A flag that occurs more than once gets its smallest value. */
-export function leastOf(all: readonly FlagNumbers[]): FlagNumbers {
+export function mergeFlags(all: readonly FlagNumbers[]): FlagNumbers {
   const least: Record<string, number> = {};
   for (const [name, value] of all.flatMap((flags) => Object.entries(flags)))
     least[name] = Math.min(value, least[name] ?? value);
@@ -13,7 +13,7 @@ export function leastOf(all: readonly FlagNumbers[]): FlagNumbers {
 }
 
 /** Merges disk requirements. If sizes differ, the largest applies. */
-export function allNeeds(all: readonly DiskNeeds[]): DiskNeeds {
+export function mergeDiskNeeds(all: readonly DiskNeeds[]): DiskNeeds {
   const sizes = all.flatMap(({ megabytes }) => (megabytes === undefined ? [] : [megabytes]));
   return {
     ...(sizes.length === 0 ? {} : { megabytes: Math.max(...sizes) }),

@@ -13,7 +13,7 @@ const SERVES_TIMEOUT_MS = 1000;
 const NOT_SERVING = `does not serve ${RESTART_TIMEOUT_MS / 1000} s after its restart`;
 
 /** One member's restart. */
-export interface Turn {
+export interface Restart {
   readonly member: string;
   /** Runs while the member is down. */
   readonly between?: () => Promise<void>;
@@ -26,8 +26,8 @@ export interface Turn {
  * After `ended` aborts, the remaining restarts follow without a pause; after an interrupt they are skipped. Resolves
  * with the longest downtime of a member in nanoseconds. Rejects if a member does not come back.
  */
-export async function restartInTurn(
-  turns: readonly Turn[],
+export async function rollingRestart(
+  turns: readonly Restart[],
   { cluster, durationMs, interrupted, undo }: Pick<FaultContext, "cluster" | "durationMs" | "interrupted" | "undo">,
   ended: AbortSignal,
 ): Promise<number> {
@@ -43,7 +43,7 @@ export async function restartInTurn(
     await cluster.terminate(member);
     await between?.();
     await start();
-    await comeBack(member, { cluster, interrupted });
+    await waitUntilServing(member, { cluster, interrupted });
     longestMs = Math.max(longestMs, performance.now() - downMs);
     if (!interrupted.aborted && isMember(cluster, member)) await after?.();
   }
@@ -54,7 +54,7 @@ export async function restartInTurn(
  * Resolves when the member serves, has left the cluster, or the run is interrupted. Rejects if it crashes or on
  * timeout. The timeout restarts while another fault holds the member down.
  */
-export async function comeBack(
+export async function waitUntilServing(
   member: string,
   { cluster, interrupted }: Pick<FaultContext, "cluster" | "interrupted">,
 ): Promise<void> {
@@ -77,6 +77,6 @@ export async function comeBack(
  * Whether an "unproven" reason says that a restarted member never served. Stored runs have this text, so it must not
  * change.
  */
-export function saysNotBack(reason: string): boolean {
+export function isRestartTimeout(reason: string): boolean {
   return reason.endsWith(NOT_SERVING);
 }

@@ -10,7 +10,7 @@ const LAST = new WeakMap<LaunchedCluster, Promise<void>>();
  * other. Never await it in `inject`: the phase's load waits for `inject`, and the lock's holder may be waiting for the
  * load.
  */
-export async function takeTurn(cluster: LaunchedCluster): Promise<() => void> {
+export async function lockMembership(cluster: LaunchedCluster): Promise<() => void> {
   const before = LAST.get(cluster);
   let end = (): void => undefined;
   LAST.set(cluster, new Promise((resolve) => (end = resolve)));

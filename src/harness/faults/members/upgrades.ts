@@ -9,7 +9,7 @@ const DOWNGRADES_FROM = 6;
  * Go etcd's rules: the cluster version is that of the oldest member, a member refuses data of a newer cluster version,
  * and the version moves by one minor at a time, downwards only if members can migrate their storage.
  */
-export function upgradeRefusal(from: ServerBuild, to: ServerBuild, back: boolean): string | null {
+export function whyNoUpgrade(from: ServerBuild, to: ServerBuild, back: boolean): string | null {
   if (from.kind !== to.kind)
     return "Go etcd and etcd-ts have different data formats, so members cannot switch between them";
   if (from.kind === "ts" || from.version === undefined || to.version === undefined) return null;
@@ -23,7 +23,7 @@ export function upgradeRefusal(from: ServerBuild, to: ServerBuild, back: boolean
 }
 
 /** The version to pass to the Downgrade API ("3.6.0") before this switch, or null if the switch is no downgrade. */
-export function announcedDowngrade(from: ServerBuild, to: ServerBuild): string | null {
+export function downgradeVersion(from: ServerBuild, to: ServerBuild): string | null {
   if (from.version === undefined || to.version === undefined || minorOf(to.version) >= minorOf(from.version))
     return null;
   return `3.${minorOf(to.version)}.0`;

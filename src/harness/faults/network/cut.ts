@@ -4,22 +4,22 @@ import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import type { TrafficJson } from "../../../toxiproxy/traffic.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
-import { comeAndGo } from "./flap.ts";
-import { type Line, proxiesOf } from "./links.ts";
-import { knock } from "./probe-link.ts";
+import { flap } from "./flap.ts";
+import { type DirectedLink, proxiesOf } from "./links.ts";
+import { probeLinks } from "./probe-link.ts";
 import { type PlacedToxic, putToxics, removeToxics } from "./toxics.ts";
 
 /** How a cut link behaves, in the spellings that plan.json stores. */
-export const CUT_WAYS = ["silence", "refusal", "reset", "break"] as const;
-export type CutWay = (typeof CUT_WAYS)[number];
+export const CUT_MODES = ["silence", "refusal", "reset", "break"] as const;
+export type CutMode = (typeof CUT_MODES)[number];
 
-export const CUT_WAYS_TEXT =
+export const CUT_MODES_TEXT =
   "`drop`: data is silently discarded. `reject`: connections are refused. `reset`: connections are reset when data is sent. `truncate`: each connection is closed in the middle of a message.";
 
-export const cutWay: z.ZodOptional<z.ZodEnum<{ readonly [Way in CutWay]: Way }>> = z
-  .enum(CUT_WAYS)
+export const cutMode: z.ZodOptional<z.ZodEnum<{ readonly [Way in CutMode]: Way }>> = z
+  .enum(CUT_MODES)
   .optional()
-  .describe(`\`silence\` by itself. ${CUT_WAYS_TEXT}`);
+  .describe(`\`silence\` by itself. ${CUT_MODES_TEXT}`);
 
 /** Bytes that a connection carries before it is truncated: past the HTTP/2 and peer handshakes, and into a message. */
 const TRUNCATE_BYTES = { min: 200, max: 3000 } as const;
@@ -32,10 +32,10 @@ type Traffic = Readonly<Record<string, TrafficJson>>;
  */
 export class Cut {
   readonly #context: FaultContext;
-  readonly #as: CutWay;
-  readonly #lines: readonly Line[];
+  readonly #as: CutMode;
+  readonly #links: readonly DirectedLink[];
   /** The links that must keep working: the reverse direction of a one-way cut. */
-  readonly #open: readonly Line[];
+  readonly #open: readonly DirectedLink[];
   readonly #toxic: ToxicSettings | null;
   #before: Traffic | null = null;
   #placed: Traffic | null = null;
@@ -49,10 +49,10 @@ export class Cut {
   #openBytes = 0;
   #connections = 0;
 
-  constructor(context: FaultContext, as: CutWay, lines: readonly Line[], open: readonly Line[] = []) {
+  constructor(context: FaultContext, as: CutMode, links: readonly DirectedLink[], open: readonly DirectedLink[] = []) {
     this.#context = context;
     this.#as = as;
-    this.#lines = lines;
+    this.#links = links;
     this.#open = open;
     const { min, max } = TRUNCATE_BYTES;
     const bytes = as === "break" ? min + context.prng.below(max - min) : 0;
@@ -82,16 +82,16 @@ export class Cut {
    * Called just before healing. Returns null if the cut blocked traffic and leaked none, the reason if not, and
    * undefined if the proxy cannot tell.
    */
-  async prove(): Promise<string | null | undefined> {
+  async verify(): Promise<string | null | undefined> {
     if (this.#placed === null) return await this.#verifyConfigured();
     if (this.#isPlaced) {
-      if (!(await this.#hasEvidence())) await knock(proxiesOf(this.#lines), this.#context.toxiproxy);
+      if (!(await this.#hasEvidence())) await probeLinks(proxiesOf(this.#links), this.#context.toxiproxy);
       await this.#count();
     }
     const { metric } = this.#context;
     if (this.#heldBytes > 0) metric({ name: "held back", value: this.#heldBytes, unit: "bytes" });
     metric({ name: "connections cut", value: this.#connections, unit: "count" });
-    const between = [...new Set(this.#lines.map(({ from, to }) => `${from} to ${to}`))].join(", ");
+    const between = [...new Set(this.#links.map(({ from, to }) => `${from} to ${to}`))].join(", ");
     if (this.#as !== "break" && this.#leakedBytes > 0) return `${this.#leakedBytes} bytes leaked from ${between}`;
     if (this.#heldBytes === 0 && this.#connections === 0)
       return `there was no traffic to block from ${between}`;
@@ -101,10 +101,10 @@ export class Cut {
 
   /** The `ActiveFault` hooks of this cut. With `everyMs` it flaps. */
   effect(everyMs: number | undefined): Pick<ActiveFault, "sustain" | "verifyAtEnd"> {
-    const lasted = (): ReturnType<Cut["prove"]> => this.prove();
+    const lasted = (): ReturnType<Cut["verify"]> => this.verify();
     if (everyMs === undefined) return { verifyAtEnd: lasted };
     const steps = { lift: () => this.lift(), place: () => this.place() };
-    return { verifyAtEnd: lasted, sustain: (ended) => comeAndGo(everyMs, steps, ended) };
+    return { verifyAtEnd: lasted, sustain: (ended) => flap(everyMs, steps, ended) };
   }
 
   /**
@@ -117,7 +117,7 @@ export class Cut {
     const { toxiproxy } = this.#context;
     const toxic = this.#toxic;
     const ours = toxic === null ? [] : this.#toxics(toxic);
-    const proxies = proxiesOf(this.#lines);
+    const proxies = proxiesOf(this.#links);
     for (const { name, enabled } of await toxiproxy.proxies()) {
       if (!proxies.includes(name)) continue;
       const there = await toxiproxy.toxics(name);
@@ -146,28 +146,28 @@ export class Cut {
   #since(now: Traffic | null): { held: number; leaked: number; open: number; connections: number } {
     const [before, placed] = [this.#before, this.#placed];
     if (now === null || before === null || placed === null) return { held: 0, leaked: 0, open: 0, connections: 0 };
-    const grown = (lines: readonly Line[], count: "receivedBytes" | "sentBytes"): number =>
-      lines.reduce(
+    const grown = (links: readonly DirectedLink[], count: "receivedBytes" | "sentBytes"): number =>
+      links.reduce(
         (sum, { proxy, stream }) => sum + (now[proxy]?.[stream][count] ?? 0) - (placed[proxy]?.[stream][count] ?? 0),
         0,
       );
-    const leaked = grown(this.#lines, "sentBytes");
+    const leaked = grown(this.#links, "sentBytes");
     // Under `drop`, connections that are still open count as cut: healing closes them.
     const silent = this.#as === "silence";
     const ended = (proxy: string): number =>
       (now[proxy]?.closed ?? 0) + (silent ? (now[proxy]?.open ?? 0) : 0) - (before[proxy]?.closed ?? 0);
-    const connections = proxiesOf(this.#lines).reduce((sum, proxy) => sum + ended(proxy), 0);
+    const connections = proxiesOf(this.#links).reduce((sum, proxy) => sum + ended(proxy), 0);
     return {
-      held: Math.max(0, grown(this.#lines, "receivedBytes") - leaked),
+      held: Math.max(0, grown(this.#links, "receivedBytes") - leaked),
       leaked,
       open: grown(this.#open, "sentBytes"),
-      connections: silent && grown(this.#lines, "receivedBytes") === 0 ? 0 : connections,
+      connections: silent && grown(this.#links, "receivedBytes") === 0 ? 0 : connections,
     };
   }
 
   #toxics(toxic: ToxicSettings): readonly PlacedToxic[] {
     const { name } = this.#context;
-    return this.#lines.map(({ proxy, stream }) => {
+    return this.#links.map(({ proxy, stream }) => {
       return { proxy, toxic: { ...toxic, name: `${name}-${stream}`, stream, toxicity: 1 } };
     });
   }
@@ -179,7 +179,7 @@ export class Cut {
 
   async #close(): Promise<void> {
     const { cluster, toxiproxy } = this.#context;
-    const proxies = proxiesOf(this.#lines);
+    const proxies = proxiesOf(this.#links);
     this.#reopen = await hold(
       cluster,
       proxies,
@@ -190,7 +190,7 @@ export class Cut {
   }
 }
 
-function toxicOf(as: CutWay, bytes: number): ToxicSettings | null {
+function toxicOf(as: CutMode, bytes: number): ToxicSettings | null {
   switch (as) {
     case "silence":
       return { type: "timeout", attributes: { timeout: 0 } };

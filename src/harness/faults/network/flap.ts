@@ -16,12 +16,12 @@ export function withEvery<T extends { readonly every?: number | undefined }>({
 }
 
 /** The suffix for the description of a flapping fault. */
-export function everyText(everyMs: number | undefined): string {
+export function flapText(everyMs: number | undefined): string {
   return everyMs === undefined ? "" : `; flapping every ${everyMs} ms`;
 }
 
 /** Alternately lifts and reapplies a fault that is in place, every `everyMs`, until `ended` aborts. */
-export async function comeAndGo(
+export async function flap(
   everyMs: number,
   { lift, place }: { readonly lift: () => Promise<void>; readonly place: () => Promise<void> },
   ended: AbortSignal,

@@ -3,8 +3,8 @@ import type { Prng } from "../../../base/prng.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultContext } from "../fault.ts";
-import { chooseMember, inAnyOrder } from "../members/choose.ts";
-import { type Line, peerLines } from "./links.ts";
+import { chooseMember, shuffled } from "../members/choose.ts";
+import { type DirectedLink, peerLinks } from "./links.ts";
 
 export const GROUP_CHOICES = ["leader", "follower", "minority", "majority"] as const;
 export type GroupChoice = (typeof GROUP_CHOICES)[number];
@@ -30,7 +30,7 @@ export async function isolate(
   const quorum = Math.floor(all.length / 2) + 1;
   const members = isOne(choice)
     ? [await chooseMember(choice, context)]
-    : inAnyOrder(all, context.prng).slice(0, choice === "minority" ? all.length - quorum : quorum);
+    : shuffled(all, context.prng).slice(0, choice === "minority" ? all.length - quorum : quorum);
   const apart = choice === "majority";
   // Spares are included, so that a member that joins during the partition cannot reach across it.
   const pairs = members.flatMap((inside) =>
@@ -59,7 +59,7 @@ export function bridge(
   prng: Prng,
   later: readonly string[] = [],
 ): Isolation {
-  const [middle = "", ...others] = inAnyOrder(members, prng).toSorted(
+  const [middle = "", ...others] = shuffled(members, prng).toSorted(
     (a, b) => Number(a === leader) - Number(b === leader),
   );
   const half = others.slice(0, Math.floor(others.length / 2));
@@ -69,7 +69,7 @@ export function bridge(
 
 /** Each member reaches only its nearest neighbours on either side, so that each sees a different majority. */
 export function ring(members: readonly string[], prng: Prng): Isolation {
-  const order = inAnyOrder(members, prng);
+  const order = shuffled(members, prng);
   const reach = Math.ceil(Math.floor(order.length / 2) / 2);
   const pairs = order.flatMap((a, i) =>
     order.slice(i + 1).flatMap((b, steps) => {
@@ -84,6 +84,6 @@ function bothWays(pairs: readonly (readonly [string, string])[]): Isolation["pai
   return pairs.flatMap(([a, b]) => [[a, b] as const, [b, a] as const]);
 }
 
-export function linesOf(pairs: Isolation["pairs"]): readonly Line[] {
-  return pairs.flatMap(([from, to]) => peerLines(from, to));
+export function linksOf(pairs: Isolation["pairs"]): readonly DirectedLink[] {
+  return pairs.flatMap(([from, to]) => peerLinks(from, to));
 }

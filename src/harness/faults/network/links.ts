@@ -2,7 +2,7 @@
 import { clientProxy, peerProxy } from "../../cluster/proxies.ts";
 
 /** One direction of the connections through one proxy. */
-export interface Line {
+export interface DirectedLink {
   readonly proxy: string;
   readonly stream: "upstream" | "downstream";
   readonly from: string;
@@ -10,7 +10,7 @@ export interface Line {
 }
 
 /** The links that carry data from one member to another: on connections that either of the two dialled. */
-export function peerLines(from: string, to: string): readonly Line[] {
+export function peerLinks(from: string, to: string): readonly DirectedLink[] {
   return [
     { proxy: peerProxy(from, to), stream: "upstream", from, to },
     { proxy: peerProxy(to, from), stream: "downstream", from, to },
@@ -18,7 +18,7 @@ export function peerLines(from: string, to: string): readonly Line[] {
 }
 
 /** The links between a member and its clients, in both directions. */
-export function clientLines(member: string): readonly Line[] {
+export function clientLinks(member: string): readonly DirectedLink[] {
   const proxy = clientProxy(member);
   return [
     { proxy, stream: "upstream", from: "clients", to: member },
@@ -27,6 +27,6 @@ export function clientLines(member: string): readonly Line[] {
 }
 
 /** The distinct proxies of these links. */
-export function proxiesOf(lines: readonly Line[]): readonly string[] {
-  return [...new Set(lines.map(({ proxy }) => proxy))];
+export function proxiesOf(links: readonly DirectedLink[]): readonly string[] {
+  return [...new Set(links.map(({ proxy }) => proxy))];
 }

@@ -11,7 +11,7 @@ const REQUEST = "GET /version HTTP/1.1\r\nHost: faultline\r\nConnection: close\r
  * Sends one request through each of these proxies that is enabled and listens on 127.0.0.1. Never rejects: the result
  * shows in the proxies' counters.
  */
-export async function knock(proxies: readonly string[], toxiproxy: ToxiproxyClient): Promise<void> {
+export async function probeLinks(proxies: readonly string[], toxiproxy: ToxiproxyClient): Promise<void> {
   const states = await toxiproxy.proxies().catch(() => []);
   const ports = states.flatMap(({ name, listen, enabled }) => {
     const port = /^127\.0\.0\.1:(\d+)$/.exec(listen)?.[1];

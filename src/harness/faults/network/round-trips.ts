@@ -13,7 +13,7 @@ const SAMPLING_MS = 500;
 const PROBE_KEY = new TextEncoder().encode("faultline/probe");
 
 /** A request whose latency is dominated by the network. It never changes the store. */
-export interface Question {
+export interface Probe {
   /** Whether the member responds on its own or needs a quorum. */
   readonly confirmedBy: "member" | "quorum";
   /** The payload size. 0 sends a minimal request. */
@@ -29,7 +29,7 @@ export type RoundTrips = Readonly<Record<string, number | null>>;
 /** Measures all endpoints (member name to URL) concurrently. An abort ends the measurement early, with null results. */
 export async function measureRoundTrips(
   endpoints: ReadonlyMap<string, string>,
-  probe: Question,
+  probe: Probe,
   prng: Prng,
   signal: AbortSignal,
 ): Promise<RoundTrips> {
@@ -63,22 +63,22 @@ export function roundTripMs(samplesMs: readonly number[], bytes: number): number
   return bytes === 0 ? Math.min(...samplesMs) : samplesMs.reduce((sum, ms) => sum + ms, 0) / samplesMs.length;
 }
 
-async function timed(client: EtcdClient, probe: Question): Promise<number> {
+async function timed(client: EtcdClient, probe: Probe): Promise<number> {
   const startMs = nodeClock.monotonicMs();
   await send(client, probe);
   return nodeClock.monotonicMs() - startMs;
 }
 
-async function send({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs }: Question): Promise<void> {
+async function send({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs }: Probe): Promise<void> {
   const options = { timeoutMs };
   if (confirmedBy === "member")
     await kv.range({ key: new Uint8Array(Math.max(1, bytes)).fill(46), serializable: true }, options);
   else if (bytes === 0) await kv.range({ key: PROBE_KEY }, options);
-  else await kv.txn(neverWritten(bytes), options);
+  else await kv.txn(noOpTxn(bytes), options);
 }
 
 /** A transaction whose comparison always fails: it is replicated in full to a quorum, but writes nothing. */
-export function neverWritten(bytes: number): Partial<TxnRequest> {
+export function noOpTxn(bytes: number): Partial<TxnRequest> {
   return {
     compare: [compare(PROBE_KEY, { version: -1 })],
     success: [op.put({ key: PROBE_KEY, value: new Uint8Array(bytes) })],

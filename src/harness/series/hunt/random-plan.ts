@@ -2,7 +2,7 @@ import type { Prng } from "../../../base/prng.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { CORRUPT } from "../../faults/kinds/corrupt.ts";
-import { drawSettings } from "../../faults/random-settings.ts";
+import { randomSettings } from "../../faults/random-settings.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../model/operations.ts";
 import type { Registry } from "../../registry.ts";
 
@@ -159,7 +159,7 @@ function drawFaults(
 ): object[] {
   const drawn = Array.from({ length: 1 + prng.below(2) }, () => {
     const kind = prng.pick(kinds);
-    const written = drawSettings(prng, kind);
+    const written = randomSettings(prng, kind);
     if (members < (kind.minMembers?.(kind.settings.parse(written)) ?? 1)) return [];
     const [at, duration] = [prng.below(FAULT_MS.latestStart), prng.below(FAULT_MS.most - FAULT_MS.least)];
     const times = { at: `${at}ms`, duration: `${FAULT_MS.least + duration}ms` };

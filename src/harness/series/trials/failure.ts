@@ -1,5 +1,5 @@
-import { saysNotChanged } from "../../faults/members/membership.ts";
-import { saysNotBack } from "../../faults/members/rolling.ts";
+import { isMembershipTimeout } from "../../faults/members/membership.ts";
+import { isRestartTimeout } from "../../faults/members/rolling.ts";
 import type { Verdict } from "../../model/verdict.ts";
 
 /** The promise by whose name a finding begins, where a check has several: "Ordered: watcher 3 on n1 ...". */
@@ -61,8 +61,8 @@ export function odditiesOf(
   unproven: readonly string[] = [],
 ): readonly string[] {
   const stuck = [
-    ...(unproven.some(saysNotBack) ? [NOT_BACK] : []),
-    ...(unproven.some(saysNotChanged) ? [NOT_CHANGED] : []),
+    ...(unproven.some(isRestartTimeout) ? [NOT_BACK] : []),
+    ...(unproven.some(isMembershipTimeout) ? [NOT_CHANGED] : []),
     ...(outcome?.reasons.some(({ kind }) => kind === "liveness") ? [NOT_LIVE] : []),
   ];
   const unknown = checks.filter(({ verdict }) => verdict === "unknown");

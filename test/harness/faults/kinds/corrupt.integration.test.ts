@@ -8,7 +8,7 @@ import { Prng } from "../../../../src/base/prng.ts";
 import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
 import { type Corruption, DAMAGES } from "../../../../src/harness/cluster/disk-faults.ts";
 import { corruptFile } from "../../../../src/harness/cluster/disks/corrupt-file.ts";
-import { begin, fakeCluster, mortal } from "../support.ts";
+import { begin, fakeCluster, killable } from "../support.ts";
 
 const WAL = "member/wal/0000000000000002-0000000000000010.wal";
 /** Data, a hole, data, and then preallocated space that is longer than one read. */
@@ -61,7 +61,7 @@ async function corruptible(t: TestContext) {
   const fake = await fakeCluster(t);
   const damaged: string[] = [];
   const listeners: ((exit: MemberExit) => void)[] = [];
-  const cluster = Object.assign(mortal(fake), {
+  const cluster = Object.assign(killable(fake), {
     allowCrash: () => undefined,
     logFile: () => join(dataDir(t, {}), "none.log"),
     onExit: (listener: (exit: MemberExit) => void) => listeners.push(listener),

@@ -45,7 +45,7 @@ test("a member exits on a full disk without counting as crashed, and restarts on
   cluster.onExit(({ crashed, member }) => (crashed ? crashes.push(member) : 0));
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   await kv.put({ key: bytes("full"), value: bytes("before") }, LONG_TIMEOUT);
-  const { effect, figures, heal } = begin({ kind: "disk", is: "full", member: "leader" }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "disk", is: "full", member: "leader" }, cluster);
   const { sustain, verifyAtEnd } = await effect;
   const over = new AbortController();
   const sustained = sustain?.(over.signal);
@@ -54,7 +54,7 @@ test("a member exits on a full disk without counting as crashed, and restarts on
     await kv.put({ key: bytes("filler"), value: new Uint8Array(100_000) }).catch(() => undefined);
     await delay(1);
   }
-  await eventually(() => figures.has("ended by itself after"));
+  await eventually(() => metrics.has("ended by itself after"));
   assert.equal(await verifyAtEnd?.(), null);
   over.abort();
   await sustained;
@@ -69,26 +69,26 @@ test("a member exits on a full disk without counting as crashed, and restarts on
 test("a slow disk is verified by the member's fsync metrics", { timeout }, async (t) => {
   await serves();
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
-  const { effect, figures, heal } = begin({ kind: "disk", is: "slow", member: "all", syncMs: 60 }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "disk", is: "slow", member: "all", syncMs: 60 }, cluster);
   const { verifyAtEnd } = await effect;
   assert.equal(await verifyAtEnd?.(), "n1 made no fsync");
   await kv.put({ key: bytes("slow"), value: bytes("x") }, LONG_TIMEOUT);
   assert.equal(await verifyAtEnd?.(), null);
-  assert.ok((figures.get("a sync took") ?? 0) >= 60e6);
+  assert.ok((metrics.get("a sync took") ?? 0) >= 60e6);
   await heal();
 });
 
 test("a lossy disk loses no acknowledged write", { timeout }, async (t) => {
   await serves();
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
-  const { effect, figures, heal } = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
   const { sustain, verifyAtEnd } = await effect;
   assert.equal(await verifyAtEnd?.(), "n1 wrote nothing that could be dropped");
   await kv.put({ key: bytes("kept"), value: bytes("x") }, LONG_TIMEOUT);
   await sustain?.(AbortSignal.abort());
   assert.equal(cluster.members[0]?.pid, null);
   assert.equal(await verifyAtEnd?.(), null);
-  assert.ok(figures.has("lost"));
+  assert.ok(metrics.has("lost"));
   await heal();
   await serves();
   const again = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");

@@ -39,7 +39,7 @@ async function grown(learner: boolean) {
   const fault = begin({ kind: "grow", by: 2, learner }, cluster);
   const ended = new AbortController();
   const sustained = (await fault.effect).sustain?.(ended.signal);
-  await Promise.race([sustained, eventually(() => fault.figures.has("grown after"))]);
+  await Promise.race([sustained, eventually(() => fault.metrics.has("grown after"))]);
   const end = async (): Promise<void> => {
     ended.abort();
     await sustained;
@@ -58,7 +58,7 @@ async function assertSingleMember(t: TestContext): Promise<void> {
 test("a cluster grows from one member to three and shrinks back with its data, even if a new member leads", { timeout }, async (t) => {
   await assertSingleMember(t);
   await at(t, "n1").kv.put({ key, value: Buffer.from("old") }, LONG_TIMEOUT);
-  const { end, differences, figures } = await grown(false);
+  const { end, divergences, metrics } = await grown(false);
   const n3 = at(t, "n3");
   assert.equal(String(Buffer.from((await n3.kv.range({ key }, LONG_TIMEOUT)).kvs[0]?.value ?? [])), "old");
   const { header } = await n3.kv.put({ key, value: Buffer.from("new") }, LONG_TIMEOUT);
@@ -73,7 +73,7 @@ test("a cluster grows from one member to three and shrinks back with its data, e
   });
   await end();
   await assertSingleMember(t);
-  assert.deepEqual([differences, figures.has("shrunk again after")], [[], true]);
+  assert.deepEqual([divergences, metrics.has("shrunk again after")], [[], true]);
   assert.equal(String(Buffer.from((await at(t, "n1").kv.range({ key }, LONG_TIMEOUT)).kvs[0]?.value ?? [])), "new");
 });
 

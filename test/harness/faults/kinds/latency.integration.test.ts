@@ -10,7 +10,7 @@ import type { Fault } from "../../../../src/harness/model/plan.ts";
 import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
 import { findReal } from "../../../toxiproxy/servers.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
-import { type Begun, begin, fakeCluster } from "../support.ts";
+import { type InjectedFault, begin, fakeCluster } from "../support.ts";
 
 const timeout = 90_000;
 
@@ -75,7 +75,7 @@ async function launch(t: TestContext, members: number, proxy = EMBEDDED_TOXIPROX
   return cluster;
 }
 
-const shortestMs = ({ trips }: Begun, when: string): number =>
+const shortestMs = ({ trips }: InjectedFault, when: string): number =>
   Math.min(...Object.values(trips.get(when) ?? {}).map((ns) => (ns ?? Number.NaN) / 1e6));
 
 async function measureAll(cluster: LaunchedCluster): Promise<void> {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { MemberChoice } from "../../../../src/harness/model/plan.ts";
 import { dial, type Peer } from "../../../toxiproxy/support.ts";
-import { type Begun, begin, type FakeCluster, fakeCluster } from "../support.ts";
+import { type InjectedFault, begin, type FakeCluster, fakeCluster } from "../support.ts";
 
 const timeout = 30_000;
 
@@ -12,7 +12,7 @@ interface Link {
   readonly peer: Peer;
 }
 
-const partition = ({ cluster }: FakeCluster, isolate: MemberChoice, seed = 1, interrupted?: AbortSignal): Begun =>
+const partition = ({ cluster }: FakeCluster, isolate: MemberChoice, seed = 1, interrupted?: AbortSignal): InjectedFault =>
   begin({ kind: "partition", isolate }, cluster, seed, interrupted);
 
 async function dialAll(t: TestContext, { listen }: FakeCluster): Promise<readonly Link[]> {

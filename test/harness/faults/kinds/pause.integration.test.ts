@@ -9,7 +9,7 @@ import { isStopped } from "../../../../src/harness/host/pid.ts";
 import { ProcessRegistry } from "../../../../src/harness/host/pid-registry.ts";
 import type { MemberChoice } from "../../../../src/harness/model/plan.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
-import { type Begun, begin } from "../support.ts";
+import { type InjectedFault, begin } from "../support.ts";
 
 const timeout = 30_000;
 
@@ -19,7 +19,7 @@ require("node:http").createServer((_, answer) => answer.end("7")).listen(0, "127
   console.log(this.address().port);
 });`;
 
-const pause = (cluster: LaunchedCluster, member: MemberChoice, interrupted?: AbortSignal): Begun =>
+const pause = (cluster: LaunchedCluster, member: MemberChoice, interrupted?: AbortSignal): InjectedFault =>
   begin({ kind: "pause", member }, cluster, 1, interrupted);
 
 /** A cluster of three, in which only the leader n2 has a process. */

@@ -43,10 +43,10 @@ describe("a power loss", { timeout, skip: whyNoTrouble(target, "power-loss") ?? 
       writeFileSync(join(folder, "note"), "old", { flush: true });
       writeFileSync(join(folder, "note"), "new", { flag: "r+" });
     });
-    const { effect, figures, heal } = begin({ kind: "power-loss", member: "all" }, cluster);
+    const { effect, metrics, heal } = begin({ kind: "power-loss", member: "all" }, cluster);
     assert.equal(await (await effect).verifyAtEnd?.(), null);
     assert.equal(await onDisk((folder) => readFileSync(join(folder, "note"), "utf8")), "old");
-    assert.notEqual(figures.get("lost"), 0);
+    assert.notEqual(metrics.get("lost"), 0);
     await heal();
     await serves();
     assert.equal((await clientOf(t, endpoint()).kv.range({ key }, LONG_TIMEOUT)).kvs.length, 1);

@@ -61,8 +61,8 @@ test("a store is filled until writes are rejected, and accepts writes after heal
   await assert.rejects(kv.put({ key, value: key }, LONG_TIMEOUT), /database space exceeded/);
   await fault.heal();
   await kv.put({ key, value: key }, LONG_TIMEOUT);
-  assert.ok((fault.figures.get("freed") ?? 0) > 2 * 1024 * 1024, JSON.stringify([...fault.figures]));
-  assert.deepEqual(fault.differences, []);
+  assert.ok((fault.metrics.get("freed") ?? 0) > 2 * 1024 * 1024, JSON.stringify([...fault.metrics]));
+  assert.deepEqual(fault.divergences, []);
 });
 
 test("a quota fault without load fails, and says that the store was not full", async () => {

@@ -6,7 +6,7 @@ import { type TestContext, test } from "node:test";
 import type { LaunchedCluster, ServerBuild } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import type { Program } from "../../../../src/harness/cluster/targets/command-line.ts";
-import { announcedDowngrade, upgradeRefusal } from "../../../../src/harness/faults/members/upgrades.ts";
+import { downgradeVersion, whyNoUpgrade } from "../../../../src/harness/faults/members/upgrades.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -20,22 +20,22 @@ const etcd = (version: string): ServerBuild => ({ kind: "etcd", version });
 
 test("Go etcd moves by one minor version, and downgrades only from 3.6 on", () => {
   const allowed = (from: string, to: string, back: boolean): boolean =>
-    upgradeRefusal(etcd(from), etcd(to), back) === null;
+    whyNoUpgrade(etcd(from), etcd(to), back) === null;
   assert.equal(allowed("3.4.23", "3.5.9", false), true);
   assert.equal(allowed("3.4.23", "3.5.9", true), false, "3.5 data does not go back to 3.4");
   assert.equal(allowed("3.5.9", "3.4.23", false), false);
   assert.equal(allowed("3.5.9", "3.6.0", true), true);
   assert.equal(allowed("3.7.3", "3.6.17", true), true);
   assert.equal(allowed("3.5.9", "3.5.30", true), true);
-  assert.match(upgradeRefusal(etcd("3.5.9"), etcd("3.7.3"), false) ?? "", /one minor version at a time/);
-  assert.match(upgradeRefusal({ kind: "ts" }, etcd("3.7.3"), false) ?? "", /cannot switch between them/);
-  assert.equal(upgradeRefusal({ kind: "ts" }, { kind: "ts" }, true), null);
+  assert.match(whyNoUpgrade(etcd("3.5.9"), etcd("3.7.3"), false) ?? "", /one minor version at a time/);
+  assert.match(whyNoUpgrade({ kind: "ts" }, etcd("3.7.3"), false) ?? "", /cannot switch between them/);
+  assert.equal(whyNoUpgrade({ kind: "ts" }, { kind: "ts" }, true), null);
 });
 
 test("the Downgrade API is needed only for an older minor version", () => {
-  assert.equal(announcedDowngrade(etcd("3.7.3"), etcd("3.6.17")), "3.6.0");
-  assert.equal(announcedDowngrade(etcd("3.6.17"), etcd("3.7.3")), null);
-  assert.equal(announcedDowngrade(etcd("3.6.17"), etcd("3.6.0")), null);
+  assert.equal(downgradeVersion(etcd("3.7.3"), etcd("3.6.17")), "3.6.0");
+  assert.equal(downgradeVersion(etcd("3.6.17"), etcd("3.7.3")), null);
+  assert.equal(downgradeVersion(etcd("3.6.17"), etcd("3.6.0")), null);
 });
 
 test("an impossible upgrade is refused before any build is fetched", () => {
@@ -80,13 +80,13 @@ test("an upgrade restarts one member at a time and loses no data", {
   cluster.onExit(() => {
     mostDown = Math.max(mostDown, cluster.members.filter(({ pid }) => pid === null).length);
   });
-  const { effect, figures, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
   const { members, sustain } = await effect;
   assert.deepEqual([...members].sort(), ["n1", "n2", "n3"]);
   await sustain?.(AbortSignal.abort());
   assert.equal(mostDown, 1);
   for (const [i, { name, pid }] of cluster.members.entries()) assert.ok(pid !== null && pid !== pids[i], name);
-  assert.ok((figures.get("longest restart") ?? 0) > 0);
+  assert.ok((metrics.get("longest restart") ?? 0) > 0);
   const { kvs } = await clientOf(t, cluster.members[0]?.directClientEndpoint ?? "").kv.range({ key: bytes("k") });
   assert.equal(new TextDecoder().decode(kvs[0]?.value), "v");
   await heal();

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdClient } from "../../../../src/client/client.ts";
 import { Operator } from "../../../../src/harness/faults/members/operator.ts";
-import { begin, fakeCluster, mortal } from "../support.ts";
+import { begin, fakeCluster, killable } from "../support.ts";
 
 test("a member is replaced and promoted even if the first member contacted has a stale member list", async (t) => {
   const fake = await fakeCluster(t);
   fake.claims.servesLinearizable = true;
-  const cluster = mortal(fake);
+  const cluster = killable(fake);
   const emptied: string[] = [];
   cluster.prepareToJoin = async (member) => void emptied.push(member);
   const old = [1, 2, 3].map((n) => ({ id: BigInt(n), name: `n${n}`, peerUrls: [`http://n${n}`], isLearner: false }));

@@ -61,13 +61,13 @@ for (const [fault, metric] of WORK)
     timeout,
   }, async () => {
     await eventually(async () => (await cluster.leader()) !== null);
-    const { effect, figures, differences, heal } = begin(fault, cluster);
+    const { effect, metrics, divergences, heal } = begin(fault, cluster);
     const { sustain, verifyAtEnd } = await effect;
     // With an aborted signal, the fault does its work exactly once.
     await sustain?.(AbortSignal.abort());
     assert.equal((await verifyAtEnd?.()) ?? null, null);
-    assert.ok((figures.get(metric) ?? 0) > 0, JSON.stringify([...figures]));
-    assert.deepEqual(differences, []);
+    assert.ok((metrics.get(metric) ?? 0) > 0, JSON.stringify([...metrics]));
+    assert.deepEqual(divergences, []);
     await heal();
     await eventually(async () => {
       const serve = await Promise.all(cluster.members.map(({ name }) => cluster.servesLinearizable(name, 1000)));
@@ -83,7 +83,7 @@ test("two faults that remove members run one after the other", { timeout }, asyn
     begin({ kind: "replace-member", member: "follower", learner: true }, cluster, seed),
   );
   await Promise.all(faults.map(async ({ effect }) => (await effect).sustain?.(AbortSignal.abort())));
-  for (const { figures } of faults) assert.ok((figures.get("replaced after") ?? 0) > 0);
+  for (const { metrics } of faults) assert.ok((metrics.get("replaced after") ?? 0) > 0);
   await Promise.all(faults.map(({ heal }) => heal()));
 });
 
@@ -95,7 +95,7 @@ test("fall-behind waits until a shrunk cluster has grown again", { timeout }, as
   ];
   const effects = await Promise.all(faults.map(({ effect }) => effect));
   await Promise.all(effects.map(({ sustain }) => sustain?.(AbortSignal.abort())));
-  assert.deepEqual([faults[0]?.figures.has("grown again after"), faults[1]?.figures.has("back after")], [true, true]);
+  assert.deepEqual([faults[0]?.metrics.has("grown again after"), faults[1]?.metrics.has("back after")], [true, true]);
   await Promise.all(faults.map(({ heal }) => heal()));
 });
 
@@ -178,8 +178,8 @@ test("a member that fell behind catches up even if the writes exceed its bandwid
     },
     { times: 1 },
   );
-  const { effect, figures, heal } = begin({ kind: "fall-behind", member: "follower", transferMs: 2000 }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "fall-behind", member: "follower", transferMs: 2000 }, cluster);
   t.after(heal);
   await (await effect).sustain?.(AbortSignal.abort());
-  assert.ok(figures.has("back after"));
+  assert.ok(metrics.has("back after"));
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import { clientProxy } from "../../../../src/harness/cluster/proxies.ts";
-import { CUT_WAYS } from "../../../../src/harness/faults/network/cut.ts";
+import { CUT_MODES } from "../../../../src/harness/faults/network/cut.ts";
 import {
   bridge,
   type GroupChoice,
@@ -72,26 +72,26 @@ test("the halves of a bridge meet in a follower, and each member of a ring sees 
 
 test("a one-way partition blocks one direction and verifies that the other is open", { timeout }, async (t) => {
   const { cluster } = await fakeCluster(t);
-  const { effect, figures, heal } = begin({ kind: "partition", isolate: "leader", way: "in" }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "partition", isolate: "leader", way: "in" }, cluster);
   const { verifyAtEnd } = await effect;
   assert.equal(await verifyAtEnd?.(), null);
-  assert.ok((figures.get("held back") ?? 0) > 0);
+  assert.ok((metrics.get("held back") ?? 0) > 0);
   await heal();
 });
 
-for (const as of CUT_WAYS)
+for (const as of CUT_MODES)
   test(`connections that a cut (${as}) closes are counted`, { timeout }, async (t) => {
     const { cluster, listen } = await fakeCluster(t);
     const address = listen.get(clientProxy("n2")) ?? "";
     const peer = await dial(t, address);
-    const { effect, figures, heal } = begin({ kind: "cut-clients", member: "leader", as }, cluster);
+    const { effect, metrics, heal } = begin({ kind: "cut-clients", member: "leader", as }, cluster);
     const { verifyAtEnd } = await effect;
     // A rejected connection is already closed.
     if (!peer.closed) peer.socket.write(Buffer.alloc(5000));
     if (as !== "silence") await eventually(() => peer.closed);
     else await eventually(async () => (await verifyAtEnd?.()) === null);
     assert.equal(await verifyAtEnd?.(), null);
-    assert.ok((figures.get("connections cut") ?? 0) >= 1);
+    assert.ok((metrics.get("connections cut") ?? 0) >= 1);
     await heal();
   });
 
@@ -109,7 +109,7 @@ test("a cut whose toxics were removed externally is unproven", { timeout }, asyn
 
 test("a flapping partition is switched off and on repeatedly", { timeout }, async (t) => {
   const { cluster, toxiproxy } = await fakeCluster(t);
-  const { effect, figures, heal } = begin({ kind: "partition", isolate: "leader", everyMs: 5 }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "partition", isolate: "leader", everyMs: 5 }, cluster);
   const { sustain, verifyAtEnd } = await effect;
   const ended = new AbortController();
   const sustained = sustain?.(ended.signal);
@@ -123,7 +123,7 @@ test("a flapping partition is switched off and on repeatedly", { timeout }, asyn
   ended.abort();
   await sustained;
   assert.equal(typeof (await verifyAtEnd?.()), cut ? "object" : "string", "verification sends traffic only while the cut is on");
-  assert.ok(figures.has("connections cut"));
+  assert.ok(metrics.has("connections cut"));
   await heal();
 });
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WATCH_CHECKS } from "../../../../src/harness/checks/watch/watch.ts";
-import { comeBack } from "../../../../src/harness/faults/members/rolling.ts";
+import { waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import {
   checkOf,
@@ -64,7 +64,7 @@ test("a member that never serves again is odd; faults in each other's way are no
   const { cluster } = await fakeCluster(t);
   let nowMs = 0;
   t.mock.method(performance, "now", () => (nowMs += 40_000));
-  const reason = await comeBack("n2", { cluster, interrupted: t.signal }).then(() => "", String);
+  const reason = await waitUntilServing("n2", { cluster, interrupted: t.signal }).then(() => "", String);
   assert.deepEqual(odditiesOf({ checks: [] }, [reason]), ["a member did not come back"]);
   assert.deepEqual(odditiesOf({ checks: [] }, ["n2 runs"]), []);
 });
