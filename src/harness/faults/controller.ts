@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { RunEvent } from "../model/events.ts";
 import type { Phase, PlannedFault } from "../model/plan.ts";
 import { type FaultResult, Injection, type InjectionOptions } from "./injection.ts";
-import { Triggers } from "./moments.ts";
+import { Triggers } from "./triggers.ts";
 
 /** Injects and heals a plan's faults on one cluster, and records each step as an event. */
 export class FaultController {
@@ -65,7 +65,9 @@ export class FaultController {
 
   #missed(fault: string, after: string | undefined, signal: AbortSignal): FaultResult {
     const reason =
-      after === undefined || signal.aborted ? "the run ended before it was injected" : `the load ended before its trigger (after: ${after})`;
+      after === undefined || signal.aborted
+        ? "the run ended before it was injected"
+        : `the load ended before its trigger (after: ${after})`;
     const { nowNs, record } = this.#options;
     if (!signal.aborted) record({ atNs: nowNs(), kind: "fault-unproven", fault, reason });
     return { fault, members: [], unproven: reason, healed: true };

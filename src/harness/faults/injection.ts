@@ -4,8 +4,8 @@ import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
 import type { FaultMetric, RunEvent } from "../model/events.ts";
 import type { PlannedFault } from "../model/plan.ts";
-import { ImpactMeter, type LoadProgressSource } from "./consequences.ts";
 import type { ActiveFault, FaultContext, FaultKind } from "./fault.ts";
+import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
 import { UndoList } from "./undo.ts";
 
 export interface InjectionOptions extends Pick<FaultContext, "cluster" | "toxiproxy" | "putLarge">, LoadProgressSource {
@@ -101,7 +101,9 @@ export class Injection {
     if (lasted !== undefined) return lasted;
     if (seen === null) return null;
     const hasVerify = this.#effect.verify !== undefined;
-    return hasVerify ? "it ended before its effect could be verified" : "this proxy does not report the traffic that it blocked";
+    return hasVerify
+      ? "it ended before its effect could be verified"
+      : "this proxy does not report the traffic that it blocked";
   }
 
   async #inject({ fault, durationMs }: Injected): Promise<void> {

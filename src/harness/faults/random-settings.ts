@@ -13,7 +13,9 @@ export function randomSettings(prng: Prng, { name, settings }: FaultSpec): objec
     const written = randomValue(prng, schema) as object;
     if (settings.safeParse(written).success) return written;
   }
-  throw new Error(`cannot generate valid settings for the fault ${name}; add \`examples\` to its schema: ${JSON.stringify(schema)}`);
+  throw new Error(
+    `cannot generate valid settings for the fault ${name}; add \`examples\` to its schema: ${JSON.stringify(schema)}`,
+  );
 }
 
 function randomValue(prng: Prng, schema: z.core.JSONSchema._JSONSchema): unknown {

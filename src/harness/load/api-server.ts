@@ -126,7 +126,13 @@ export class ApiServer {
     const first = keys.text(0);
     const revision = await this.#pages(connection, first, plan.pageKeys);
     if (revision !== null && watcher !== null) await this.#catchUp(watcher, revision);
-    await this.#range(connection, { from: first, limit: 0, revision: 0, countOnly: false, stream: !this.#lacksRangeStream });
+    await this.#range(connection, {
+      from: first,
+      limit: 0,
+      revision: 0,
+      countOnly: false,
+      stream: !this.#lacksRangeStream,
+    });
     await this.#range(connection, { from: first, limit: 0, revision: 0, countOnly: true, stream: false });
     const outOfRange = { from: first, limit: plan.pageKeys, countOnly: false, stream: !this.#lacksRangeStream };
     if (this.#compacted > 1) await this.#range(connection, { ...outOfRange, revision: this.#compacted - 1 });
@@ -224,7 +230,8 @@ export class ApiServer {
           closed: (error) => {
             const last = parts.at(-1);
             if (error !== null) resolve(error);
-            else if (last === undefined) resolve(new GrpcError(StatusCode.INTERNAL, "the stream ended without a response"));
+            else if (last === undefined)
+              resolve(new GrpcError(StatusCode.INTERNAL, "the stream ended without a response"));
             else resolve({ ...last, kvs: parts.flatMap(({ kvs }) => kvs) });
           },
         },

@@ -3,7 +3,7 @@ import type { GrpcError } from "../../grpc/status.ts";
 import type { Recorder } from "../history/recorder.ts";
 import { DEADLINE_REASON } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import type { KvResponse, CallHandle, KvWorkload } from "./kv.ts";
+import type { CallHandle, KvResponse, KvWorkload } from "./kv.ts";
 import type { Connection, Link } from "./link.ts";
 import { NoSpaceTracker } from "./no-space.ts";
 import { lacksSpace, outcomeOf, reasonOf } from "./outcomes.ts";

@@ -15,7 +15,7 @@ import { FINAL_PHASE } from "../model/history.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { Calls, NO_LANE, type Tally } from "./calls.ts";
-import { routesByRole, type Client, clientPicker } from "./clients.ts";
+import { type Client, clientPicker, routesByRole } from "./clients.ts";
 import { type KeyPicker, Keys, keyPicker } from "./keys.ts";
 import type { WorkloadKind } from "./kind.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
@@ -164,7 +164,10 @@ export class LoadDriver {
       Array.from({ length: perMember * count }, (_, i) => first + (i % count));
     const { connectionsPerMember } = plan.clients;
     const all = [...members, ...spares];
-    const clients = [...roundRobin(connectionsPerMember), ...roundRobin(connectionsPerMember, spares.length, members.length)];
+    const clients = [
+      ...roundRobin(connectionsPerMember),
+      ...roundRobin(connectionsPerMember, spares.length, members.length),
+    ];
     this.recorder = new Recorder({
       members: all.map(({ name }) => name),
       clients,
@@ -252,7 +255,11 @@ export class LoadDriver {
     if (!routesByRole(phase)) return clientPicker(this.#clients, phase, null);
     const leading = await pollUntil(leader, { clock, intervalMs: POLL_MS, timeoutMs: LEADER_TIMEOUT_MS, signal });
     if (this.#clients.some(({ member }) => member === leading)) return clientPicker(this.#clients, phase, leading);
-    onEvent({ atNs: this.#nowNs(), kind: "note", text: `${phase.name}: no leader is known, so requests go to all members` });
+    onEvent({
+      atNs: this.#nowNs(),
+      kind: "note",
+      text: `${phase.name}: no leader is known, so requests go to all members`,
+    });
     return clientPicker(this.#clients, phase, null);
   }
 
@@ -300,7 +307,8 @@ export class LoadDriver {
   ): Promise<PhaseRun> {
     const members = this.#options.members.length;
     const keys = this.#keys.count;
-    const isIncluded = (member: number): boolean => through.includes((this.#options.members[member] as LoadMember).name);
+    const isIncluded = (member: number): boolean =>
+      through.includes((this.#options.members[member] as LoadMember).name);
     const next = Array.from({ length: members }, (_, member) => (isIncluded(member) ? 0 : keys));
     const { clock } = this.#options;
     const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs: FINAL_TIMEOUT_MS });

@@ -226,7 +226,12 @@ export class KvWorkload {
         return;
       }
       default:
-        this.#recorder.fail(id, endNs, "unknown", `txn response (succeeded: ${succeeded}) without its operation's result`);
+        this.#recorder.fail(
+          id,
+          endNs,
+          "unknown",
+          `txn response (succeeded: ${succeeded}) without its operation's result`,
+        );
     }
   }
 

@@ -111,7 +111,11 @@ export class Leases {
     const { plan, network, clock, prng, deadlineMs, login } = options;
     const members = chosen(options);
     const link = ({ address, scheme = "http" }: LoadMember) => ({
-      network, address, scheme, clock, login,
+      network,
+      address,
+      scheme,
+      clock,
+      login,
       prng: prng.fork(),
     });
     this.#members = members;
@@ -322,7 +326,11 @@ export class Leases {
   async #call(
     member: number,
     timeoutMs: number,
-    send: (connection: NonNullable<Link["connection"]>, options: { readonly timeoutMs: number }, done: OnResult) => void,
+    send: (
+      connection: NonNullable<Link["connection"]>,
+      options: { readonly timeoutMs: number },
+      done: OnResult,
+    ) => void,
   ): Promise<{ startNs: number; error: GrpcError | "not connected" | null; lease: bigint; ttlSeconds: number }> {
     const startNs = this.#nowNs();
     const connection = this.#links[member]?.connection ?? null;

@@ -46,7 +46,8 @@ export function runOpenLoop(
     starting = true;
     while (dueNs <= now - beganNs && dueNs < durationNs && !signal.aborted) {
       source.next();
-      if (calls.hasCapacity) calls.begin(phase, clientFor(source.kind, started), source.kind, source.key, beganNs + dueNs, 0);
+      if (calls.hasCapacity)
+        calls.begin(phase, clientFor(source.kind, started), source.kind, source.key, beganNs + dueNs, 0);
       else unsent++;
       started++;
       dueNs = arrivals.next();

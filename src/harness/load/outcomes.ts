@@ -11,7 +11,11 @@ const CERTAINLY_WITHOUT_EFFECT: readonly { code: number; text: string | null; be
   { code: StatusCode.OUT_OF_RANGE, text: null, because: "a read of a revision that is compacted or in the future" },
   { code: StatusCode.UNIMPLEMENTED, text: null, because: "the server has no such method" },
   { code: StatusCode.UNAUTHENTICATED, text: null, because: "the token is read before anything else" },
-  { code: StatusCode.PERMISSION_DENIED, text: null, because: "checked before it is proposed and again when it is applied" },
+  {
+    code: StatusCode.PERMISSION_DENIED,
+    text: null,
+    because: "checked before it is proposed and again when it is applied",
+  },
   { code: StatusCode.NOT_FOUND, text: "requested lease not found", because: "applying it changes nothing" },
   // etcd declares this error as RESOURCE_EXHAUSTED but sends it as UNKNOWN.
   { code: StatusCode.RESOURCE_EXHAUSTED, text: "too many requests", because: "refused before it is proposed" },

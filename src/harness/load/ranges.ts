@@ -85,7 +85,11 @@ export class Ranges {
     const unexpected = kvs[next];
     if (unexpected !== undefined) return { key: from, kv: unexpected, malformed: "a key out of order or out of range" };
     if (count !== kvs.length || more)
-      return { key: from, kv: kvs[0] ?? null, malformed: `${kvs.length} keys of ${count} and ${more ? "" : "no "}more` };
+      return {
+        key: from,
+        kv: kvs[0] ?? null,
+        malformed: `${kvs.length} keys of ${count} and ${more ? "" : "no "}more`,
+      };
     return chosen;
   }
 

@@ -78,7 +78,10 @@ export class Values {
     let mixed = Math.imul(id ^ (id >>> 16), 0x85ebca6b);
     mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
     const share = ((mixed ^ (mixed >>> 16)) >>> 0) / 2 ** 32;
-    return this.#sizes[this.#cumulativeShares.findIndex((cumulative) => share < cumulative)] ?? (this.#sizes.at(-1) as number);
+    return (
+      this.#sizes[this.#cumulativeShares.findIndex((cumulative) => share < cumulative)] ??
+      (this.#sizes.at(-1) as number)
+    );
   }
 }
 

@@ -158,7 +158,11 @@ test("without traffic counters, a partition is verified by the proxy's configura
 test("a fault's random choices depend on its name, not on the plan's other faults", { timeout }, async (t) => {
   const { run } = await control(t);
   const follower = (name: string): PlannedFault => ({
-    name, fault: { kind: "pause", member: "follower" }, phase: "steady", atMs: 0, durationMs: 1,
+    name,
+    fault: { kind: "pause", member: "follower" },
+    phase: "steady",
+    atMs: 0,
+    durationMs: 1,
   });
   const names = ["a", "b", "c", "d", "e", "f"];
   const hits = async (planned: readonly string[]): Promise<ReadonlyMap<string, string>> => {

@@ -134,14 +134,14 @@ export function begin(
   const refusals: string[] = [];
   const { signal } = new AbortController();
   const context: FaultContext = {
-      name,
-      durationMs: 1000,
-      interrupted,
-      cluster,
-      toxiproxy,
-      prng: namedPrng(seed, name),
-      undo,
-      recordRoundTrips: measured,
+    name,
+    durationMs: 1000,
+    interrupted,
+    cluster,
+    toxiproxy,
+    prng: namedPrng(seed, name),
+    undo,
+    recordRoundTrips: measured,
     metric: ({ name, value }) => metrics.set(name, value),
     putLarge,
     record: () => undefined,

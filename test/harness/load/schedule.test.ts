@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { saturationWarnings } from "../../../src/harness/load/driver-limit.ts";
 import { Keys, keyPicker } from "../../../src/harness/load/keys.ts";
+import { saturationWarnings } from "../../../src/harness/load/saturation.ts";
 import { Arrivals, OperationSource } from "../../../src/harness/load/schedule.ts";
 import { Values } from "../../../src/harness/load/values.ts";
 import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";

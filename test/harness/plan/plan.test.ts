@@ -68,7 +68,11 @@ test("a plan may hold leases and pause members; what makes no sense is one line,
   const wrong = (from: string, to: string, error: RegExp): void =>
     assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, BUILT_IN), error);
   wrong("ttl: 3s", "ttl: 1500ms", /leases\.ttl: must be whole seconds/);
-  wrong("keepAliveEvery: 400ms", "keepAliveEvery: 3s", /leases\.keepAliveEvery: must be at least 10ms and less than the ttl/);
+  wrong(
+    "keepAliveEvery: 400ms",
+    "keepAliveEvery: 3s",
+    /leases\.keepAliveEvery: must be at least 10ms and less than the ttl/,
+  );
   wrong(
     "leases: { count: 64,",
     "leases: { count: 64000,",

@@ -22,6 +22,11 @@ export const BRIDGE: FaultKind<PartitionSettings> = {
     const names = cluster.members.map(({ name }) => name);
     const later = allMemberNames(cluster).filter((name) => !isMember(cluster, name));
     const isolation = bridge(names, leader, prng, later);
-    return await injectPartition(isolation, how, `cluster split into two halves, bridged only by ${isolation.members[0]}`, context);
+    return await injectPartition(
+      isolation,
+      how,
+      `cluster split into two halves, bridged only by ${isolation.members[0]}`,
+      context,
+    );
   },
 };

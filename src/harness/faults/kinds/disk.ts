@@ -61,7 +61,8 @@ const settings: z.ZodType<DiskFault> = z
 /** Members get dedicated disks only if the plan has this fault; otherwise they use the host's file system. */
 export const DISK: FaultKind<DiskFault> = {
   name: "disk",
-  description: "Makes a member's disk full, slow to fsync, or lossy (it drops unsynced writes when the member is killed).",
+  description:
+    "Makes a member's disk full, slow to fsync, or lossy (it drops unsynced writes when the member is killed).",
   settings,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: ({ is, megabytes = MEGABYTES }) => ({

@@ -10,9 +10,9 @@ import { duration } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
+import { lockMembership } from "../members/membership-lock.ts";
 import { Operator } from "../members/operator.ts";
 import { waitUntilServing } from "../members/rolling.ts";
-import { lockMembership } from "../members/turns.ts";
 import { peerLinks } from "../network/links.ts";
 import { noOpTxn } from "../network/round-trips.ts";
 import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts";
@@ -68,7 +68,12 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
 };
 
 /** Resolves when the member is back and has received a snapshot, or when the run is interrupted. */
-async function forceSnapshot(member: string, transferMs: number, operator: Operator, context: FaultContext): Promise<void> {
+async function forceSnapshot(
+  member: string,
+  transferMs: number,
+  operator: Operator,
+  context: FaultContext,
+): Promise<void> {
   const { cluster, undo, metric } = context;
   const others = initialMemberNames(cluster).filter((name) => name !== member);
   const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};

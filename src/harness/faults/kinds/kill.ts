@@ -1,6 +1,6 @@
 /** The fault `kill`: crashes members with SIGKILL. */
 import type { FaultKind } from "../fault.ts";
-import { type TakeDownSettings, takeDownSettings, takeDown } from "../members/down.ts";
+import { type TakeDownSettings, takeDown, takeDownSettings } from "../members/down.ts";
 
 /** Data in the process is lost, but the OS page cache survives: see `power-loss` for losing that too. */
 export const KILL: FaultKind<TakeDownSettings> = {

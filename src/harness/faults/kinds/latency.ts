@@ -6,7 +6,7 @@ import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { moment } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember } from "../members/choose.ts";
-import { flap, every, flapText } from "../network/flap.ts";
+import { every, flap, flapText } from "../network/flap.ts";
 import { clientLinks, type DirectedLink, peerLinks } from "../network/links.ts";
 import { measureRoundTrips, type Probe, type RoundTrips } from "../network/round-trips.ts";
 import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../network/toxics.ts";
@@ -40,7 +40,9 @@ interface Latency {
 
 const settings: z.ZodType<Latency> = z
   .strictObject({
-    between: z.enum(["members", "clients"]).describe("The links to affect: peer links (`members`) or client links (`clients`)."),
+    between: z
+      .enum(["members", "clients"])
+      .describe("The links to affect: peer links (`members`) or client links (`clients`)."),
     of: z.enum(MEMBER_CHOICES).nullable().default(null).describe("Only on the links of this member."),
     way: z.enum(["in", "out"]).nullable().default(null).describe("Only what it gets from its peers, or sends to them."),
     delay: moment.prefault("0ms").describe("Delay added in each direction, so a round trip gains twice this."),
@@ -56,8 +58,7 @@ const settings: z.ZodType<Latency> = z
   })
   .transform(({ delay, jitter, every: everyMs, ...rest }, context): Latency => {
     const reject = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
-    if (delay === 0 && rest.kilobytesPerSecond === null)
-      reject("delay", "required unless kilobytesPerSecond is set");
+    if (delay === 0 && rest.kilobytesPerSecond === null) reject("delay", "required unless kilobytesPerSecond is set");
     if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
     if (jitter > delay) reject("jitter", "must be at most the delay");
     if (rest.way !== null && (rest.of === null || rest.between === "clients"))
@@ -68,8 +69,7 @@ const settings: z.ZodType<Latency> = z
 /** Connections stay open and nothing is lost: data only arrives later. */
 export const LATENCY: FaultKind<Latency> = {
   name: "latency",
-  description:
-    "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
+  description: "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
   settings,
   minMembers: ({ between, of }) => (between === "members" || of === "follower" ? 2 : 1),
   async inject(latency, context) {
@@ -108,7 +108,11 @@ export const LATENCY: FaultKind<Latency> = {
   },
 };
 
-function affectedLinks({ between, way }: Latency, members: readonly string[], chosen: string | null): readonly DirectedLink[] {
+function affectedLinks(
+  { between, way }: Latency,
+  members: readonly string[],
+  chosen: string | null,
+): readonly DirectedLink[] {
   const links =
     between === "clients"
       ? members.flatMap(clientLinks)

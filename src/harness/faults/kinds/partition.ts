@@ -38,10 +38,14 @@ export const PARTITION: FaultKind<Partition> = {
   async inject({ isolate: choice, ...how }, context) {
     const isolation = await isolate(choice, how.way ?? null, context);
     const { members } = isolation;
-    const direction =
-      how.way === undefined ? "both directions" : how.way === "in" ? "inbound only" : "outbound only";
+    const direction = how.way === undefined ? "both directions" : how.way === "in" ? "inbound only" : "outbound only";
     const apart = choice === "majority" ? "each cut off" : "cut off";
     const others = members.length === 1 ? "its peers" : "the others";
-    return await injectPartition(isolation, how, `${choice} ${members.join(", ")} ${apart} from ${others}, ${direction}`, context);
+    return await injectPartition(
+      isolation,
+      how,
+      `${choice} ${members.join(", ")} ${apart} from ${others}, ${direction}`,
+      context,
+    );
   },
 };

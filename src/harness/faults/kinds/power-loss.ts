@@ -1,6 +1,6 @@
 /** The fault `power-loss`: kills members and discards what their file systems had not synced. */
 import type { FaultKind } from "../fault.ts";
-import { type TakeDownSettings, takeDownSettings, takeDown } from "../members/down.ts";
+import { type TakeDownSettings, takeDown, takeDownSettings } from "../members/down.ts";
 
 /** Unlike `kill` it also drops the page cache, which exposes missing fsyncs of the WAL, the backend and directories. */
 export const POWER_LOSS: FaultKind<TakeDownSettings> = {

@@ -15,7 +15,10 @@ const settings: z.ZodType<ReplaceMember> = z.strictObject({
   member: z
     .enum([...MEMBER_CHOICES, "all"])
     .describe("`all`: each in its turn, as when their machines are replaced; Go etcd takes about 5 s for each."),
-  learner: z.boolean().default(false).describe("Add the new member as a learner, and promote it once it has caught up."),
+  learner: z
+    .boolean()
+    .default(false)
+    .describe("Add the new member as a learner, and promote it once it has caught up."),
 });
 
 export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
@@ -29,9 +32,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
     const members = choice === "all" ? shuffled(names, prng) : [await chooseMember(choice, context, names)];
     const membership = new Membership(context);
     const replaced =
-      choice === "all"
-        ? `members ${members.join(", ")} replaced one by one, each`
-        : `${choice} ${members[0]} replaced`;
+      choice === "all" ? `members ${members.join(", ")} replaced one by one, each` : `${choice} ${members[0]} replaced`;
     return {
       members,
       description: `${replaced} by a new member with an empty disk${learner ? ", added as a learner" : ""}`,

@@ -16,7 +16,10 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
       // A member is stopped before its removal, so the last of two would have no quorum to remove the other.
       .min(2)
       .max(6)
-      .meta({ examples: [2, 3], description: "Number of members that remain. Default: a quorum of the original cluster." })
+      .meta({
+        examples: [2, 3],
+        description: "Number of members that remain. Default: a quorum of the original cluster.",
+      })
       .optional(),
   }),
   minMembers: ({ to = 2 }) => to + 1,

@@ -6,7 +6,7 @@ import { parseTarget } from "../../plan/target.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { enableDowngrade } from "../members/downgrade.ts";
-import { rollingRestart, type Restart } from "../members/rolling.ts";
+import { type Restart, rollingRestart } from "../members/rolling.ts";
 import { downgradeVersion, whyNoUpgrade } from "../members/upgrades.ts";
 
 interface Upgrade {
@@ -27,13 +27,17 @@ const settings: z.ZodType<Upgrade> = z.strictObject({
       examples: ["ts"],
       description: "The build to upgrade to, written like `target`: `etcd@3.7.3`.",
     }),
-  back: z.boolean().default(false).describe("Roll the members back, one by one, in the second half of the fault's duration."),
+  back: z
+    .boolean()
+    .default(false)
+    .describe("Roll the members back, one by one, in the second half of the fault's duration."),
 });
 
 /** The cluster runs mixed versions from the first restart to the last, and an older member may lead newer ones. */
 export const UPGRADE: FaultKind<Upgrade> = {
   name: "upgrade",
-  description: "Rolling upgrade: restarts the members one by one with another build, spread evenly over the fault's duration.",
+  description:
+    "Rolling upgrade: restarts the members one by one with another build, spread evenly over the fault's duration.",
   settings,
   minMembers: () => 1,
   programs: ({ to }) => [to],
@@ -51,7 +55,8 @@ export const UPGRADE: FaultKind<Upgrade> = {
         const durationMs = back ? context.durationMs / 2 : context.durationMs;
         const startMs = performance.now();
         let downNs = await switchBuild(members, own, other, to, { ...context, durationMs }, ended);
-        if (back) downNs = Math.max(downNs, await switchBuild(members, other, own, null, { ...context, durationMs }, ended));
+        if (back)
+          downNs = Math.max(downNs, await switchBuild(members, other, own, null, { ...context, durationMs }, ended));
         metric({ name: "longest restart", value: downNs, unit: "ns" });
         metric({ name: "both builds together", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
       },
@@ -93,7 +98,10 @@ async function switchBuild(
   });
   const longestNs = await rollingRestart(turns, context, ended);
   // Go etcd takes up to 7 s to shut down while clients are watching.
-  if (late > 0) log(`${late} of ${members.length} restarts finished after the fault's duration; lengthen it to keep them under load`);
+  if (late > 0)
+    log(
+      `${late} of ${members.length} restarts finished after the fault's duration; lengthen it to keep them under load`,
+    );
   return longestNs;
 }
 

@@ -11,7 +11,9 @@ export interface TakeDownSettings {
 }
 
 /** The settings of `kill` and `power-loss`. */
-export const takeDownSettings: z.ZodType<TakeDownSettings> = z.strictObject({ member: z.enum([...MEMBER_CHOICES, "all"]) });
+export const takeDownSettings: z.ZodType<TakeDownSettings> = z.strictObject({
+  member: z.enum([...MEMBER_CHOICES, "all"]),
+});
 
 /**
  * Takes the chosen members down with `end`, and restarts them when the fault is undone. `how` is the verb for the

@@ -20,8 +20,12 @@ export async function enableDowngrade(
   const clients = cluster.members.map(
     ({ directClientEndpoint }) =>
       new EtcdClient({
-        endpoints: [directClientEndpoint], network: nodeStreams, clock: nodeClock,
-        prng: prng.fork(), pinned: true, user: cluster.logins?.operator,
+        endpoints: [directClientEndpoint],
+        network: nodeStreams,
+        clock: nodeClock,
+        prng: prng.fork(),
+        pinned: true,
+        user: cluster.logins?.operator,
       }),
   );
   const [first] = clients as [EtcdClient];

@@ -9,9 +9,9 @@ import { isMember, mayHaveQuorum, type SpareMember } from "../../cluster/cluster
 import type { FaultContext } from "../fault.ts";
 import type { Release } from "../holds.ts";
 import { keepDown } from "./down.ts";
+import { lockMembership } from "./membership-lock.ts";
 import { Operator } from "./operator.ts";
 import { waitUntilServing } from "./rolling.ts";
-import { lockMembership } from "./turns.ts";
 
 /** Go etcd rejects changes until its members have been connected for 5 s, and a learner must catch up first. */
 const CHANGE_TIMEOUT_MS = 60_000;
@@ -165,7 +165,9 @@ export class Membership {
     let turn = 0;
     let reason = "";
     const attempt = async (): Promise<{ readonly result: T } | null> => {
-      const candidates = cluster.members.filter(({ name, pid }) => pid !== null && name !== member && !this.#removed.has(name));
+      const candidates = cluster.members.filter(
+        ({ name, pid }) => pid !== null && name !== member && !this.#removed.has(name),
+      );
       try {
         const { name } = candidates[turn++ % candidates.length] ?? {};
         if (name === undefined) throw new Error("no member is running");

@@ -36,8 +36,12 @@ export class Operator {
     const known = this.#clients.get(member);
     if (known !== undefined) return known;
     const client = new EtcdClient({
-      endpoints: [directClientEndpoint], network: nodeStreams, clock: nodeClock,
-      prng: prng.fork(), pinned: true, user: cluster.logins?.operator,
+      endpoints: [directClientEndpoint],
+      network: nodeStreams,
+      clock: nodeClock,
+      prng: prng.fork(),
+      pinned: true,
+      user: cluster.logins?.operator,
     });
     this.#clients.set(member, client);
     return client;

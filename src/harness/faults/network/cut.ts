@@ -93,9 +93,9 @@ export class Cut {
     metric({ name: "connections cut", value: this.#connections, unit: "count" });
     const between = [...new Set(this.#links.map(({ from, to }) => `${from} to ${to}`))].join(", ");
     if (this.#as !== "break" && this.#leakedBytes > 0) return `${this.#leakedBytes} bytes leaked from ${between}`;
-    if (this.#heldBytes === 0 && this.#connections === 0)
-      return `there was no traffic to block from ${between}`;
-    if (this.#open.length > 0 && this.#openBytes === 0) return "no traffic passed in the reverse direction, which should be open";
+    if (this.#heldBytes === 0 && this.#connections === 0) return `there was no traffic to block from ${between}`;
+    if (this.#open.length > 0 && this.#openBytes === 0)
+      return "no traffic passed in the reverse direction, which should be open";
     return null;
   }
 

@@ -29,8 +29,7 @@ const settings: z.ZodType<Compactions> = z
  */
 export const COMPACTIONS: WorkloadKind<Compactions> = {
   name: "compactions",
-  description:
-    "A client that repeatedly compacts up to the latest observed change, through each member in turn.",
+  description: "A client that repeatedly compacts up to the latest observed change, through each member in turn.",
   settings,
   // A compaction affects all keys in the store, not only the run's.
   requires: ["own-cluster"],

@@ -20,13 +20,15 @@ const settings: z.ZodType<KubernetesPlan> = z
   })
   .transform(({ listEvery, compactEvery, ...rest }, context): KubernetesPlan => {
     for (const [name, ms] of Object.entries({ listEvery, compactEvery }))
-      if (ms < LIST_MIN_MS) context.addIssue({ code: "custom", path: [name], message: `must be at least ${LIST_MIN_MS}ms` });
+      if (ms < LIST_MIN_MS)
+        context.addIssue({ code: "custom", path: [name], message: `must be at least ${LIST_MIN_MS}ms` });
     return { ...rest, listEveryMs: listEvery, compactEveryMs: compactEvery };
   });
 
 export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   name: "kubernetes",
-  description: "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
+  description:
+    "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
   settings,
   // It compacts, which affects all keys in the store, not only the run's.
   requires: ["own-cluster"],
@@ -39,7 +41,12 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     return [
       ...(count < 2 || count > LISTED_KEYS_MAX ? [{ path: ["keys", "count"], message }] : []),
       ...(asksFor(plan, "rewrite")
-        ? [{ path: ["kubernetes"], message: "cannot be combined with `rewrite`, which deletes the API servers' compaction key" }]
+        ? [
+            {
+              path: ["kubernetes"],
+              message: "cannot be combined with `rewrite`, which deletes the API servers' compaction key",
+            },
+          ]
         : []),
     ];
   },

@@ -17,8 +17,15 @@ const settings: z.ZodType<LeasePlan> = z
     count: z.int().min(1).max(LEASES_MAX).describe("Number of leases."),
     ttl: duration.describe("TTL of each lease, in whole seconds."),
     keepAliveEvery: duration.describe("Interval between a lease's keepalives."),
-    through: z.enum(["any", "followers", "every"]).default("any").describe("Where a lease's keepalives go: to one member (`any`), to one of the initial followers (`followers`), or to every member (`every`)."),
-    replaceEvery: duration.describe("Revoke each lease after this long and grant a new one. Default: never.").optional(),
+    through: z
+      .enum(["any", "followers", "every"])
+      .default("any")
+      .describe(
+        "Where a lease's keepalives go: to one member (`any`), to one of the initial followers (`followers`), or to every member (`every`).",
+      ),
+    replaceEvery: duration
+      .describe("Revoke each lease after this long and grant a new one. Default: never.")
+      .optional(),
   })
   .transform(({ count, ttl, keepAliveEvery, through, replaceEvery }, context): LeasePlan => {
     if (ttl < 1000 || ttl % 1000 !== 0)

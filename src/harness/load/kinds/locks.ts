@@ -15,7 +15,9 @@ const settings: z.ZodType<LockPlan> = z
     clients: z.int().min(1).max(CLIENTS_MAX).describe("Number of clients that compete for the locks."),
     names: z.int().min(1).max(CLIENTS_MAX).default(1).describe("Number of locks. Each attempt picks one at random."),
     ttl: duration
-      .refine((ms) => ms >= 1000 && ms <= TTL_MAX_MS && ms % 1000 === 0, { message: "must be whole seconds, 1s to 60s" })
+      .refine((ms) => ms >= 1000 && ms <= TTL_MAX_MS && ms % 1000 === 0, {
+        message: "must be whole seconds, 1s to 60s",
+      })
       .prefault("2s")
       .describe("TTL of the lease that is granted for each attempt."),
     hold: duration
@@ -36,7 +38,12 @@ export const LOCKS: WorkloadKind<LockPlan> = {
     return [
       ...(lockName(prefix, 0).startsWith(prefix) ? [{ path: ["keys", "prefix"], message }] : []),
       ...(asksFor(plan, "rewrite")
-        ? [{ path: ["locks"], message: "cannot be combined with `rewrite`, whose open-ended delete may remove the locks' keys" }]
+        ? [
+            {
+              path: ["locks"],
+              message: "cannot be combined with `rewrite`, whose open-ended delete may remove the locks' keys",
+            },
+          ]
         : []),
     ];
   },

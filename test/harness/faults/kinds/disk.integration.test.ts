@@ -29,7 +29,10 @@ before(async () => {
 });
 after(async () => {
   await cluster?.stop();
-  assert.ok(existsSync(join(folder, "run-1", "data", "n1", "member", "wal")), "the data is kept after the disks are unmounted");
+  assert.ok(
+    existsSync(join(folder, "run-1", "data", "n1", "member", "wal")),
+    "the data is kept after the disks are unmounted",
+  );
   rmSync(folder, { recursive: true, force: true });
 });
 

@@ -55,7 +55,9 @@ async function assertSingleMember(t: TestContext): Promise<void> {
   assert.deepEqual([members.map(({ name }) => name), cluster.members.length, unplanned], [["n1"], 1, []]);
 }
 
-test("a cluster grows from one member to three and shrinks back with its data, even if a new member leads", { timeout }, async (t) => {
+test("a cluster grows from one member to three and shrinks back with its data, even if a new member leads", {
+  timeout,
+}, async (t) => {
   await assertSingleMember(t);
   await at(t, "n1").kv.put({ key, value: Buffer.from("old") }, LONG_TIMEOUT);
   const { end, divergences, metrics } = await grown(false);

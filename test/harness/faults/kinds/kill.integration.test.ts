@@ -26,5 +26,8 @@ test("a kill is unproven if the member was restarted during the fault", async (t
   const cluster = killable(await fakeCluster(t));
   const effect = await begin({ kind: "kill", member: "leader" }, cluster).effect;
   await cluster.restart("n2");
-  assert.deepEqual([await effect.prove(), await effect.verifyAtEnd?.()], ["n2 is still running", "n2 is still running"]);
+  assert.deepEqual(
+    [await effect.prove(), await effect.verifyAtEnd?.()],
+    ["n2 is still running", "n2 is still running"],
+  );
 });

@@ -10,13 +10,18 @@ import type { Fault } from "../../../../src/harness/model/plan.ts";
 import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
 import { findReal } from "../../../toxiproxy/servers.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
-import { type InjectedFault, begin, fakeCluster } from "../support.ts";
+import { begin, fakeCluster, type InjectedFault } from "../support.ts";
 
 const timeout = 90_000;
 
 const latency = (settings: Partial<Fault>): Fault => ({
   kind: "latency",
-  between: "members", of: null, way: null, delayMs: 0, jitterMs: 0, kilobytesPerSecond: null,
+  between: "members",
+  of: null,
+  way: null,
+  delayMs: 0,
+  jitterMs: 0,
+  kilobytesPerSecond: null,
   ...settings,
 });
 
@@ -115,7 +120,10 @@ test("a bandwidth is measured by the mean round trip, and a delay by the minimum
 
 // Outside any test, because building the real server can exceed a test's timeout.
 const real = await findReal();
-test("a latency is also verified through Shopify's Toxiproxy", { timeout, skip: typeof real === "string" && real }, async (t) => {
+test("a latency is also verified through Shopify's Toxiproxy", {
+  timeout,
+  skip: typeof real === "string" && real,
+}, async (t) => {
   assert.ok(typeof real !== "string");
   const proxy = proxyProgram("toxiproxy", { TOXIPROXY_SERVER: real.command[0] });
   await measureAll(await launch(t, 3, proxy));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { MemberChoice } from "../../../../src/harness/model/plan.ts";
 import { dial, type Peer } from "../../../toxiproxy/support.ts";
-import { type InjectedFault, begin, type FakeCluster, fakeCluster } from "../support.ts";
+import { begin, type FakeCluster, fakeCluster, type InjectedFault } from "../support.ts";
 
 const timeout = 30_000;
 
@@ -12,8 +12,12 @@ interface Link {
   readonly peer: Peer;
 }
 
-const partition = ({ cluster }: FakeCluster, isolate: MemberChoice, seed = 1, interrupted?: AbortSignal): InjectedFault =>
-  begin({ kind: "partition", isolate }, cluster, seed, interrupted);
+const partition = (
+  { cluster }: FakeCluster,
+  isolate: MemberChoice,
+  seed = 1,
+  interrupted?: AbortSignal,
+): InjectedFault => begin({ kind: "partition", isolate }, cluster, seed, interrupted);
 
 async function dialAll(t: TestContext, { listen }: FakeCluster): Promise<readonly Link[]> {
   const links = await Promise.all([...listen].map(async ([name, address]) => ({ name, peer: await dial(t, address) })));

@@ -9,7 +9,7 @@ import { isStopped } from "../../../../src/harness/host/pid.ts";
 import { ProcessRegistry } from "../../../../src/harness/host/pid-registry.ts";
 import type { MemberChoice } from "../../../../src/harness/model/plan.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
-import { type InjectedFault, begin } from "../support.ts";
+import { begin, type InjectedFault } from "../support.ts";
 
 const timeout = 30_000;
 

@@ -36,7 +36,9 @@ test("members get a small quota only if the plan can have a quota fault", () => 
   assert.deepEqual(flagsFor({ nemesis: {} }, { compact: {} }), {});
 });
 
-test("a store is filled until writes are rejected, and accepts writes after healing", { timeout: 60_000 }, async (t) => {
+test("a store is filled until writes are rejected, and accepts writes after healing", {
+  timeout: 60_000,
+}, async (t) => {
   let end = async (): Promise<void> => undefined;
   const runDir = temporaryDirectory(t, () => end());
   const made = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;

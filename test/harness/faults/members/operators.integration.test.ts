@@ -26,7 +26,9 @@ let client: EtcdClient;
 const clientOf = (members: LaunchedCluster["members"]) =>
   new EtcdClient({
     endpoints: members.map(({ directClientEndpoint }) => directClientEndpoint),
-    network: nodeStreams, clock: nodeClock, prng: new Prng(1),
+    network: nodeStreams,
+    clock: nodeClock,
+    prng: new Prng(1),
   });
 
 before(async () => {
@@ -136,7 +138,10 @@ test("a member that stopped and could not be removed restarts with its data", { 
   const fault: Fault = { kind: "replace-member", member: "follower", learner: false };
   const { effect, heal } = begin(fault, failing, 1, interrupted.signal);
   const { sustain } = await effect;
-  await assert.rejects(sustain?.(interrupted.signal) ?? Promise.resolve(), /could not be removed: no member is running/);
+  await assert.rejects(
+    sustain?.(interrupted.signal) ?? Promise.resolve(),
+    /could not be removed: no member is running/,
+  );
   assert.ok(cluster.members.some(({ pid }) => pid === null));
   seemsDown = false;
   await heal();

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import type { ClusterMember } from "../../../../src/harness/cluster/cluster.ts";
 import { CATCHUP_ENTRIES_FLAG, flagWords } from "../../../../src/harness/cluster/targets/command-line.ts";
 import { watchSnapshots } from "../../../../src/harness/faults/members/snapshots.ts";
-import { Moments } from "../../../../src/harness/faults/moments.ts";
+import { Moments } from "../../../../src/harness/faults/triggers.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
 

@@ -122,7 +122,11 @@ test("a flapping partition is switched off and on repeatedly", { timeout }, asyn
   }
   ended.abort();
   await sustained;
-  assert.equal(typeof (await verifyAtEnd?.()), cut ? "object" : "string", "verification sends traffic only while the cut is on");
+  assert.equal(
+    typeof (await verifyAtEnd?.()),
+    cut ? "object" : "string",
+    "verification sends traffic only while the cut is on",
+  );
   assert.ok(metrics.has("connections cut"));
   await heal();
 });

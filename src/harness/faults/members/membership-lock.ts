@@ -1,5 +1,5 @@
 /** A per-cluster mutex for faults that change the membership. */
-import { type LaunchedCluster } from "../../cluster/cluster.ts";
+import type { LaunchedCluster } from "../../cluster/cluster.ts";
 
 /** The tail of each cluster's wait queue: resolves when the last waiter has unlocked. */
 const LAST = new WeakMap<LaunchedCluster, Promise<void>>();

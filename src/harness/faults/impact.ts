@@ -1,7 +1,7 @@
 /** Measures a fault's effect on the cluster as a whole: the time to a new leader and the longest write outage. */
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
-import { type FaultMetric, type RunEvent } from "../model/events.ts";
+import type { FaultMetric, RunEvent } from "../model/events.ts";
 
 const SAMPLE_INTERVAL_MS = 10;
 /** Maximum wait for writes to resume after a fault has healed. */
@@ -44,7 +44,8 @@ export class ImpactMeter {
   async end(over: AbortSignal): Promise<readonly FaultMetric[]> {
     const healedNs = this.#witness.nowNs();
     try {
-      const isDone = (): boolean => this.#changedNs >= healedNs || this.#witness.nowNs() >= healedNs + RECOVERY_TIMEOUT_MS * 1e6;
+      const isDone = (): boolean =>
+        this.#changedNs >= healedNs || this.#witness.nowNs() >= healedNs + RECOVERY_TIMEOUT_MS * 1e6;
       await pollUntil(isDone, { clock: nodeClock, intervalMs: SAMPLE_INTERVAL_MS, signal: over });
     } finally {
       clearInterval(this.#timer);
