@@ -44,7 +44,7 @@ test("if no change is missing, the key written last is chosen, since the respons
   ranges.sent(8, 12);
   ranges.sent(2, 10);
   assert.deepEqual(ranges.sampleOf(0, responseWith({ 8: 3 })).key, 8);
-  assert.deepEqual(ranges.sampleOf(0, responseWith({ 1: 3 })), { key: 8, kv: null, wrong: null });
+  assert.deepEqual(ranges.sampleOf(0, responseWith({ 1: 3 })), { key: 8, kv: null, malformed: null });
   ranges.changed(1, 9, false);
   assert.equal(ranges.sampleOf(0, responseWith({ 1: 3 })).key, 1);
 });

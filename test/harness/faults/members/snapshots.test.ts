@@ -6,7 +6,7 @@ import { test } from "node:test";
 import type { ClusterMember } from "../../../../src/harness/cluster/cluster.ts";
 import { CATCHUP_ENTRIES_FLAG, flagWords } from "../../../../src/harness/cluster/targets/command-line.ts";
 import { watchSnapshots } from "../../../../src/harness/faults/members/snapshots.ts";
-import { Moments } from "../../../../src/harness/faults/triggers.ts";
+import { Triggers } from "../../../../src/harness/faults/triggers.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
 
@@ -25,11 +25,11 @@ test("a snapshot transfer in a member's log is recorded, and fires the snapshot 
   const members = ["n1", "n2"].map((name) => ({ name }) as ClusterMember);
   for (const { name } of members) writeFileSync(logFile(name), "it starts\n");
   const events: RunEvent[] = [];
-  const triggers = new Moments();
+  const triggers = new Triggers();
   const end = new AbortController();
   const record = (event: RunEvent): void => {
     events.push(event);
-    triggers.happened(event);
+    triggers.onEvent(event);
   };
   const watching = watchSnapshots({
     cluster: { members, spares: [], logFile },
