@@ -344,7 +344,7 @@ export interface StoredKeyValue {
   readonly key: Uint8Array;
   readonly createRevision: Revision;
   readonly modRevision: Revision;
-  /** Puts since creation, from 1; 0 marks a tombstone. */
+  /** The number of puts since the key was created, from 1. 0 marks a tombstone. */
   readonly version: number;
   readonly value: Uint8Array;
   readonly lease: bigint;

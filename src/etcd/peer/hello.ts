@@ -14,7 +14,7 @@ const REMOVED = "this member has been removed from the cluster";
 export interface HelloSender {
   readonly identity: Identity;
   readonly peerUrls: readonly string[];
-  /** What its store held when the cluster was created. Absent or "": unknown. */
+  /** Identifies the data that the member started from: "empty", or a backup. Absent or "" if unknown. */
   readonly initialState?: string | undefined;
 }
 

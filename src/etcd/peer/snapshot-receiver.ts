@@ -102,12 +102,12 @@ class Incoming {
   }
 
   #begin(start: SnapshotStart): void {
-    const refusal = this.#options.whyRejected(start);
-    if (refusal === null) {
+    const reason = this.#options.whyRejected(start);
+    if (reason === null) {
       this.#begun = true;
       this.#resolveStarted(start);
     } else {
-      this.break(refusal);
+      this.break(reason);
     }
   }
 

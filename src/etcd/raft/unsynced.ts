@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 
-/** What a Ready asked to make durable: term and vote, and the log up to `index`. */
+/** The state that becomes durable when Ready `number` is synced: term, vote, and the log up to `index`. */
 export interface Batch {
   readonly number: number;
   readonly term: Term;

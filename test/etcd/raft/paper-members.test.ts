@@ -324,7 +324,7 @@ describe("membership changes (D 4)", () => {
     assert.equal(raft.core.status.leader, 9n);
   });
 
-  test("a learner is not requested to vote, and counts towards neither commits nor reads (D 4.2.1)", () => {
+  test("a learner is not asked to vote, and counts towards neither commits nor reads (D 4.2.1)", () => {
     const raft = new RaftFixture({ voters: 3, learners: 2 });
     raft.tickToCampaign();
     assert.deepEqual(
