@@ -1,6 +1,6 @@
 /**
- * Servers broken on purpose, each by one wrong answer to one question of safety: the simulator must catch every one. None is
- * ever part of the healthy program: a mutant wraps what a member is handed at its start.
+ * The safety mutants: servers with one deliberate bug each, which the checkers must catch. A mutant only wraps the
+ * dependencies that a member is started with, so none of this code is in the production server.
  */
 import { type LogIndex, NO_MEMBER } from "../base/ids.ts";
 import { withMethods } from "../base/with-methods.ts";
@@ -11,163 +11,199 @@ import type { MemberOptions } from "../etcd/member/options.ts";
 import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
 import { CORRECT_RAFT, type RaftMutationPoints } from "../etcd/raft/mutation-points.ts";
 import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
-import { applying, deleteTwo, ignoreCompares, isTheOne, keepDeleted, onOne, storeZeros } from "./commands.ts";
+import {
+  deleteTwo,
+  ignoreCompares,
+  isChosenMember,
+  keepDeleted,
+  onOneMember,
+  storeZeros,
+  withCommandMutation,
+} from "./commands.ts";
 import { compactsTooMuch } from "./compaction.ts";
-import { forwardsExpiry, hurriesLeases, keepsCheckpoints, provesNothing } from "./leases.ts";
+import { expiresEarly, forwardsExpiry, keepsCheckpoints, skipsLeaderCheck } from "./leases.ts";
 import type { MutantName } from "./names.ts";
 import { fromCache } from "./reads.ts";
 import { losesNewest } from "./snapshots.ts";
-import { loseDeletes, loseSome, mixUpPrevious, outOfOrder, telling, tellOldValues, tellTwice } from "./watches.ts";
+import {
+  dropDeletes,
+  dropSome,
+  duplicateSome,
+  mixUpPrevious,
+  outOfOrder,
+  sendOldValues,
+  withEventMutation,
+} from "./watches.ts";
 
 const LATE_MS = 20;
 
 export interface Mutant extends MutationHooks {
   readonly name: MutantName;
-  /** What it does wrong, in one sentence. */
-  readonly sin: string;
+  /** The bug, as a phrase that completes "a server that ...". */
+  readonly description: string;
 }
 
 export const MUTANTS: readonly Mutant[] = [
   {
     name: "skip-sync",
-    sin: "says that its log is synced, and has not synced it",
+    description: "acknowledges WAL writes without syncing them",
     disk: (disk) => ({ ...disk, open: async (name, { create }) => unsynced(await disk.open(name, { create })) }),
   },
   {
     name: "lose-last-record",
-    sin: "loses the last entry of its log at a restart",
-    member: (options) => stored(options, { entries: options.storage.entries.slice(0, -1) }),
+    description: "loses the last log entry on restart",
+    member: (options) => withStorage(options, { entries: options.storage.entries.slice(0, -1) }),
   },
   {
     name: "forget-vote",
-    sin: "forgets at a restart for whom it voted",
-    member: (options) => stored(options, { hardState: { ...options.storage.hardState, vote: NO_MEMBER } }),
+    description: "forgets its vote on restart",
+    member: (options) => withStorage(options, { hardState: { ...options.storage.hardState, vote: NO_MEMBER } }),
   },
   {
     name: "read-locally",
-    sin: "serves a linearizable read from what it has, without asking anybody",
-    requests: (requests) => reading(requests, (request) => requests.range({ ...request, serializable: true })),
+    description: "serves linearizable reads from local state, without ReadIndex",
+    requests: (requests) => withRange(requests, (request) => requests.range({ ...request, serializable: true })),
   },
   {
     name: "stale-cache",
-    sin: "answers serializable reads with what it has told others before",
+    description: "serves serializable reads from a stale response cache",
     requests: (requests) =>
-      reading(
+      withRange(
         requests,
         fromCache((request) => requests.range(request)),
       ),
   },
   {
     name: "newest-page",
-    sin: "reads the newest revision where an older one was asked for",
-    requests: (requests) => reading(requests, (request) => requests.range({ ...request, revision: 0 })),
+    description: "ignores the requested revision and reads the latest",
+    requests: (requests) => withRange(requests, (request) => requests.range({ ...request, revision: 0 })),
   },
-  decided("vote-twice", "votes for everybody who asks in one term", { mayVote: () => true }),
-  decided("ignore-log", "votes for candidates whose log misses what may be committed", { logUpToDate: () => true }),
-  decided("unmatched-append", "takes entries that do not fit what is before them", { matches: () => true }),
-  decided("truncate-always", "cuts its log wherever an append begins, committed or not", { conflicts: () => true }),
-  decided("commit-earlier-terms", "commits entries of earlier terms by counting copies", { mayCommit: () => true }),
-  decided("read-unconfirmed", "answers reads without knowing that it still leads", { readConfirmed: () => true }),
-  decided("learner-votes", "counts the votes of learners", { voteCounts: () => true }),
-  decided("stale-transfer", "hands leadership to members that lack entries", { transferReady: () => true }),
-  decided("overlapping-changes", "changes the membership while a change is under way", { mayChange: () => true }),
-  decided("forget-members", "installs a snapshot without its membership", { configurationOf: (_, before) => before }),
+  raftMutant("vote-twice", "votes for several candidates in one term", { mayVote: () => true }),
+  raftMutant("ignore-log", "votes for candidates whose log is not up to date", { logUpToDate: () => true }),
+  raftMutant("unmatched-append", "accepts appends without the log matching check", { matches: () => true }),
+  raftMutant("truncate-always", "cuts its log wherever an append baseIndex, committed or not", {
+    conflicts: () => true,
+  }),
+  raftMutant("commit-earlier-terms", "commits entries of earlier terms by counting replicas", {
+    mayCommit: () => true,
+  }),
+  raftMutant("read-unconfirmed", "serves ReadIndex without confirming its leadership", { readConfirmed: () => true }),
+  raftMutant("learner-votes", "counts the votes of learners", { voteCounts: () => true }),
+  raftMutant("stale-transfer", "transfers leadership to a follower that has not caught up", {
+    transferReady: () => true,
+  }),
+  raftMutant("overlapping-changes", "starts a membership change while another is pending", { mayChange: () => true }),
+  raftMutant("forget-members", "ignores the membership in a snapshot that it installs", {
+    configurationOf: (_, before) => before,
+  }),
   {
     name: "answer-early",
-    sin: "answers confirmed reads before it has applied up to them",
-    member: (options) => ({ ...lateOnOne(options), memberMutationPoints: { ...CORRECT_MEMBER, mayRead: () => true } }),
+    description: "serves linearizable reads before it has applied the read index",
+    member: (options) => ({
+      ...delayOneWal(options),
+      memberMutationPoints: { ...CORRECT_MEMBER, mayRead: () => true },
+    }),
   },
   {
     name: "apply-twice",
-    sin: "applies an entry a second time after a restart",
-    // Only one that the log still has: asked for another, the core refuses to start, and nothing is applied twice.
+    description: "applies an entry twice after a restart",
+    // Only if the log still has that entry: otherwise the Raft core would fail at startup, and nothing would be
+    // reapplied.
     member: (options) => {
-      const begins = options.storage.base?.index ?? 0;
-      const resumeAt = (stored: LogIndex): LogIndex => (stored > begins ? stored - 1 : stored) as LogIndex;
+      const baseIndex = options.storage.base?.index ?? 0;
+      const resumeAt = (stored: LogIndex): LogIndex => (stored > baseIndex ? stored - 1 : stored) as LogIndex;
       return { ...options, memberMutationPoints: { ...CORRECT_MEMBER, resumeAt } };
     },
   },
   {
     name: "lease-unproven",
-    sin: "renews leases, and lets them run out, without knowing that it still leads",
-    lessor: provesNothing,
+    description: "renews and expires leases without confirming its leadership",
+    lessor: skipsLeaderCheck,
   },
   {
     name: "lease-forwarded",
-    sin: "passes on to the next leader that leases have run out which it counted itself (etcd issue 15247)",
+    description: "forwards lease expirations to the new leader after it was deposed (etcd issue 15247)",
     lessor: forwardsExpiry,
   },
   {
     name: "lease-checkpoint-kept",
-    sin: "renews leases without taking back the checkpoint by which the next leader would end them",
+    description: "renews a lease without resetting its checkpoint, so the next leader expires it early",
     lessor: keepsCheckpoints,
   },
   {
     name: "lease-hasty",
-    sin: "ends leases that were never renewed before their time",
-    lessor: hurriesLeases,
+    description: "expires leases early if they were never renewed",
+    lessor: expiresEarly,
   },
   {
     name: "compact-too-much",
-    sin: "removes with each change that is compacted the one behind it",
+    description: "deletes the next revision along with each one that it compacts",
     member: (options) => ({ ...options, storage: compactsTooMuch(options.storage) }),
   },
   {
     name: "snapshot-short",
-    sin: "installs a snapshot without its newest change",
+    description: "loses the latest change in a snapshot that it installs",
     member: (options) => ({ ...options, storage: losesNewest(options.storage) }),
   },
-  applied("store-zeros", "stores zeros for some values that it acknowledges", storeZeros),
-  applied("keep-deleted", "says that it has deleted what it keeps", keepDeleted),
-  applied("delete-two", "deletes with a key the one behind it", deleteTwo),
-  applied("ignore-compares", "carries out transactions whose comparisons fail", ignoreCompares),
+  applyMutant("store-zeros", "stores zeros instead of some acknowledged values", storeZeros),
+  applyMutant("keep-deleted", "acknowledges some deletes without applying them", keepDeleted),
+  applyMutant("delete-two", "deletes the next key along with the requested one", deleteTwo),
+  applyMutant("ignore-compares", "runs a transaction's success branch even if its comparisons fail", ignoreCompares),
   {
     name: "drift",
-    sin: "lets one member store other values than the rest",
-    member: (options) => applying(options, onOne(options, storeZeros)),
+    description: "stores different values on one member than on the others",
+    member: (options) => withCommandMutation(options, onOneMember(options, storeZeros)),
   },
-  told("watch-loss", "does not tell watchers of some revisions", () => loseSome),
-  told("watch-twice", "tells watchers of some changes twice", () => tellTwice),
-  told("watch-puts-only", "does not tell watchers what was deleted", () => loseDeletes),
-  told("watch-previous", "tells watchers that a key held before what it holds now", () => mixUpPrevious),
-  told("watch-old-value", "tells watchers of some changes with the value before", () => tellOldValues),
-  told("watch-order", "tells watchers of some changes behind later ones", outOfOrder),
+  watchMutant("watch-loss", "drops the watch events of some revisions", () => dropSome),
+  watchMutant("watch-twice", "delivers some watch events twice", () => duplicateSome),
+  watchMutant("watch-puts-only", "drops all DELETE watch events", () => dropDeletes),
+  watchMutant("watch-previous", "sends the new value as prev_kv in some watch events", () => mixUpPrevious),
+  watchMutant("watch-old-value", "sends the previous value in some watch events", () => sendOldValues),
+  watchMutant("watch-order", "delivers some watch events out of order", outOfOrder),
   {
     name: "defragment-brittle",
-    sin: "defragments its store into a file that ends it at the next large commit, and at each start from then on",
+    description: "defragments into a file that crashes it at the next large commit and at every later start",
     backend: { ...CORRECT_BACKEND, needsFreeList: () => false },
   },
 ];
 
-/** Without those whose fault is in the store's file: the simulator has none. */
+/** The mutants that the simulator can run. It has no LMDB file, so backend mutants are excluded. */
 export const SIMULATED: readonly Mutant[] = MUTANTS.filter(({ backend }) => backend === undefined);
 
 export function mutantOf(name: string): Mutant | null {
   return MUTANTS.find((mutant) => mutant.name === name) ?? null;
 }
 
-function decided(name: MutantName, sin: string, decisions: Partial<RaftMutationPoints>): Mutant {
-  return { name, sin, member: (options) => ({ ...options, raftMutationPoints: { ...CORRECT_RAFT, ...decisions } }) };
+function raftMutant(name: MutantName, description: string, points: Partial<RaftMutationPoints>): Mutant {
+  return {
+    name,
+    description,
+    member: (options) => ({ ...options, raftMutationPoints: { ...CORRECT_RAFT, ...points } }),
+  };
 }
 
-function applied(name: MutantName, sin: string, change: Parameters<typeof applying>[1]): Mutant {
-  return { name, sin, member: (options) => applying(options, change) };
+function applyMutant(name: MutantName, description: string, change: Parameters<typeof withCommandMutation>[1]): Mutant {
+  return { name, description, member: (options) => withCommandMutation(options, change) };
 }
 
-/** `tell` is made anew for each start of a member. */
-function told(name: MutantName, sin: string, tell: () => Parameters<typeof telling>[1]): Mutant {
-  return { name, sin, member: (options) => telling(options, tell()) };
+/** `create` is called at each start of a member, since a mutation may keep state. */
+function watchMutant(
+  name: MutantName,
+  description: string,
+  create: () => Parameters<typeof withEventMutation>[1],
+): Mutant {
+  return { name, description, member: (options) => withEventMutation(options, create()) };
 }
 
-function stored(options: MemberOptions, changes: Partial<MemberStorage>): MemberOptions {
+function withStorage(options: MemberOptions, changes: Partial<MemberStorage>): MemberOptions {
   return { ...options, storage: storageWith(options.storage, changes) };
 }
 
-/** One member's log takes its time, which is no fault: it applies what the others have committed visibly later than they do. */
-function lateOnOne(options: MemberOptions): MemberOptions {
+/** Delays one member's WAL appends. That is legal, but makes the member apply visibly later than the others. */
+function delayOneWal(options: MemberOptions): MemberOptions {
   const { storage, clock } = options;
-  if (!isTheOne(options)) return options;
-  return stored(options, {
+  if (!isChosenMember(options)) return options;
+  return withStorage(options, {
     append: (batch, done) => storage.append(batch, (error) => void clock.after(LATE_MS, () => done(error))),
   });
 }
@@ -176,7 +212,7 @@ function unsynced(file: DiskFile): DiskFile {
   return withMethods(file, { sync: async () => {} });
 }
 
-function reading(requests: ClientRequests, range: ClientRequests["range"]): ClientRequests {
+function withRange(requests: ClientRequests, range: ClientRequests["range"]): ClientRequests {
   return {
     range,
     put: (request) => requests.put(request),

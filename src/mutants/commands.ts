@@ -1,40 +1,40 @@
-/** Members that carry out something else than what was committed. */
+/** Mutations that apply a different command than the one that was committed. */
 import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
 import type { InternalRaftRequest } from "../proto/gen/etcdserverpb.ts";
 
-type Applied = (command: InternalRaftRequest) => InternalRaftRequest;
+type CommandMutation = (command: InternalRaftRequest) => InternalRaftRequest;
 
-/** So seldom that a store looks well at first. */
+/** One command in this many is affected, so that the store looks healthy at first. */
 const EVERY = 40;
-/** No key of anybody's begins so. */
+/** A first byte that no workload's keys have. */
 const ABOVE_ALL = 0xff;
 
-/** `options` of a member that carries out what `applied` makes of a command. */
-export function applying(options: MemberOptions, applied: Applied): MemberOptions {
-  return { ...options, memberMutationPoints: { ...CORRECT_MEMBER, toApply: applied } };
+/** Returns `options` for a member that passes each command through `mutate` before applying it. */
+export function withCommandMutation(options: MemberOptions, mutate: CommandMutation): MemberOptions {
+  return { ...options, memberMutationPoints: { ...CORRECT_MEMBER, toApply: mutate } };
 }
 
-/** Every so many commands of a kind; of the log, so that all members do the same. */
-function now(command: InternalRaftRequest): boolean {
+/** Selects commands by their request ID, which is in the log, so that all members select the same ones. */
+function isSelected(command: InternalRaftRequest): boolean {
   return command.header !== null && command.header.id % BigInt(EVERY) === 0n;
 }
 
-/** As a block that was never written. */
-export const storeZeros: Applied = (command) => {
+/** Zeroes the value, like a disk block that was never written. */
+export const storeZeros: CommandMutation = (command) => {
   const { put } = command;
-  if (put === null || !now(command)) return command;
+  if (put === null || !isSelected(command)) return command;
   return { ...command, put: { ...put, value: new Uint8Array(put.value.length) } };
 };
 
-export const keepDeleted: Applied = (command) => {
+export const keepDeleted: CommandMutation = (command) => {
   const { deleteRange } = command;
-  if (deleteRange === null || !now(command)) return command;
+  if (deleteRange === null || !isSelected(command)) return command;
   return { ...command, deleteRange: { ...deleteRange, key: Uint8Array.of(ABOVE_ALL), rangeEnd: new Uint8Array(0) } };
 };
 
-/** With k1 goes k2. */
-export const deleteTwo: Applied = (command) => {
+/** Deleting k1 also deletes k2. */
+export const deleteTwo: CommandMutation = (command) => {
   const { deleteRange } = command;
   if (deleteRange === null || deleteRange.rangeEnd.length > 0) return command;
   const { key } = deleteRange;
@@ -42,17 +42,17 @@ export const deleteTwo: Applied = (command) => {
   return { ...command, deleteRange: { ...deleteRange, rangeEnd } };
 };
 
-export const ignoreCompares: Applied = (command) => {
+export const ignoreCompares: CommandMutation = (command) => {
   const { txn } = command;
   return txn === null || txn.compare.length === 0 ? command : { ...command, txn: { ...txn, compare: [] } };
 };
 
-/** What only one of the members does. */
-export function onOne(options: MemberOptions, applied: Applied): Applied {
-  return isTheOne(options) ? applied : CORRECT_MEMBER.toApply;
+/** Restricts a mutation to one member. */
+export function onOneMember(options: MemberOptions, mutate: CommandMutation): CommandMutation {
+  return isChosenMember(options) ? mutate : CORRECT_MEMBER.toApply;
 }
 
-/** Of the founders exactly one. */
-export function isTheOne({ identity, initialMembers: founders }: MemberOptions): boolean {
-  return founders.every(({ id }) => identity.member <= id);
+/** True for exactly one member: the initial member with the lowest ID. */
+export function isChosenMember({ identity, initialMembers }: MemberOptions): boolean {
+  return initialMembers.every(({ id }) => identity.member <= id);
 }

@@ -1,10 +1,10 @@
-/** A store whose compaction takes away too much. */
+/** A mutation in which compaction deletes too much. */
 import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
 
 type Buffer = MemberStorage["buffer"];
 type Bucket = Parameters<Buffer["delete"]>[0];
 
-/** With each change that is removed goes the one behind it. */
+/** Whenever a revision is deleted from the key bucket, also deletes the next one. */
 export function compactsTooMuch(storage: MemberStorage): MemberStorage {
   const greedy = new WeakMap<Buffer, Buffer>();
   return {

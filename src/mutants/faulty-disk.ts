@@ -1,52 +1,58 @@
+/** A `Disk` wrapper with faults that the harness switches at run time: slow syncs, and loss of unsynced writes. */
 import type { Clock } from "../env/clock.ts";
 import type { Disk, DiskFile } from "../env/disk.ts";
 
-/** What a disk is told to be like, at any moment. */
-export interface Told {
-  /** Each sync, and each write that is one, takes so much longer. */
+/** The current faults. The harness writes this as JSON for released builds too, so the field names are fixed. */
+export interface DiskFaults {
+  /** Extra latency of each sync, and of each write to a file opened with `synced`. */
   readonly syncDelayMs: number;
-  /** What is written and not synced is lost when the process is killed. It is in the process alone, which sees no difference. */
+  /** Keeps unsynced writes in process memory, so that a kill drops them. The process still reads its own writes. */
   readonly forgetful: boolean;
 }
 
-/** Of a file: more than that the system would have written by itself. */
+/** Per file. Beyond this the writes are flushed, as the kernel would write them back. */
 const UNSYNCED_MAX_BYTES = 64 * 1024 * 1024;
 
 /**
- * The same disk as `told` has it. What LMDB does with its own file goes past it. `forgets` hears at each write, while it is forgetful, how many
- * bytes a kill would lose.
+ * Wraps `disk` with the faults that `faults` returns. LMDB accesses its file directly and is not affected. While
+ * unsynced writes are being held back, `onUnsynced` gets the number of bytes that a kill would lose.
  */
-export function toldDisk(disk: Disk, told: () => Told, forgets: (bytes: number) => void, clock: Clock): Disk {
+export function faultyDisk(
+  disk: Disk,
+  faults: () => DiskFaults,
+  onUnsynced: (bytes: number) => void,
+  clock: Clock,
+): Disk {
   let unsynced = 0;
   const count = (change: number): void => {
     unsynced += change;
-    if (told().forgetful) forgets(unsynced);
+    if (faults().forgetful) onUnsynced(unsynced);
   };
   return {
     ...disk,
     open: async (name, options) =>
-      new ToldFile(await disk.open(name, options), { isSynced: options.synced === true, told, count, clock }),
+      new FaultyFile(await disk.open(name, options), { isSynced: options.synced === true, faults, count, clock }),
   };
 }
 
-interface Manner {
+interface FileContext {
   readonly isSynced: boolean;
-  readonly told: () => Told;
-  /** Bytes that are unsynced now, or no longer; 0: something was written that is synced. */
+  readonly faults: () => DiskFaults;
+  /** Reports a change in the number of unsynced bytes; 0 for a write that went straight to the file. */
   readonly count: (change: number) => void;
   readonly clock: Clock;
 }
 
-class ToldFile implements DiskFile {
+class FaultyFile implements DiskFile {
   readonly #file: DiskFile;
-  readonly #manner: Manner;
-  /** In the order in which they were written. */
+  readonly #context: FileContext;
+  /** The writes held back in memory, oldest first. */
   #unsynced: { readonly offset: number; readonly bytes: Uint8Array }[] = [];
   #unsyncedBytes = 0;
 
-  constructor(file: DiskFile, manner: Manner) {
+  constructor(file: DiskFile, context: FileContext) {
     this.#file = file;
-    this.#manner = manner;
+    this.#context = context;
   }
 
   async size(): Promise<number> {
@@ -66,46 +72,46 @@ class ToldFile implements DiskFile {
   }
 
   async write(bytes: Uint8Array, offset: number): Promise<void> {
-    const { isSynced, told, count } = this.#manner;
-    if (!isSynced && told().forgetful && this.#unsyncedBytes + bytes.length <= UNSYNCED_MAX_BYTES) {
+    const { isSynced, faults, count } = this.#context;
+    if (!isSynced && faults().forgetful && this.#unsyncedBytes + bytes.length <= UNSYNCED_MAX_BYTES) {
       this.#unsynced.push({ offset, bytes: bytes.slice() });
       this.#unsyncedBytes += bytes.length;
       count(bytes.length);
       return;
     }
-    await this.#handOver();
+    await this.#flush();
     await this.#file.write(bytes, offset);
     if (isSynced) await this.#delay();
   }
 
   async sync(): Promise<void> {
-    await this.#handOver();
+    await this.#flush();
     await this.#file.sync();
     await this.#delay();
   }
 
   async truncate(size: number): Promise<void> {
-    await this.#handOver();
+    await this.#flush();
     await this.#file.truncate(size);
   }
 
   async close(): Promise<void> {
-    await this.#handOver();
+    await this.#flush();
     await this.#file.close();
   }
 
-  /** To the system, which keeps it when the process ends. */
-  async #handOver(): Promise<void> {
+  /** Passes the held-back writes to the kernel, where they survive a kill. */
+  async #flush(): Promise<void> {
     const writes = this.#unsynced;
-    this.#manner.count(-this.#unsyncedBytes);
+    this.#context.count(-this.#unsyncedBytes);
     this.#unsynced = [];
     this.#unsyncedBytes = 0;
     for (const { offset, bytes } of writes) await this.#file.write(bytes, offset);
   }
 
   async #delay(): Promise<void> {
-    const { told, clock } = this.#manner;
-    const { syncDelayMs } = told();
+    const { faults, clock } = this.#context;
+    const { syncDelayMs } = faults();
     if (syncDelayMs > 0) await new Promise<void>((resolve) => clock.after(syncDelayMs, resolve));
   }
 }

@@ -1,17 +1,17 @@
-/** Members that count the time of leases on their own clock alone, as etcd does when its leadership check is skipped (issue 15247). */
+/** Mutations of lease handling. The first two skip the leadership check, as etcd did in its issue 15247. */
 import { withMethods } from "../base/with-methods.ts";
 import type { Member } from "../etcd/member/member.ts";
 
-/** Who takes itself for the leader is: nobody else is asked. */
-export function provesNothing(member: Member): Member {
+/** A member that believes it is the leader acts as one, without confirmation from a quorum. */
+export function skipsLeaderCheck(member: Member): Member {
   return withMethods(member, {
     confirmLeadership: async () => (member.status.role === "leader" ? member.status.term : null),
   });
 }
 
-/** The same; and what it decides reaches whoever leads by the time a quorum has said, unheeded, who does. */
+/** Also skips the check, and proposes expirations as ordinary writes, which are forwarded to the new leader. */
 export function forwardsExpiry(member: Member): Member {
-  return withMethods(provesNothing(member), {
+  return withMethods(skipsLeaderCheck(member), {
     proposeAsLeader: async (command) => {
       await member.confirmLeadership();
       return member.write(command);
@@ -19,19 +19,19 @@ export function forwardsExpiry(member: Member): Member {
   });
 }
 
-/** Leases are renewed at once: that the next leader knows of a checkpoint from before is forgotten. */
+/** Drops the checkpoint reset that a renewal proposes, so the next leader uses the outdated checkpoint. */
 export function keepsCheckpoints(member: Member): Member {
   return withMethods(member, {
     proposeAsLeader: async (command, term) => {
       const checkpoints = command.leaseCheckpoint?.checkpoints ?? [];
-      const isTakenBack = checkpoints.length > 0 && checkpoints.every(({ remainingTtl }) => remainingTtl === 0);
-      return isTakenBack ? { kind: "none" } : member.proposeAsLeader(command, term);
+      const isReset = checkpoints.length > 0 && checkpoints.every(({ remainingTtl }) => remainingTtl === 0);
+      return isReset ? { kind: "none" } : member.proposeAsLeader(command, term);
     },
   });
 }
 
-/** Until it is renewed a lease lives for a third of the time that its holder was told. */
-export function hurriesLeases(member: Member): Member {
+/** Until its first renewal, a lease expires after a third of the granted TTL. */
+export function expiresEarly(member: Member): Member {
   const { leases } = member;
   const hurried = withMethods(leases, {
     watch: (watcher) =>

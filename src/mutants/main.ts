@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * etcd-ts, broken on purpose: `main.js NAME`, and the server's flags. The name `healthy` breaks nothing. Where FAULTLINE_DISK names a file, the
- * harness tells by that file how the disk is to be (told-disk.ts).
+ * Starts etcd-ts with a deliberate bug: `main.js NAME [server flags]`. The name `healthy` adds no bug. If
+ * FAULTLINE_DISK is set, it names the file through which the harness controls disk faults (faulty-disk.ts).
  */
 import { openSync, readFileSync, writeSync } from "node:fs";
 import { nodeClock } from "../env/node/clock.ts";
@@ -9,50 +9,50 @@ import { serve } from "../etcd/server/process.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { mutantOf } from "./catalogue.ts";
 import { delayedOf } from "./delayed.ts";
-import { type Told, toldDisk } from "./faulty-disk.ts";
+import { type DiskFaults, faultyDisk } from "./faulty-disk.ts";
 import { slower } from "./slower.ts";
 import { unavailableOf } from "./unavailable.ts";
 
 const EXIT_USAGE = 64;
 const NUMBER_LENGTH = 16;
-const UNTOLD: Told = { syncDelayMs: 0, forgetful: false };
+const NO_FAULTS: DiskFaults = { syncDelayMs: 0, forgetful: false };
 
-const [name = "", ...words] = process.argv.slice(2);
-const wraps =
+const [name = "", ...flags] = process.argv.slice(2);
+const hooks =
   name === "healthy"
     ? {}
     : name === "slower"
       ? slower(cpuMicros)
       : (unavailableOf(name, nodeClock) ?? delayedOf(name, nodeClock) ?? mutantOf(name));
-if (wraps === null) {
-  process.stderr.write(`there is no mutant "${name}"\n`);
+if (hooks === null) {
+  process.stderr.write(`unknown mutant "${name}"\n`);
   process.exitCode = EXIT_USAGE;
-} else serve(words, process.env, withToldDisk(wraps, process.env["FAULTLINE_DISK"]));
+} else serve(flags, process.env, withFaultyDisk(hooks, process.env["FAULTLINE_DISK"]));
 
 function cpuMicros(): number {
   const { user, system } = process.cpuUsage();
   return user + system;
 }
 
-/** What a mutant does with its disk it does with this one. */
-function withToldDisk(wraps: MutationHooks, file: string | undefined): MutationHooks {
-  if (file === undefined) return wraps;
-  const { disk: broken = (disk) => disk } = wraps;
-  // Written over, never emptied: this process may be killed in between.
+/** Puts the fault-injectable disk underneath the mutant's own disk hook. */
+function withFaultyDisk(hooks: MutationHooks, file: string | undefined): MutationHooks {
+  if (file === undefined) return hooks;
+  const { disk: broken = (disk) => disk } = hooks;
+  // Overwrite the count in place rather than truncating the file: the process may be killed at any moment.
   let unsynced: number | null = null;
-  const forgets = (bytes: number): void => {
+  const onUnsynced = (bytes: number): void => {
     unsynced ??= openSync(`${file}.unsynced`, "w");
     writeSync(unsynced, String(bytes).padEnd(NUMBER_LENGTH), 0);
   };
-  return { ...wraps, disk: (disk) => broken(toldDisk(disk, () => readTold(file), forgets, nodeClock)) };
+  return { ...hooks, disk: (disk) => broken(faultyDisk(disk, () => readFaults(file), onUnsynced, nodeClock)) };
 }
 
-/** At each write: whoever tells knows that it holds from the next one on. */
-function readTold(file: string): Told {
+/** Read at every write, so that a change takes effect from the next write on. */
+function readFaults(file: string): DiskFaults {
   try {
-    return JSON.parse(readFileSync(file, "utf8")) as Told;
+    return JSON.parse(readFileSync(file, "utf8")) as DiskFaults;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return UNTOLD;
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return NO_FAULTS;
     throw error;
   }
 }

@@ -1,4 +1,7 @@
-/** What "mutant:NAME" takes. The harness reads these names, and nothing of the server (D10). */
+/**
+ * The names that the target "mutant:NAME" accepts. A separate file, because the harness must not import the server
+ * (D10).
+ */
 export const MUTANT_NAMES = [
   "skip-sync",
   "lose-last-record",

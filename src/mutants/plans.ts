@@ -1,8 +1,9 @@
+/** Which shipped plan catches which mutant. */
 import type { MutantName } from "./names.ts";
 
 /**
- * The shipped plan whose real runs find each mutant. Null: it takes a rare order of messages, or a disk that forgets, which are the
- * simulator's to find.
+ * Null where no plan catches the mutant. Most of those need a rare message order or lost unsynced writes, which the
+ * simulator provides.
  */
 export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "skip-sync": null,
@@ -12,7 +13,7 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "stale-cache": "promises",
   "newest-page": "clients",
   "vote-twice": null,
-  // Who lacks something has to stand first.
+  // Needs a member with a stale log to campaign first.
   "ignore-log": null,
   "unmatched-append": "elections",
   "truncate-always": null,

@@ -1,33 +1,31 @@
+/** The `slower` mutant: a correct server with a 10% CPU regression, which `faultline compare` must detect. */
 import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
 
-/** Beyond what it would use by itself. */
+/** Extra CPU time, as a fraction of what the server would otherwise use. */
 const SHARE = 0.1;
-/** Less is not worth asking for the time; more at once would be a pause, which is another thing than being slow. */
-const TURN_MICROS = { min: 50, max: 1000 } as const;
+/** Bounds on one burn. Less is dominated by the cost of reading the CPU time; more would be a pause, not a slowdown. */
+const BURN_MICROS = { min: 50, max: 1000 } as const;
 
-/**
- * A server that keeps all promises and burns a tenth more CPU for what its clients ask: the slow-down that a comparison has to find.
- * `cpuMicros`: what this process has used so far.
- */
+/** Burns the extra CPU time in the request path. `cpuMicros` returns the CPU time that the process has used so far. */
 export function slower(cpuMicros: () => number): MutationHooks {
-  /** From the first request on: a start costs what it costs. */
+  /** The CPU time at the first request, so that startup is not counted. */
   let begun: number | null = null;
   let burned = 0;
   const burn = (): void => {
     const now = cpuMicros();
     begun ??= now;
-    const owed = (now - begun - burned) * SHARE - burned;
-    if (owed < TURN_MICROS.min) return;
-    const end = now + Math.min(owed, TURN_MICROS.max);
+    const deficit = (now - begun - burned) * SHARE - burned;
+    if (deficit < BURN_MICROS.min) return;
+    const end = now + Math.min(deficit, BURN_MICROS.max);
     let used = now;
     while (used < end) used = cpuMicros();
     burned += used - now;
   };
   const burning =
-    <Request, Answer>(answer: (request: Request) => Answer) =>
-    (request: Request): Answer => {
+    <Request, Response>(serve: (request: Request) => Response) =>
+    (request: Request): Response => {
       burn();
-      return answer(request);
+      return serve(request);
     };
   return {
     requests: (requests): ClientRequests => ({

@@ -1,7 +1,7 @@
-/** A member that was sent the whole state, and has not kept all of it. */
+/** A mutation that loses data while installing a snapshot. */
 import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
 
-/** The newest change is gone when the store is opened. */
+/** Deletes the latest revision from each installed snapshot. */
 export function losesNewest(storage: MemberStorage): MemberStorage {
   return storageWith(storage, {
     async install(record) {

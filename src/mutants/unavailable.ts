@@ -1,16 +1,16 @@
-/** Servers that violate no safety guarantee and are useless all the same: the liveness check must fail them. */
+/** Servers that are safe but unavailable: the liveness check must fail them. */
 import type { Clock } from "../env/clock.ts";
 import type { EtcdError } from "../etcd/errors.ts";
 import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import type { MutantName } from "./names.ts";
 
-/** One put in so many is served. */
+/** Only one put in this many is served. */
 const SERVED_ONE_IN = 20;
-/** After a member's first put rather than its start, so that a slow launch cannot run into the hang. */
+/** Counted from a member's first put rather than its start, so that a slow launch does not run into the hang. */
 const HANG_AFTER_MS = 2000;
 const INTERNAL: EtcdError = { code: 13, message: "etcdserver: internal error" };
 
-/** Kept apart from the catalogue: the simulator looks for safety violations, which these do not commit. */
+/** Not in the catalogue, because the simulator looks for safety violations and these have none. */
 export const UNAVAILABLE: Readonly<Partial<Record<MutantName, (clock: Clock) => MutationHooks>>> = {
   "failing-puts": () => rarePuts(() => INTERNAL),
   "hanging-puts": () => rarePuts(never),
@@ -35,7 +35,7 @@ function rarePuts(instead: () => ReturnType<ClientRequests["put"]>): MutationHoo
   };
 }
 
-/** Stops responding to KV requests for good. Raft and Status go on, so the member looks healthy from outside. */
+/** Stops responding to KV requests permanently. Raft and Status keep working, so the member looks healthy. */
 function hanging(requests: ClientRequests, clock: Clock): ClientRequests {
   let hangsAtMs = Number.POSITIVE_INFINITY;
   const hangs = (): boolean => clock.monotonicMs() >= hangsAtMs;

@@ -1,36 +1,36 @@
-/** Members that tell their watchers something else than what happened. */
+/** Mutations that send watchers wrong events. */
 import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
 import type { StoreEvent } from "../etcd/model.ts";
 
-type Told = (changes: readonly StoreEvent[]) => readonly StoreEvent[];
+type EventMutation = (changes: readonly StoreEvent[]) => readonly StoreEvent[];
 
-/** So seldom that watchers look well at first. */
+/** One revision in this many is affected, so that watches look healthy at first. */
 const EVERY = 40;
 
-/** `options` of a member that tells its watchers what `told` makes of a revision's changes; one `told` for each start. */
-export function telling(options: MemberOptions, told: Told): MemberOptions {
-  return { ...options, memberMutationPoints: { ...CORRECT_MEMBER, toPublish: told } };
+/** Returns `options` for a member that passes each revision's events through `mutate` before publishing them. */
+export function withEventMutation(options: MemberOptions, mutate: EventMutation): MemberOptions {
+  return { ...options, memberMutationPoints: { ...CORRECT_MEMBER, toPublish: mutate } };
 }
 
-function now(changes: readonly StoreEvent[]): boolean {
+function isSelected(changes: readonly StoreEvent[]): boolean {
   return (changes[0]?.kv.modRevision ?? 1) % EVERY === 0;
 }
 
-export const loseSome: Told = (changes) => (now(changes) ? [] : changes);
+export const dropSome: EventMutation = (changes) => (isSelected(changes) ? [] : changes);
 
-export const tellTwice: Told = (changes) => (now(changes) ? [...changes, ...changes] : changes);
+export const duplicateSome: EventMutation = (changes) => (isSelected(changes) ? [...changes, ...changes] : changes);
 
-export const loseDeletes: Told = (changes) => changes.filter(({ kind }) => kind === "put");
+export const dropDeletes: EventMutation = (changes) => changes.filter(({ kind }) => kind === "put");
 
-/** What the key held before is said to be what it holds now. */
-export const mixUpPrevious: Told = (changes) =>
-  now(changes)
+/** Reports the new key-value pair as the previous one. */
+export const mixUpPrevious: EventMutation = (changes) =>
+  isSelected(changes)
     ? changes.map((change) => ({ ...change, previous: change.previous === null ? null : change.kv }))
     : changes;
 
-export const tellOldValues: Told = (changes) => {
-  if (!now(changes)) return changes;
+export const sendOldValues: EventMutation = (changes) => {
+  if (!isSelected(changes)) return changes;
   return changes.map((change) => ({
     kind: change.kind,
     previous: change.previous,
@@ -38,13 +38,13 @@ export const tellOldValues: Told = (changes) => {
   }));
 };
 
-/** Holds a change back until the next revision, and tells it behind that. */
-export function outOfOrder(): Told {
+/** Holds a revision's events back and delivers them after those of the next revision. */
+export function outOfOrder(): EventMutation {
   let held: readonly StoreEvent[] = [];
   return (changes) => {
     if (changes.length === 0) return changes;
     const late = held;
-    held = late.length === 0 && now(changes) ? changes : [];
+    held = late.length === 0 && isSelected(changes) ? changes : [];
     return held.length > 0 ? [] : [...changes, ...late];
   };
 }

@@ -1,10 +1,12 @@
 /**
- * Whether each server that is broken on purpose is found: by the simulator, and in real runs of the plan that it names, beside the healthy one.
+ * Whether each server that is broken on purpose is found: by the simulator, and in real runs of the plan that it names,
+ * beside the healthy one.
  *
  *   npm run bench:mutants [-- --smoke] [-- --runs 10] [-- --seeds 500] [-- --base 1] [-- NAME ...]
  *
- * `--runs 0` or `--seeds 0` leaves one half out; NAME is a mutant, or "healthy". A mutant counts as found when at least nine of ten runs
- * find it: its runs end when that is sure, or can no longer be. Runs that decide nothing do not count: a busy machine has many of them.
+ * `--runs 0` or `--seeds 0` leaves one half out; NAME is a mutant, or "healthy". A mutant counts as found when at least
+ * nine of ten runs find it: its runs end when that is sure, or can no longer be. Runs that decide nothing do not count:
+ * a busy machine has many of them.
  */
 
 import { spawnSync } from "node:child_process";
@@ -60,14 +62,21 @@ function isAsked(name: string, smoke: readonly string[]): boolean {
 function simulateAll(): number {
   const rows = [["mutant", "what it does wrong", "found in seed", "as", "seeds tried", "seconds"]];
   let missed = 0;
-  for (const { name, sin } of SIMULATED.filter((mutant) => isAsked(mutant.name, SMOKE))) {
+  for (const { name, description } of SIMULATED.filter((mutant) => isAsked(mutant.name, SMOKE))) {
     const flags = ["--seeds", String(seedsMax), "--base", values.base, "--mutant", name, "--json"];
     const run = spawnSync(process.execPath, [MAIN, "sim", ...flags], { encoding: "utf8", maxBuffer: 1 << 28 });
     const figures = JSON.parse(run.stdout) as Figures;
     const first = figures.failures[0];
     if (first === undefined) missed++;
     const found = first === undefined ? "NOT FOUND" : String(first.seed);
-    rows.push([name, sin, found, first?.failure.kind ?? "", String(figures.seeds), figures.wallSeconds.toFixed(1)]);
+    rows.push([
+      name,
+      description,
+      found,
+      first?.failure.kind ?? "",
+      String(figures.seeds),
+      figures.wallSeconds.toFixed(1),
+    ]);
   }
   if (rows.length > 1) console.log(formatTable(rows));
   return missed;

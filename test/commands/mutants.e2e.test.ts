@@ -1,4 +1,4 @@
-/** Servers broken on purpose, as members of a real cluster: a run finds what each does wrong. */
+/** The mutant catalogue is consistent, and a run against a real mutant cluster catches its bug. */
 import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { after, test } from "node:test";
@@ -14,18 +14,18 @@ import { Workplace } from "../support/faultline.ts";
 const place = new Workplace();
 after(() => place.remove());
 
-test("every mutant has its name, and every name its mutant", () => {
+test("MUTANT_NAMES lists exactly the mutants that exist", () => {
   const names = [...MUTANTS.map(({ name }) => name), ...Object.keys(UNAVAILABLE), ...Object.keys(DELAYED), "slower"];
   assert.deepEqual(names.sort(), [...MUTANT_NAMES].sort());
 });
 
-test("each plan that is to find a mutant ships", async () => {
+test("every plan that is listed as catching a mutant is shipped", async () => {
   for (const [name, plan] of Object.entries(PLANS))
     if (plan !== null)
       assert.equal((await loadPlanFile(plan, { target: null, seed: 1 })).plan.name, basename(plan), name);
 });
 
-test("mutant:read-locally breaks a promise when its leader is cut off", async () => {
+test("mutant:read-locally violates linearizability when its leader is partitioned", async () => {
   const { code, stdout, stderr } = await place.run("--target", "mutant:read-locally").ended;
   assert.equal(code, 2, stderr + stdout);
   const { checks } = readVerdict(place.runs().at(-1) as string);

@@ -1,22 +1,25 @@
-/** A disk that is told how to be: whoever works with it sees no difference until he is killed. */
+/** The fault-injectable disk: held-back unsynced writes and slow syncs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Disk } from "../../src/env/disk.ts";
 import { nodeDisk } from "../../src/env/node/disk.ts";
-import { type Told, toldDisk } from "../../src/mutants/faulty-disk.ts";
+import { type DiskFaults, faultyDisk } from "../../src/mutants/faulty-disk.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (read: Uint8Array): string => new TextDecoder().decode(read);
 
-function made(disk: Disk, told: Told): { readonly disk: Disk; readonly clock: ManualClock; readonly lost: number[] } {
+function setUp(
+  disk: Disk,
+  faults: DiskFaults,
+): { readonly disk: Disk; readonly clock: ManualClock; readonly lost: number[] } {
   const clock = new ManualClock();
   const lost: number[] = [];
   return {
-    disk: toldDisk(
+    disk: faultyDisk(
       disk,
-      () => told,
+      () => faults,
       (unsynced) => lost.push(unsynced),
       clock,
     ),
@@ -25,9 +28,9 @@ function made(disk: Disk, told: Told): { readonly disk: Disk; readonly clock: Ma
   };
 }
 
-test("a forgetful disk shows its process everything, and keeps what was synced", async (t) => {
+test("unsynced writes are readable by the process, but reach the real disk only at a sync", async (t) => {
   const real = nodeDisk(temporaryDirectory(t));
-  const { disk, lost } = made(real, { syncDelayMs: 0, forgetful: true });
+  const { disk, lost } = setUp(real, { syncDelayMs: 0, forgetful: true });
   const file = await disk.open("log", { create: true });
   await file.write(bytes("synced"), 0);
   await file.sync();
@@ -37,7 +40,7 @@ test("a forgetful disk shows its process everything, and keeps what was synced",
   assert.equal(text(await file.read(0, 100)), "SYnced\0\0more");
   assert.equal(text(await file.read(9, 2)), "or");
   assert.equal(text(await file.read(12, 5)), "");
-  // What a kill would leave.
+  // The real disk has what would survive a kill.
   assert.equal(text(await real.read("log")), "synced");
   assert.equal(lost.at(-1), 6);
   await file.sync();
@@ -50,8 +53,8 @@ test("a forgetful disk shows its process everything, and keeps what was synced",
   await synced.close();
 });
 
-test("on a slow disk each sync takes as long as it is told, and nothing else does", async (t) => {
-  const { disk, clock } = made(nodeDisk(temporaryDirectory(t)), { syncDelayMs: 100, forgetful: false });
+test("on a slow disk each sync takes as long as it is faults, and nothing else does", async (t) => {
+  const { disk, clock } = setUp(nodeDisk(temporaryDirectory(t)), { syncDelayMs: 100, forgetful: false });
   const file = await disk.open("log", { create: true });
   await file.write(bytes("x"), 0);
   const synced = file.sync();

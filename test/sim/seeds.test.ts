@@ -161,7 +161,7 @@ const RAFT_MUTANT_SEEDS = {
 };
 
 for (const [name, first] of Object.entries(RAFT_MUTANT_SEEDS)) {
-  test(`a server that ${named(name).sin} is caught`, async (t) => {
+  test(`a server that ${named(name).description} is caught`, async (t) => {
     const { seed, failure } = await caught(named(name), first);
     t.diagnostic(`seed ${seed}: ${failure?.kind}: ${failure?.text}`);
   });

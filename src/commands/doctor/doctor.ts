@@ -1,27 +1,28 @@
+/** `faultline doctor`: checks what this machine can run, and says how to fix what is missing. */
 import type { Command } from "commander";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { paint } from "../shared/table.ts";
 import type { Finding } from "./finding.ts";
-import { lookAtMachine } from "./machine.ts";
-import { lookAtTools } from "./tools.ts";
+import { checkMachine } from "./machine.ts";
+import { checkTools } from "./tools.ts";
 
 interface Diagnosis {
   readonly faultlineVersion: string;
   readonly platform: string;
-  /** Everything that the quickstart needs is there. */
+  /** Whether everything that the quickstart requires is present. */
   readonly ready: boolean;
   readonly findings: readonly Finding[];
 }
 
 const COLOURS = { ok: "green", poor: "yellow", missing: "yellow", needed: "red" } as const;
 
-/** `faultline doctor`: what this machine can do, and what it would take to do more. */
+/** Registers the command. It exits with code 69 if the quickstart cannot run. */
 export function addDoctor(program: Command, exit: (code: number) => void): void {
   program
     .command("doctor")
-    .option("--out <dir>", "where reports would go", "reports")
-    .option("--json", "print what was found as JSON")
+    .option("--out <dir>", "the report directory whose disk to check", "reports")
+    .option("--json", "print the findings as JSON")
     .action(async ({ out, json }: { readonly out: string; readonly json?: true }) => {
       const diagnosis = await diagnose(out);
       console.log(json ? JSON.stringify(diagnosis, null, 2) : diagnosisText(diagnosis));
@@ -30,8 +31,9 @@ export function addDoctor(program: Command, exit: (code: number) => void): void 
 }
 
 async function diagnose(reportsDir: string): Promise<Diagnosis> {
-  // One after the other: syncs are measured without the tools' noise, and hold up the loop that times Docker's answer.
-  const findings = [...(await lookAtMachine(reportsDir)), ...(await lookAtTools(process.env))];
+  // Sequential: the tools would add noise to the fsync measurement, and that blocks the event loop while Docker's
+  // timeout runs.
+  const findings = [...(await checkMachine(reportsDir)), ...(await checkTools(process.env))];
   return {
     faultlineVersion: faultlineVersion(),
     platform: `${process.platform} ${process.arch}`,
@@ -47,10 +49,10 @@ function diagnosisText({ faultlineVersion, platform, ready, findings }: Diagnosi
   const rows = findings.flatMap(({ name, state, needed, found, enables, remedy }) => {
     const colour = COLOURS[state === "missing" && needed ? "needed" : state];
     const row = `${paint(state.padEnd(stateWidth), colour)}  ${name.padEnd(nameWidth)}  ${found}`;
-    return remedy === null ? [row] : [row, `${indent}for  ${enables}`, `${indent}do   ${remedy}`];
+    return remedy === null ? [row] : [row, `${indent}needed for: ${enables}`, `${indent}fix: ${remedy}`];
   });
   const conclusion = ready
-    ? "This machine can run the quickstart: npm start in a clone, else faultline run quickstart"
+    ? "This machine can run the quickstart: use npm start in a clone, or faultline run quickstart"
     : "This machine cannot run the quickstart yet.";
   return [`faultline ${faultlineVersion} on ${platform}`, "", ...rows, "", paint(conclusion, "bold")].join("\n");
 }

@@ -1,16 +1,16 @@
-/** One thing that faultline looks for on a machine. Printed as JSON as it is. */
+/** The result of one check of `faultline doctor`. `--json` prints it unchanged, so the field names are fixed. */
 export interface Finding {
   readonly name: string;
-  /** `poor`: there, but figures or features suffer. */
+  /** `poor`: present, but measurements or features suffer. */
   readonly state: "ok" | "poor" | "missing";
-  /** The quickstart cannot do without it. */
+  /** Whether the quickstart requires it. */
   readonly needed: boolean;
-  /** What there is, or what was tried. */
+  /** A description of what was found, or of what was tried. */
   readonly found: string;
-  /** What it is good for. */
+  /** What it is needed for. */
   readonly enables: string;
-  /** How to get it, or to get it better; null where it is well. */
+  /** How to fix it; null if the state is `ok`. */
   readonly remedy: string | null;
-  /** The same for programs: bytes, nanoseconds, versions; null where it could not be told. */
+  /** Machine-readable details (bytes, nanoseconds, versions); null where unknown. */
   readonly figures: Readonly<Record<string, string | number | null>>;
 }

@@ -1,3 +1,4 @@
+/** The host checks of `faultline doctor`: Node, cores, memory, disk and ports. */
 import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, totalmem } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -11,16 +12,16 @@ const QUICKSTART_MEMBERS = 3;
 const CORES_WANTED = 2;
 const GIBIBYTE: number = 1024 ** 3;
 const MEMORY_WANTED_BYTES: number = GIBIBYTE;
-/** etcd's own advice for its log: slower syncs cost leaders their office under load. */
+/** etcd's guideline for WAL fsync latency. Slower syncs cause leader elections under load. */
 const SYNC_P99_WANTED_NS = 10e6;
 
-/** What the machine itself brings. Measures syncs below `reportsDir`, without a trace, for at most a second. */
-export async function lookAtMachine(reportsDir: string): Promise<readonly Finding[]> {
-  return [lookAtNode(), lookAtCores(), lookAtMemory(), lookAtDisk(reportsDir), await lookAtPorts()];
+/** Runs the host checks. Measures fsync latency under `reportsDir` for at most a second, and leaves no files behind. */
+export async function checkMachine(reportsDir: string): Promise<readonly Finding[]> {
+  return [checkNode(), checkCores(), checkMemory(), checkDisk(reportsDir), await checkPorts()];
 }
 
-/** main.ts lets no older one get here. */
-function lookAtNode(): Finding {
+/** Always ok: main.ts exits earlier on an unsupported version. */
+function checkNode(): Finding {
   const version = process.versions.node;
   return {
     name: "node",
@@ -33,7 +34,7 @@ function lookAtNode(): Finding {
   };
 }
 
-function lookAtCores(): Finding {
+function checkCores(): Finding {
   const cores = availableParallelism();
   const model = cpus()[0]?.model.trim() ?? "unknown";
   const enough = cores >= CORES_WANTED;
@@ -42,14 +43,14 @@ function lookAtCores(): Finding {
     state: enough ? "ok" : "poor",
     needed: false,
     found: `${cores} (${model})`,
-    enables: "figures that tell of the store rather than of the load beside it",
-    remedy: enough ? null : "compare figures only with others of this machine",
+    enables: "measurements that the load generator's own CPU use does not distort",
+    remedy: enough ? null : "use at least 2 cores, or compare results only with others from this machine",
     figures: { cores, model },
   };
 }
 
-function lookAtMemory(): Finding {
-  // A container's limit, where there is one; "none" is 0 or larger than the machine.
+function checkMemory(): Finding {
+  // The container's memory limit. Without one, this is 0 or more than the machine has.
   const limit = process.constrainedMemory();
   const totalBytes = limit > 0 ? Math.min(limit, totalmem()) : totalmem();
   const availableBytes = Math.min(process.availableMemory(), totalBytes);
@@ -58,9 +59,9 @@ function lookAtMemory(): Finding {
     name: "memory",
     state: enough ? "ok" : "poor",
     needed: false,
-    found: `${gibibytes(totalBytes)}, ${gibibytes(availableBytes)} of it available`,
-    enables: "a cluster and its load side by side",
-    remedy: enough ? null : "end other programs, or allow this container more",
+    found: `${gibibytes(totalBytes)}, ${gibibytes(availableBytes)} available`,
+    enables: "running a cluster and the load generator together",
+    remedy: enough ? null : "close other programs, or raise this container's memory limit",
     figures: { totalBytes, availableBytes },
   };
 }
@@ -69,8 +70,8 @@ function gibibytes(bytes: number): string {
   return `${(bytes / GIBIBYTE).toFixed(1)} GiB`;
 }
 
-function lookAtDisk(reportsDir: string): Finding {
-  const about = { name: "disk", needed: true, enables: `members' data and reports in ${reportsDir}` };
+function checkDisk(reportsDir: string): Finding {
+  const about = { name: "disk", needed: true, enables: `data directories and reports in ${reportsDir}` };
   let probe: DiskProbe;
   try {
     probe = probeDisk(reportsDir);
@@ -78,8 +79,8 @@ function lookAtDisk(reportsDir: string): Finding {
     return {
       ...about,
       state: "missing",
-      found: `${reportsDir} cannot be written: ${(error as Error).message}`,
-      remedy: "name another folder with --out",
+      found: `cannot write to ${reportsDir}: ${(error as Error).message}`,
+      remedy: "choose another directory with --out",
       figures: { filesystem: null, fsyncP50Ns: null, fsyncP99Ns: null },
     };
   }
@@ -87,14 +88,14 @@ function lookAtDisk(reportsDir: string): Finding {
   const inMemory = filesystem === "tmpfs" || filesystem === "ramfs";
   const slow = fsyncP99Ns === null || fsyncP99Ns > SYNC_P99_WANTED_NS;
   const remedy = inMemory
-    ? "syncs cost nothing in memory: name a folder on a disk with --out to get comparable figures"
+    ? "fsync is free on an in-memory file system: for realistic results, choose a directory on a disk with --out"
     : slow
-      ? "name a folder on a faster disk with --out"
+      ? "choose a directory on a faster disk with --out (etcd recommends a p99 under 10 ms)"
       : null;
   return {
     ...about,
     state: remedy === null ? "ok" : "poor",
-    found: `${filesystem}; a synced write takes p50 ${formatDuration(fsyncP50Ns)}, p99 ${formatDuration(fsyncP99Ns)}`,
+    found: `${filesystem}; fsync latency p50 ${formatDuration(fsyncP50Ns)}, p99 ${formatDuration(fsyncP99Ns)}`,
     remedy,
     figures: { filesystem, fsyncP50Ns, fsyncP99Ns },
   };
@@ -102,14 +103,14 @@ function lookAtDisk(reportsDir: string): Finding {
 
 interface DiskProbe {
   readonly filesystem: string;
-  /** Null when too few syncs fit into the time to say. */
+  /** Null if too few syncs completed in the time allowed. */
   readonly fsyncP50Ns: number | null;
   readonly fsyncP99Ns: number | null;
 }
 
-/** Throws the system's error where nothing can be written. */
+/** Throws the system error if the directory is not writable. */
 function probeDisk(reportsDir: string): DiskProbe {
-  // Reports may not exist yet and shall not be made by looking.
+  // The report directory may not exist yet. Probe its nearest existing ancestor rather than creating it.
   let nearest = resolve(reportsDir);
   while (!existsSync(nearest)) nearest = dirname(nearest);
   const folder = mkdtempSync(join(realpathSync(nearest), ".faultline-doctor-"));
@@ -121,15 +122,15 @@ function probeDisk(reportsDir: string): DiskProbe {
   }
 }
 
-async function lookAtPorts(): Promise<Finding> {
+async function checkPorts(): Promise<Finding> {
   const ports = new Ports();
   const about = { name: "ports", needed: true, enables: "members and proxies on 127.0.0.1" };
   try {
     await reserveAddresses(QUICKSTART_MEMBERS, ports);
     await ports.reserve();
-    return { ...about, state: "ok", found: "enough are free on 127.0.0.1", remedy: null, figures: {} };
+    return { ...about, state: "ok", found: "enough free ports on 127.0.0.1", remedy: null, figures: {} };
   } catch (error) {
-    const remedy = "end the programs that hold them, or bring up the loopback interface";
+    const remedy = "stop the programs that use the ports, or bring up the loopback interface";
     return { ...about, state: "missing", found: (error as Error).message, remedy, figures: {} };
   } finally {
     await ports.close();

@@ -1,7 +1,8 @@
+/** Finds a program on the PATH, like `which`. */
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, resolve } from "node:path";
 
-/** Where a program lies that is called by its bare name; null when it is on no folder of the PATH. */
+/** The absolute path of the executable `name`, or null if it is not found. */
 export function onPath(name: string, environment: NodeJS.ProcessEnv): string | null {
   for (const folder of (environment["PATH"] ?? "").split(delimiter)) {
     const path = resolve(folder, name);

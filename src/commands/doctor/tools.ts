@@ -1,3 +1,4 @@
+/** The checks of `faultline doctor` for optional tools: Docker, Go etcd, etcdctl, Go, Toxiproxy and a browser. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { askEngine } from "../../harness/cluster/docker/engine/ping.ts";
@@ -7,15 +8,15 @@ import { CommandFailure, runCommand } from "../../harness/host/exec.ts";
 import type { Finding } from "./finding.ts";
 import { onPath } from "./on-path.ts";
 
-/** A browser started for the first time takes its time even to say its version. */
-const VERSION_LIMIT_MS = 10_000;
+/** Generous, because a browser's first start is slow even for `--version`. */
+const VERSION_TIMEOUT_MS = 10_000;
 
 interface Tool {
   readonly name: string;
-  /** The first of these on the PATH, or at this path, counts. */
+  /** Candidate program names or absolute paths; the first one found is used. */
   readonly programs: readonly string[];
   readonly versionArguments: readonly string[];
-  /** Its first group is the version. */
+  /** The first capture group is the version. */
   readonly versionPattern: RegExp;
   readonly enables: string;
   readonly remedy: string;
@@ -26,8 +27,8 @@ const DOCKER_CLIENT: Tool = {
   programs: ["docker"],
   versionArguments: ["--version"],
   versionPattern: /^Docker version ([^\s,]+)/m,
-  enables: "clusters in containers",
-  remedy: "install an engine (Debian package docker.io, Docker Desktop, Colima), or point DOCKER_HOST at one",
+  enables: "running clusters in containers",
+  remedy: "install an engine (Debian: docker.io, Docker Desktop, Colima), or point DOCKER_HOST at one",
 };
 
 const ETCD: Tool = {
@@ -35,8 +36,8 @@ const ETCD: Tool = {
   programs: ["etcd"],
   versionArguments: ["--version"],
   versionPattern: /^etcd Version: (\S+)/m,
-  enables: "Go etcd under the same plans (--target etcd)",
-  remedy: "Debian package etcd-server, Homebrew etcd; with Go, --target etcd@3.7.3 builds one",
+  enables: "running plans against Go etcd (--target etcd)",
+  remedy: "install etcd (Debian: etcd-server, Homebrew: etcd), or install Go and use --target etcd@3.7.3",
 };
 
 const TOOLS: readonly Tool[] = [
@@ -45,25 +46,24 @@ const TOOLS: readonly Tool[] = [
     programs: ["etcdctl"],
     versionArguments: ["version"],
     versionPattern: /^etcdctl version: (\S+)/m,
-    enables: "Go's client beside etcdctl-ts, and the tests that hold etcd-ts against it",
-    remedy: "Debian package etcd-client, Homebrew etcd",
+    enables: "the tests that check etcd-ts against Go's etcdctl",
+    remedy: "install etcdctl (Debian: etcd-client, Homebrew: etcd)",
   },
   {
     name: "go",
     programs: ["go"],
     versionArguments: ["version"],
     versionPattern: /^go version go(\S+)/m,
-    enables: "any release of Go etcd, built once (--target etcd@3.7.3)",
-    remedy: "Go from go.dev, Homebrew go",
+    enables: "building any release of Go etcd (--target etcd@3.7.3)",
+    remedy: "install Go (go.dev, Homebrew: go)",
   },
   {
     name: "toxiproxy",
     programs: ["toxiproxy-server"],
     versionArguments: ["-version"],
     versionPattern: /version (\S+)/m,
-    enables: "--proxy toxiproxy for members that are processes, and tests of the embedded Toxiproxy against it",
-    remedy:
-      "toxiproxy-server 2.x on the PATH: a release of github.com/Shopify/toxiproxy, Homebrew shopify/shopify/toxiproxy",
+    enables: "--proxy toxiproxy with local processes, and the conformance tests of the embedded proxy",
+    remedy: "install toxiproxy-server 2.x (github.com/Shopify/toxiproxy, Homebrew: shopify/shopify/toxiproxy)",
   },
   {
     name: "chromium",
@@ -75,21 +75,23 @@ const TOOLS: readonly Tool[] = [
     ],
     versionArguments: ["--version"],
     versionPattern: /^(?:Chromium|Google Chrome) (\S+)/m,
-    enables: "the tests that open a report's page; any browser shows it",
-    remedy: "Debian package chromium, Homebrew google-chrome",
+    enables: "the browser tests of the HTML report (any browser can display it)",
+    remedy: "install Chromium or Chrome (Debian: chromium, Homebrew: google-chrome)",
   },
 ];
 
-/** Looks for programs on the PATH of `environment`, and asks Docker's engine; nothing of this is needed for the quickstart. */
-export async function lookAtTools(environment: NodeJS.ProcessEnv): Promise<readonly Finding[]> {
+/**
+ * Looks for the tools on the PATH of `environment`, and queries the Docker engine. The quickstart needs none of them.
+ */
+export async function checkTools(environment: NodeJS.ProcessEnv): Promise<readonly Finding[]> {
   return await Promise.all([
-    lookAtDocker(environment),
-    lookAtEtcd(environment),
-    ...TOOLS.map((tool) => lookAtTool(tool, environment)),
+    checkDocker(environment),
+    checkEtcd(environment),
+    ...TOOLS.map((tool) => checkTool(tool, environment)),
   ]);
 }
 
-async function lookAtTool(tool: Tool, environment: NodeJS.ProcessEnv): Promise<Finding> {
+async function checkTool(tool: Tool, environment: NodeJS.ProcessEnv): Promise<Finding> {
   const { name, enables, remedy } = tool;
   const path = programPath(tool, environment);
   const about = { name, needed: false, enables };
@@ -101,7 +103,7 @@ async function lookAtTool(tool: Tool, environment: NodeJS.ProcessEnv): Promise<F
       remedy,
       figures: { path, version: null },
     };
-  const { version, problem } = await askVersion(tool, path, environment);
+  const { version, problem } = await readVersion(tool, path, environment);
   if (version === null)
     return { ...about, state: "poor", found: `${path} ${problem}`, remedy, figures: { path, version } };
   return { ...about, state: "ok", found: `${version} (${path})`, remedy: null, figures: { path, version } };
@@ -115,31 +117,31 @@ function programPath({ programs }: Tool, environment: NodeJS.ProcessEnv): string
   return null;
 }
 
-type VersionAnswer =
+type VersionResult =
   | { readonly version: string; readonly problem: null }
   | { readonly version: null; readonly problem: string };
 
-async function askVersion(tool: Tool, path: string, environment: NodeJS.ProcessEnv): Promise<VersionAnswer> {
-  const options = { environment, signal: new AbortController().signal, timeoutMs: VERSION_LIMIT_MS };
+async function readVersion(tool: Tool, path: string, environment: NodeJS.ProcessEnv): Promise<VersionResult> {
+  const options = { environment, signal: new AbortController().signal, timeoutMs: VERSION_TIMEOUT_MS };
   try {
     const output = await runCommand([path, ...tool.versionArguments], options);
     const version = tool.versionPattern.exec(output ?? "")?.[1];
     if (version !== undefined) return { version, problem: null };
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error;
-    return { version: null, problem: `does not say its version: ${error.message}` };
+    return { version: null, problem: `did not report its version: ${error.message}` };
   }
-  return { version: null, problem: "does not say its version" };
+  return { version: null, problem: "did not report its version" };
 }
 
-/** Releases built earlier count beside the one on the PATH. */
-async function lookAtEtcd(environment: NodeJS.ProcessEnv): Promise<Finding> {
-  const finding = await lookAtTool(ETCD, environment);
+/** Also lists the releases that faultline has built and cached. */
+async function checkEtcd(environment: NodeJS.ProcessEnv): Promise<Finding> {
+  const finding = await checkTool(ETCD, environment);
   const built = builtReleases(environment);
   if (built.length === 0) return finding;
   return {
     ...finding,
-    found: `${finding.found}; built earlier: ${built.join(", ")}`,
+    found: `${finding.found}; cached builds: ${built.join(", ")}`,
     figures: { ...finding.figures, built: built.join(" ") },
   };
 }
@@ -152,10 +154,10 @@ function builtReleases(environment: NodeJS.ProcessEnv): readonly string[] {
     .sort();
 }
 
-/** The engine is what counts; the client alone can do nothing, and is not needed beside one. */
-async function lookAtDocker(environment: NodeJS.ProcessEnv): Promise<Finding> {
+/** Only the engine matters: faultline uses its API directly, so the CLI is neither sufficient nor required. */
+async function checkDocker(environment: NodeJS.ProcessEnv): Promise<Finding> {
   const { name, enables, remedy } = DOCKER_CLIENT;
-  const [engine, client] = await Promise.all([askEngine(environment), lookAtTool(DOCKER_CLIENT, environment)]);
+  const [engine, client] = await Promise.all([askEngine(environment), checkTool(DOCKER_CLIENT, environment)]);
   const about = { name, needed: false, enables };
   const clientVersion = client.figures["version"] ?? null;
   if (engine.kind === "engine") {
@@ -177,7 +179,7 @@ async function lookAtDocker(environment: NodeJS.ProcessEnv): Promise<Finding> {
     state: "missing",
     found: `${without}: ${engine.reasons.join("; ")}`,
     remedy: closed
-      ? "let this user use the socket (group docker)"
+      ? "give this user access to the socket (add it to the docker group)"
       : clientVersion === null
         ? remedy
         : "start the engine, or point DOCKER_HOST at one",

@@ -1,3 +1,4 @@
+/** `faultline inspect <data-dir>`: prints a member's WAL records and snapshots. */
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
@@ -5,12 +6,12 @@ import { CommandError } from "../shared/exit.ts";
 import { print } from "../shared/print.ts";
 import { type Inspection, inspectMember, memberFolderOf } from "./read.ts";
 
-/** `faultline inspect <data-dir>`: the records of a member's log and its snapshots; the directory may be in use or broken. */
+/** Registers the command. The directory may be in use or corrupt; corruption gives exit code 69. */
 export function addInspect(program: Command, exit: (code: number) => void): void {
   program
     .command("inspect")
-    .argument("<data-dir>", "as etcd-ts --data-dir")
-    .option("--json", "print it as JSON")
+    .argument("<data-dir>", "the data directory of an etcd-ts member")
+    .option("--json", "print the result as JSON")
     .action(async (path: string, options: { readonly json?: true }) => {
       const inspection = await inspected(path);
       await print(options.json ? JSON.stringify(inspection, null, 2) : textOf(inspection));
@@ -20,22 +21,22 @@ export function addInspect(program: Command, exit: (code: number) => void): void
 }
 
 async function inspected(path: string): Promise<Inspection> {
-  if (!existsSync(path)) throw new CommandError(`${path} does not exist: name a member's data directory`);
+  if (!existsSync(path)) throw new CommandError(`${path} does not exist: expected a member's data directory`);
   const folder = memberFolderOf(path);
-  if (folder === null) throw new CommandError(`${path} holds no member's data: there is no member/wal in it`);
+  if (folder === null) throw new CommandError(`${path} is not a data directory: member/wal not found`);
   try {
     return await inspectMember(folder);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    if (code === "ENOENT") throw new CommandError(`${path} changed while it was read: try again`, EXIT.environment);
-    if (code !== undefined) throw new CommandError(`${path} cannot be read: ${message}`, EXIT.environment);
+    if (code === "ENOENT") throw new CommandError(`${path} changed while being read: try again`, EXIT.environment);
+    if (code !== undefined) throw new CommandError(`cannot read ${path}: ${message}`, EXIT.environment);
     throw error;
   }
 }
 
 function textOf(inspection: Inspection): string {
   const { cluster, member, segments, records, snapshots } = inspection;
-  const lines = [member === null ? "no log" : `member ${member} of cluster ${cluster}`];
+  const lines = [member === null ? "no WAL" : `member ${member} of cluster ${cluster}`];
   for (const { file, firstIndex, bytes } of segments) {
     lines.push("", `${file}  from index ${firstIndex}, ${bytes} bytes`, row(HEADINGS));
     for (const each of records) {
@@ -53,7 +54,7 @@ function textOf(inspection: Inspection): string {
   return lines.join("\n");
 }
 
-const HEADINGS = ["offset", "batch", "kind", "index", "term", "bytes", "what"];
+const HEADINGS = ["offset", "batch", "kind", "index", "term", "bytes", "content"];
 const WIDTHS = [10, 8, 10, 9, 6, 8];
 
 function row(cells: readonly (string | number)[]): string {
@@ -64,8 +65,8 @@ function row(cells: readonly (string | number)[]): string {
 
 function endOf({ end, records }: Inspection): string {
   const count = `${records.length} ${records.length === 1 ? "record" : "records"}`;
-  if (end === null) return `${count} before the log breaks`;
+  if (end === null) return `${count} before the corruption`;
   if (end.kind === "torn")
-    return `${count}; a batch at offset ${end.offset} is not whole: being written, or torn (a start cuts ${end.droppedBytes} bytes off)`;
-  return `${count}; the log ends at offset ${end.offset}`;
+    return `${count}; incomplete batch at offset ${end.offset}: being written, or torn (a restart truncates ${end.droppedBytes} bytes)`;
+  return `${count}; the WAL ends at offset ${end.offset}`;
 }

@@ -1,3 +1,4 @@
+/** Reads a member's WAL and snapshot directory for `faultline inspect`. */
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { hex } from "../../base/ids.ts";
@@ -9,17 +10,17 @@ import { type LogEnd, readLog, WalError } from "../../etcd/wal/segment.ts";
 import { parseSnapshotName } from "../../etcd/wal/snapshot-files.ts";
 import { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 
-/** What lies in a member's data directory; ids are hex. */
+/** The contents of a data directory, as `--json` prints them. IDs are in hex. */
 export interface Inspection {
   readonly directory: string;
   readonly cluster: string | null;
   readonly member: string | null;
   readonly segments: readonly { readonly file: string; readonly firstIndex: number; readonly bytes: number }[];
   readonly records: readonly InspectedRecord[];
-  /** How the log ends; null when it could not be read to its end. */
+  /** How the WAL ends; null if it could not be read to its end. */
   readonly end: { readonly kind: LogEnd["kind"]; readonly offset: number; readonly droppedBytes: number } | null;
   readonly snapshots: readonly InspectedSnapshot[];
-  /** Why the log was not read to its end; the records are those before. */
+  /** Why reading stopped early. `records` then holds the records before that point. */
   readonly error: string | null;
 }
 
@@ -28,29 +29,29 @@ export interface InspectedRecord {
   readonly offset: number;
   readonly batch: number;
   readonly kind: "entry" | "config" | "hard-state" | "snapshot";
-  /** Of a hard state: its commit. */
+  /** For a hard state, the commit index. */
   readonly index: number;
   readonly term: number;
   readonly bytes: number;
-  /** The command's kind, who votes, or for whom. */
+  /** The command type of an entry, the members of a configuration, or the vote of a hard state. */
   readonly what: string;
 }
 
 export interface InspectedSnapshot {
   readonly file: string;
   readonly kind: "store" | "made" | "received" | "unfinished";
-  /** Null where the file's name does not say. */
+  /** Null if the file name does not include it. */
   readonly index: number | null;
   readonly term: number | null;
   readonly bytes: number;
 }
 
-/** A data directory, or the member's folder in it; null when it holds neither. */
+/** Accepts a data directory or its `member` folder, and returns the latter; null if `path` is neither. */
 export function memberFolderOf(path: string): string | null {
   return [join(path, "member"), path].find((folder) => existsSync(join(folder, "wal"))) ?? null;
 }
 
-/** Reads and changes nothing. Rejects with the system's error. */
+/** Reads the member's folder without modifying it. Rejects with the system error. */
 export async function inspectMember(directory: string): Promise<Inspection> {
   const disk = nodeDisk(directory);
   const segments: Inspection["segments"][number][] = [];

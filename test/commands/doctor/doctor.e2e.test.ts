@@ -1,3 +1,4 @@
+/** `faultline doctor` with a fake PATH and fake Docker engines. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,17 +15,17 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const ABSENT_ENGINE = `unix://${join(folder, "absent.sock")}`;
 
-interface Examined {
+interface DoctorRun {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** `faultline doctor` on a machine that has only what `programs` says: name -> what it prints, or a script. */
+/** Runs `faultline doctor` with only `programs` on the PATH, each given as the body of a shell script. */
 async function doctor(
   options: { readonly programs?: Readonly<Record<string, string>>; readonly environment?: NodeJS.ProcessEnv },
   ...args: readonly string[]
-): Promise<Examined> {
+): Promise<DoctorRun> {
   const bin = mkdtempSync(join(folder, "bin-"));
   for (const [name, script] of Object.entries(options.programs ?? {})) {
     writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`);
@@ -48,7 +49,7 @@ async function doctor(
   return { code, stdout, stderr };
 }
 
-function findings({ stdout }: Examined): ReadonlyMap<string, Finding> {
+function findings({ stdout }: DoctorRun): ReadonlyMap<string, Finding> {
   const { findings: all } = JSON.parse(stdout) as { findings: Finding[] };
   return new Map(all.map((finding) => [finding.name, finding]));
 }
@@ -62,34 +63,34 @@ const FAKES = {
   chromium: 'echo "complaint" >&2; echo "Chromium 156.0.8078.79 built on Debian GNU/Linux 12 (bookworm)"',
 };
 
-test("a machine with nothing but Node can run the quickstart, and is told what more it could do and how", async () => {
+test("a machine with nothing but Node can run the quickstart, and gets a fix for each missing tool", async () => {
   const { code, stdout, stderr } = await doctor({});
   assert.equal(code, 0, stderr + stdout);
   assert.match(stdout, /^ok {7}node {7}\d+\.\d+\.\d+$/m);
-  // macOS keeps its programs off the PATH.
+  // On macOS, Chrome is found outside the PATH.
   const browser = existsSync("/Applications/Google Chrome.app") ? [] : ["chromium"];
   for (const name of ["docker", "etcd", "etcdctl", "go", "toxiproxy", ...browser])
-    assert.match(stdout, new RegExp(`^missing {2}${name} +no .*\\n +for {2}\\S.*\\n +do {3}\\S.*$`, "m"), name);
+    assert.match(stdout, new RegExp(`^missing {2}${name} +no .*\\n +needed for: \\S.*\\n +fix: \\S.*$`, "m"), name);
   assert.match(stdout, /\nThis machine can run the quickstart: .*faultline run quickstart\n$/);
-  // Aligned: every row's third column begins in the same place.
+  // The third column starts at the same position in every row.
   const columns = stdout.split("\n").flatMap((line) => /^(?:ok|poor|missing) +\S+ +/.exec(line)?.[0].length ?? []);
   assert.deepEqual([...new Set(columns)].length, 1, stdout);
-  assert.equal(stdout.includes("\u001b"), false, "no colour where nobody sees it");
+  assert.equal(stdout.includes("\u001b"), false, "no colour without a terminal");
   assert.deepEqual(
     readdirSync(folder).filter((name) => !name.startsWith("bin-")),
     [],
-    "looking leaves nothing behind",
+    "no files are left behind",
   );
 });
 
-test("programs on the PATH are named with version and place, releases built earlier too", async () => {
+test("tools on the PATH are listed with version and path, as are cached etcd builds", async () => {
   const home = mkdtempSync(join(folder, "bin-home-"));
   const release = join(home, ".cache", "faultline", "etcd", "3.7.3");
   mkdirSync(release, { recursive: true });
   writeFileSync(join(release, "etcd"), "");
-  const examined = await doctor({ programs: FAKES, environment: { HOME: home } }, "--json");
-  assert.equal(examined.code, 0, examined.stderr);
-  const found = findings(examined);
+  const run = await doctor({ programs: FAKES, environment: { HOME: home } }, "--json");
+  assert.equal(run.code, 0, run.stderr);
+  const found = findings(run);
   for (const [name, version] of [
     ["etcd", "3.6.5"],
     ["etcdctl", "3.6.5"],
@@ -102,31 +103,31 @@ test("programs on the PATH are named with version and place, releases built earl
     assert.equal(finding.figures["version"], version);
     assert.match(finding.found, /^\S+ \(\/.*\/bin-[^/]+\/[\w-]+\)/);
   }
-  assert.match(found.get("etcd")?.found ?? "", /; built earlier: 3\.7\.3$/);
+  assert.match(found.get("etcd")?.found ?? "", /; cached builds: 3\.7\.3$/);
   const docker = found.get("docker");
   assert.equal(docker?.state, "missing", "a client is not enough");
   assert.equal(docker.found, `a client (27.5.1) without an engine: ${ABSENT_ENGINE} (DOCKER_HOST) does not exist`);
 });
 
-test("a program that fails or says something else is poor, and its last word is shown", async () => {
-  const examined = await doctor(
+test("a tool that fails or prints no version is poor, and its last output is shown", async () => {
+  const run = await doctor(
     { programs: { etcd: "echo broken library >&2; exit 127", go: "echo hello", etcdctl: "kill -9 $$" } },
     "--json",
   );
-  assert.equal(examined.code, 0);
-  const found = findings(examined);
-  assert.match(found.get("etcd")?.found ?? "", /does not say its version: .*ended with 127: broken library$/);
-  assert.match(found.get("go")?.found ?? "", /does not say its version$/);
+  assert.equal(run.code, 0);
+  const found = findings(run);
+  assert.match(found.get("etcd")?.found ?? "", /did not report its version: .*ended with 127: broken library$/);
+  assert.match(found.get("go")?.found ?? "", /did not report its version$/);
   assert.match(found.get("etcdctl")?.found ?? "", /ended with SIGKILL/);
   for (const name of ["etcd", "go", "etcdctl"]) assert.equal(found.get(name)?.state, "poor");
 });
 
-test("the JSON has for each finding a state, whether it is needed, texts for people and figures for programs", async () => {
-  const examined = await doctor({}, "--json");
-  const diagnosis = JSON.parse(examined.stdout) as Record<string, unknown>;
+test("--json gives each finding a state, a needed flag, descriptions and machine-readable details", async () => {
+  const run = await doctor({}, "--json");
+  const diagnosis = JSON.parse(run.stdout) as Record<string, unknown>;
   assert.deepEqual(Object.keys(diagnosis), ["faultlineVersion", "platform", "ready", "findings"]);
   assert.equal(diagnosis["ready"], true);
-  const found = findings(examined);
+  const found = findings(run);
   assert.deepEqual(
     [...found.keys()],
     ["node", "cores", "memory", "disk", "ports", "docker", "etcd", "etcdctl", "go", "toxiproxy", "chromium"],
@@ -140,26 +141,26 @@ test("the JSON has for each finding a state, whether it is needed, texts for peo
   assert.deepEqual(needed, ["node", "disk", "ports"]);
   const { fsyncP50Ns, fsyncP99Ns, filesystem } = found.get("disk")?.figures ?? {};
   assert.equal(typeof filesystem, "string");
-  // Both null on a disk too slow to say.
+  // Both are null if the disk is too slow to measure.
   assert.ok(fsyncP50Ns === null || Number(fsyncP99Ns) >= Number(fsyncP50Ns), `${fsyncP50Ns} ${fsyncP99Ns}`);
   assert.ok(
     Number(found.get("memory")?.figures["totalBytes"]) >= Number(found.get("memory")?.figures["availableBytes"]),
   );
 });
 
-test("where reports cannot be written the quickstart cannot run: exit code 69 and what to do", async () => {
+test("an unwritable report directory gives exit code 69 and a fix", async () => {
   const file = join(folder, "bin-file");
   writeFileSync(file, "");
   const { code, stdout } = await doctor({}, "--out", join(file, "reports"));
   assert.equal(code, 69);
   assert.match(
     stdout,
-    /^missing {2}disk .* cannot be written: ENOTDIR.*\n.*\n +do {3}name another folder with --out$/m,
+    /^missing {2}disk +cannot write to .*: ENOTDIR.*\n.*\n +fix: choose another directory with --out$/m,
   );
   assert.match(stdout, /\nThis machine cannot run the quickstart yet\.\n$/);
 });
 
-test("a folder that exists is measured in itself and left as it was", async () => {
+test("the disk probe leaves an existing directory unchanged, and does not create a missing one", async () => {
   const out = mkdtempSync(join(folder, "bin-out-"));
   const { code } = await doctor({}, "--out", out);
   assert.equal(code, 0);
@@ -168,7 +169,7 @@ test("a folder that exists is measured in itself and left as it was", async () =
   assert.equal(existsSync(join(out, "not")), false);
 });
 
-/** A fake engine at a socket, or on a port of 127.0.0.1. */
+/** Starts a fake Docker engine on the Unix socket `at`, or on a port of 127.0.0.1. */
 async function engine(context: TestContext, listener: RequestListener, at?: string): Promise<string> {
   const server = createServer(listener);
   if (at === undefined) server.listen(0, "127.0.0.1");
@@ -182,20 +183,20 @@ async function engine(context: TestContext, listener: RequestListener, at?: stri
   return typeof address === "object" && address !== null ? `tcp://127.0.0.1:${address.port}` : `unix://${at}`;
 }
 
-const SPEAKS: RequestListener = (request, response) => {
+const HEALTHY: RequestListener = (request, response) => {
   assert.equal(`${request.method} ${request.url}`, "GET /version");
   response.end(JSON.stringify({ Version: "20.10.24+dfsg1", ApiVersion: "1.41", Os: "linux", Arch: "amd64" }));
 };
 
 async function dockerFinding(host: string): Promise<Finding> {
-  const examined = await doctor({ environment: { DOCKER_HOST: host } }, "--json");
-  assert.equal(examined.code, 0, examined.stderr);
-  return findings(examined).get("docker") as Finding;
+  const run = await doctor({ environment: { DOCKER_HOST: host } }, "--json");
+  assert.equal(run.code, 0, run.stderr);
+  return findings(run).get("docker") as Finding;
 }
 
-test("the engine at DOCKER_HOST is asked, by socket or by TCP, and needs no client", async (t) => {
-  const socket = await engine(t, SPEAKS, join(folder, "bin-engine.sock"));
-  const port = await engine(t, SPEAKS);
+test("the engine at DOCKER_HOST is queried over a Unix socket or TCP, without the CLI", async (t) => {
+  const socket = await engine(t, HEALTHY, join(folder, "bin-engine.sock"));
+  const port = await engine(t, HEALTHY);
   for (const host of [socket, port]) {
     const { state, found, figures } = await dockerFinding(host);
     assert.equal(state, "ok", found);
@@ -205,7 +206,7 @@ test("the engine at DOCKER_HOST is asked, by socket or by TCP, and needs no clie
   }
 });
 
-test("an engine that hangs, refuses, or is none is said so, and holds nobody up", async (t) => {
+test("a hanging, failing or unreachable engine is reported without blocking the command", async (t) => {
   const hangs = await engine(t, () => undefined);
   const stalls = await engine(t, (_, response) => response.write("{"));
   const fails = await engine(t, (_, response) => response.writeHead(500).end("no"));

@@ -1,4 +1,4 @@
-/** `faultline inspect` prints what lies in a data directory, whole, live or broken, and changes nothing. */
+/** `faultline inspect` on intact, live and corrupt data directories. It must not modify them. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
@@ -32,9 +32,9 @@ interface Json {
   readonly [name: string]: unknown;
 }
 
-test("it prints every record with its place and the command in it, and the snapshots, of a directory in use", async () => {
+test("prints the records, with offsets and commands, and the snapshots of a directory in use", async () => {
   const { folder, storage } = await written();
-  // The store belongs to whoever uses it, and may change at any moment.
+  // The open storage may write to the store file at any time, so leave that out of the fingerprint.
   const before = fingerprint(folder, STORE);
   const { code, stdout, stderr } = await faultline("inspect", folder, "--json");
   assert.deepEqual([code, stderr], [0, ""]);
@@ -82,11 +82,11 @@ test("it prints every record with its place and the command in it, and the snaps
   assert.match(text.stdout, /\n +\d+ +2 +entry +3 +2 +\d+ +put\n/);
   assert.match(
     text.stdout,
-    /7 records; the log ends at offset \d+\n\nsnap\/0{15}3-0{15}2\.snap {2}made {2}index 3, term 2, \d+ bytes\n/,
+    /7 records; the WAL ends at offset \d+\n\nsnap\/0{15}3-0{15}2\.snap {2}made {2}index 3, term 2, \d+ bytes\n/,
   );
 });
 
-test("a torn end is told and not cut, a broken log names file and offset after what could be read", async () => {
+test("a torn tail is reported but not truncated, and corruption is reported with file and offset", async () => {
   const { folder, storage } = await written();
   await storage.close();
   const last = join(folder, "member", SECOND);
@@ -100,7 +100,7 @@ test("a torn end is told and not cut, a broken log names file and offset after w
   assert.equal(torn.code, 0, torn.stderr);
   assert.match(
     torn.stdout,
-    /7 records; a batch at offset \d+ is not whole: being written, or torn \(a start cuts \d+ bytes off\)/,
+    /7 records; incomplete batch at offset \d+: being written, or torn \(a restart truncates \d+ bytes\)/,
   );
   assert.equal(fingerprint(folder), before);
   const first = join(folder, "member", FIRST);
@@ -110,18 +110,18 @@ test("a torn end is told and not cut, a broken log names file and offset after w
   );
   const broken = await faultline("inspect", folder);
   assert.equal(broken.code, 69);
-  assert.match(broken.stdout, /records before the log breaks/);
+  assert.match(broken.stdout, /records before the corruption/);
   assert.match(broken.stderr, /^[^\n]*: wal\/[0-9a-f-]+\.wal: corrupt at offset \d+ [^\n]*\n$/);
 });
 
-test("what is no data directory is one clear line", async () => {
+test("a path that is not a data directory gives one error line", async () => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-inspect-"));
   folders.push(folder);
   const empty = await faultline("inspect", folder);
   assert.deepEqual([empty.code, empty.stdout], [64, ""]);
-  assert.match(empty.stderr, /^[^\n]* holds no member's data: there is no member\/wal in it\n$/);
+  assert.match(empty.stderr, /^[^\n]* is not a data directory: member\/wal not found\n$/);
   const absent = await faultline("inspect", join(folder, "absent"));
-  assert.match(absent.stderr, /^[^\n]*absent does not exist: name a member's data directory\n$/);
+  assert.match(absent.stderr, /^[^\n]*absent does not exist: expected a member's data directory\n$/);
   await nodeDisk(folder).makeDirectory("wal");
   writeFileSync(join(folder, FIRST), "garbage ".repeat(100));
   const garbage = await faultline("inspect", folder);
@@ -129,7 +129,7 @@ test("what is no data directory is one clear line", async () => {
   assert.match(garbage.stderr, /^[^\n]*: corrupt at offset 0 [^\n]*\n$/);
 });
 
-/** A directory with two segments, a snapshot and a store, in use. */
+/** Creates a data directory with two WAL segments, a snapshot and a store, and leaves it open. */
 async function written(): Promise<{ folder: string; storage: Storage }> {
   const folder = mkdtempSync(join(tmpdir(), "faultline-inspect-"));
   folders.push(folder);
@@ -147,7 +147,7 @@ async function written(): Promise<{ folder: string; storage: Storage }> {
   const base: LogBase = { index: 3 as LogIndex, term: 2 as Term, configuration: CONFIGURATION };
   storage.buffer.put("key", Uint8Array.of(1), Uint8Array.of(2));
   storage.buffer.applied(base);
-  // What earlier versions kept of a backup.
+  // Earlier versions left such a file behind after a backup.
   writeFileSync(join(folder, "member", "snap", "0000000000000003-0000000000000002.snap"), "a copy of the store");
   await storage.buffer.flush();
   await new Promise<void>((resolve) => {
@@ -181,7 +181,7 @@ function entryOf(index: number, data: Uint8Array): Entry {
   return { term: 2 as Term, index: index as LogIndex, kind: "normal", data };
 }
 
-/** Every file's name and a hash of its bytes, but those whose path begins with `except`. */
+/** The name and hash of every file, except those whose path starts with `except`. */
 function fingerprint(folder: string, except?: string): string {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((name) => statSync(join(folder, name)).isFile() && (except === undefined || !name.startsWith(except)))
