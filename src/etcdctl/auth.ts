@@ -1,3 +1,4 @@
+/** The `auth` commands: enable, disable and status. */
 import { Command } from "commander";
 import { GrpcError } from "../grpc/status.ts";
 import { AuthStatusResponse } from "../proto/gen/etcdserverpb.ts";
@@ -24,7 +25,7 @@ async function enable(context: Context, args: readonly string[]): Promise<void> 
     await auth.enable();
   } catch (error) {
     if (!(error instanceof GrpcError) || error.message !== NO_ROOT_ROLE) throw error;
-    // As etcdctl does: who has a user `root` wants this.
+    // Like Go's etcdctl, create the root role, grant it to the root user and try again.
     if (!(await auth.roles()).roles.includes("root")) await auth.addRole("root");
     await auth.grantRole("root", "root");
     await auth.enable();

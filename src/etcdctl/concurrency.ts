@@ -1,4 +1,4 @@
-/** lock and elect: held until the program is interrupted, or its lease is lost. */
+/** The `lock` and `elect` commands. Both hold until the program is interrupted or its lease is lost. */
 import { Command } from "commander";
 import type { EtcdClient } from "../client/client.ts";
 import type { AddCommand } from "./command.ts";
@@ -7,10 +7,10 @@ import { badArguments, CommandError, ExitCode } from "./errors.ts";
 import { printKeyValue } from "./print.ts";
 import { bytesOf, parseInteger } from "./text.ts";
 
-/** Of an election, as in etcdctl. */
+/** The lease TTL for `elect`, as in Go's etcdctl. */
 const SESSION_SECONDS = 60;
 
-export function addLineCommands(program: Command, add: AddCommand): void {
+export function addConcurrencyCommands(program: Command, add: AddCommand): void {
   const lockCommand = new Command("lock")
     .description("Acquires a named lock")
     .argument("[arguments...]", "<lockname> [exec-command arg1 arg2 ...]")
@@ -28,15 +28,15 @@ async function lock(context: Context, args: readonly string[], options: { ttl: s
   if (name === undefined) throw badArguments("lock takes a lock name argument and an optional command to execute");
   const session = await Session.begin(context, parseInteger(options.ttl, "ttl"));
   await session.during(async ({ locks, kv }) => {
-    const { key, header } = await session.unlessOver(locks.lock(bytesOf(name), session.lease));
+    const { key, header } = await session.unlessEnded(locks.lock(bytesOf(name), session.lease));
     if (command.length > 0) {
-      const rights = { ETCD_LOCK_KEY: Buffer.from(key).toString(), ETCD_LOCK_REV: String(header?.revision ?? 0) };
+      const variables = { ETCD_LOCK_KEY: Buffer.from(key).toString(), ETCD_LOCK_REV: String(header?.revision ?? 0) };
       let isRunning = true;
-      // As in etcdctl, the command runs on and decides the exit code.
+      // As in Go's etcdctl, the command keeps running and determines the exit code.
       session.interrupted.catch(() => {
-        if (isRunning) context.world.error("Warning: session expired: the command runs on without the lock");
+        if (isRunning) context.world.error("Warning: session expired: the command keeps running without the lock");
       });
-      const code = await context.world.run(command, rights);
+      const code = await context.world.run(command, variables);
       isRunning = false;
       if (code !== 0) throw new CommandError(code, `exit status ${code}`);
       return;
@@ -58,7 +58,7 @@ async function elect(context: Context, args: readonly string[], { listen }: { li
   const session = await Session.begin(context, SESSION_SECONDS);
   await session.during(async ({ elections, kv }) => {
     const campaign = elections.campaign(bytesOf(name), session.lease, bytesOf(proposal));
-    const { leader } = await session.unlessOver(campaign);
+    const { leader } = await session.unlessEnded(campaign);
     for (const each of (await kv.range({ key: leader?.key ?? new Uint8Array(0) })).kvs) printKeyValue(context, each);
     await session.interrupted;
   });
@@ -77,10 +77,10 @@ async function observe(context: Context, name: string): Promise<void> {
   });
 }
 
-/** A lease that is kept alive while something is done. Its end ends what hangs on it: the place in line. */
+/** A lease that is kept alive while a command runs. Revoking it removes the command's key from the wait queue. */
 class Session {
   readonly lease: bigint;
-  /** Rejects when the lease is lost. */
+  /** Resolves when the program is interrupted, and rejects when the lease is lost. */
   readonly interrupted: Promise<void>;
   readonly #client: EtcdClient;
 
@@ -88,7 +88,7 @@ class Session {
     this.#client = client;
     this.lease = lease;
     this.interrupted = interrupted;
-    // Nobody may be waiting for it yet.
+    // Avoid an unhandled rejection if the lease is lost before anything awaits this.
     interrupted.catch(() => {});
   }
 
@@ -111,7 +111,7 @@ class Session {
     }
   }
 
-  async unlessOver<Answer>(waiting: Promise<Answer>): Promise<Answer> {
+  async unlessEnded<Result>(waiting: Promise<Result>): Promise<Result> {
     const over = this.interrupted.then(() => {
       throw new CommandError(ExitCode.ERROR, "context canceled");
     });

@@ -1,3 +1,4 @@
+/** What a command runs with: the injected I/O (`World`), the global flags, and its clients. */
 import type { Prng } from "../base/prng.ts";
 import { EtcdClient } from "../client/client.ts";
 import type { Credentials } from "../client/credentials.ts";
@@ -7,7 +8,9 @@ import type { StreamNetwork } from "../env/streams.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
 import type { TlsFlags } from "./tls.ts";
 
-/** Of a backup: etcd's hash of it, its newest revision, how many keys there are at that, and the size of the database. */
+/**
+ * The result of `snapshot status`: etcd's hash, the latest revision, the number of keys at it, and the database size.
+ */
 export interface BackupSummary {
   readonly hash: number;
   readonly revision: number;
@@ -16,33 +19,33 @@ export interface BackupSummary {
 }
 
 export interface RestoreOptions {
-  /** By the names of the server's flags. */
+  /** Values for the server's flags, by flag name. */
   readonly flags: Map<string, readonly string[]>;
   readonly skipHashCheck: boolean;
-  /** 0: not at all. */
+  /** The amount to add to the latest revision; 0 for none. */
   readonly bumpRevision: number;
 }
 
-/** Everything outside that a command touches, but for the files it is told to. */
+/** All I/O that commands use, except for the files named in their arguments. node.ts has the real one. */
 export interface World {
-  /** Of the program, for its help. */
+  /** The program name to show in help. */
   readonly name: string;
   readonly network: StreamNetwork;
-  /** Throws an error that says which file cannot be used. */
+  /** Throws an error that names the file, if one is unusable. */
   secureNetwork(tls: TlsFlags): StreamNetwork;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly stdin: AsyncIterable<Uint8Array>;
-  /** A line that nobody sees being typed. */
+  /** Prompts for a line without echoing it. */
   askPassword(prompt: string): Promise<string>;
-  /** Runs a program with more in its environment; resolves with its exit code. */
+  /** Runs a program with additional environment variables, and resolves with its exit code. */
   run(command: readonly string[], environment: Readonly<Record<string, string>>): Promise<number>;
-  /** Somebody wants this program to end. From the first call on it has to end by itself. */
+  /** Resolves on SIGINT or SIGTERM. Calling this replaces the default handling, so the command must then exit. */
   whenInterrupted(): Promise<void>;
-  /** Looks into a backup's file. Rejects with an error that says why it cannot. */
+  /** Summarizes a snapshot file. Rejects with a message for the user. */
   readBackup(path: string): Promise<BackupSummary>;
-  /** Makes a data directory of it; also rejects with an error that says why it cannot. */
+  /** Restores a snapshot file into a new data directory. Rejects with a message for the user. */
   restoreBackup(
     path: string,
     options: RestoreOptions,
@@ -55,30 +58,30 @@ export interface GlobalFlags {
   readonly endpoints: readonly string[];
   readonly commandTimeoutMs: number;
   readonly dialTimeoutMs: number;
-  /** Only one that the command knows. */
+  /** Always one of the formats that the command supports. */
   readonly format: "simple" | "json" | "fields" | "protobuf" | "table";
   readonly hex: boolean;
-  /** Null: only https endpoints are asked with TLS. */
+  /** Null without TLS flags; then only https endpoints use TLS. */
   readonly tls: TlsFlags | null;
 }
 
-const NO_FILES: TlsFlags = { cacert: "", cert: "", key: "", isUnchecked: false };
+const NO_FILES: TlsFlags = { cacert: "", cert: "", key: "", skipVerify: false };
 
-/** What a command works with. */
+/** The state of one command invocation. */
 export class Context {
   readonly world: World;
   readonly flags: GlobalFlags;
   readonly #user: { readonly user?: Credentials };
   readonly #clients: EtcdClient[] = [];
 
-  /** `user`: who logs in; null: nobody. */
+  /** `user` is null for anonymous requests. */
   constructor(world: World, flags: GlobalFlags, user: Credentials | null) {
     this.world = world;
     this.flags = flags;
     this.#user = user === null ? {} : { user };
   }
 
-  /** A client of the given endpoints, all by default; it lives until the command ends. */
+  /** A client for `endpoints` (default: `--endpoints`). It is closed when the command ends. */
   client(endpoints: readonly string[] = this.flags.endpoints): EtcdClient {
     const { network, clock, prng } = this.world;
     const { commandTimeoutMs: timeoutMs, dialTimeoutMs, tls } = this.flags;
@@ -115,7 +118,7 @@ export async function readAll(stdin: AsyncIterable<Uint8Array>): Promise<Uint8Ar
   return new Uint8Array(Buffer.concat(chunks));
 }
 
-/** Standard input line by line; the end of the input ends the command, as etcdctl does. */
+/** Reads standard input line by line. As in Go's etcdctl, reading past the end fails the command with "EOF". */
 export class Lines {
   readonly #lines: AsyncIterator<string>;
 

@@ -1,3 +1,4 @@
+/** The `del` command. `txn` reuses its flags and its request builder. */
 import { Command } from "commander";
 import { DeleteRangeRequest, DeleteRangeResponse } from "../proto/gen/etcdserverpb.ts";
 import type { Context } from "./context.ts";

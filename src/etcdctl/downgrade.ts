@@ -1,4 +1,4 @@
-/** downgrade validate, enable and cancel: the cluster goes back by one minor version. */
+/** The `downgrade` commands (validate, enable, cancel), which take a cluster back one minor version. */
 import { Command } from "commander";
 import { DowngradeAction, DowngradeResponse } from "../proto/gen/etcdserverpb.ts";
 import type { AddCommand } from "./command.ts";

@@ -1,3 +1,4 @@
+/** The `endpoint` commands: health, status and hashkv. */
 import { Command } from "commander";
 import { hex } from "../base/ids.ts";
 import { HashKVResponse, StatusResponse } from "../proto/gen/etcdserverpb.ts";
@@ -25,7 +26,7 @@ export function endpointStatusCommand(): Command {
     .option(...clusterFlag);
 }
 
-/** The flag's endpoints, or with --cluster every client URL the members advertise. */
+/** The `--endpoints`, or with `--cluster` all client URLs that the members advertise. */
 export async function endpointsOf(context: Context, options: EndpointOptions): Promise<readonly string[]> {
   if (!options.cluster) return context.flags.endpoints;
   const { members } = await context.client().cluster.memberList();
@@ -39,7 +40,7 @@ interface Health {
   readonly error: string | null;
 }
 
-/** Healthy is who answers a linearizable read: that takes a quorum. */
+/** An endpoint is healthy if it serves a linearizable read, which needs a quorum. */
 export async function endpointHealth(
   context: Context,
   _args: readonly string[],

@@ -1,4 +1,4 @@
-/** What etcdctl's exit codes say. */
+/** The exit codes of Go's etcdctl, and the error that carries one. */
 export const ExitCode = {
   SUCCESS: 0,
   ERROR: 1,
@@ -9,7 +9,7 @@ export const ExitCode = {
   BAD_ARGUMENTS: 128,
 } as const;
 
-/** Ends the command with a message and an exit code. An empty message prints nothing: all was said already. */
+/** Ends the command with a message and an exit code. Use an empty message if the errors were already printed. */
 export class CommandError extends Error {
   override readonly name = "CommandError";
   readonly exitCode: number;

@@ -1,18 +1,26 @@
+/** The `-w fields` output format. */
 import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../proto/wire.ts";
 
-/** Several of them are told in one line. */
+/** Repeated fields whose values are printed on one line. */
 const LISTS: ReadonlySet<string> = new Set(["roles", "users"]);
-/** An empty line stands behind each. */
+/** Repeated messages that are each followed by an empty line. */
 const PARAGRAPHS: ReadonlySet<string> = new Set(["members", "alarms"]);
-/** Only answers about keys have a revision, and none that there is an error. */
-const LEFT_OUT: Readonly<Record<string, unknown>> = { revision: 0, error: "" };
+/** Values that are omitted: the zero revision of responses that do not concern keys, and an empty error. */
+const OMITTED: Readonly<Record<string, unknown>> = { revision: 0, error: "" };
 const NAMES: Readonly<Record<string, string>> = { alarm: "AlarmType", keys: "Key" };
 const ESCAPES: Readonly<Record<string, string>> = {
-  ...{ "\x07": "\\a", "\b": "\\b", "\f": "\\f", "\n": "\\n", "\r": "\\r", "\t": "\\t", "\v": "\\v" },
-  ...{ '"': '\\"', "\\": "\\\\" },
+  "\x07": "\\a",
+  "\b": "\\b",
+  "\f": "\\f",
+  "\n": "\\n",
+  "\r": "\\r",
+  "\t": "\\t",
+  "\v": "\\v",
+  '"': '\\"',
+  "\\": "\\\\",
 };
 
-/** A response one value a line, which is what `etcdctl -w fields` shows. `hex`: ids as Go prints them in hexadecimal. */
+/** Formats a response with one value per line. With `hex`, IDs are in hexadecimal, padded as in Go. */
 export function fieldLines<Message>(
   codec: MessageCodec<Message>,
   message: Message,
@@ -21,7 +29,7 @@ export function fieldLines<Message>(
 ): readonly string[] {
   return codec.fields().flatMap((field) => {
     const value = valueIn(field, message);
-    if (value === undefined || value === null || LEFT_OUT[field.name] === value) return [];
+    if (value === undefined || value === null || OMITTED[field.name] === value) return [];
     const values = field.repeated ? (value as readonly unknown[]) : [value];
     if (field.message !== undefined) {
       const { message: inner, name } = field;
@@ -44,12 +52,12 @@ function nameOf({ name, repeated }: FieldInfo): string {
 
 function valueText({ type, values }: FieldInfo, value: unknown, hex: boolean): string {
   if (typeof value === "string" || value instanceof Uint8Array) return goQuoted(Buffer.from(value as Uint8Array));
-  // Leases are signed, and as long as can be.
+  // Lease IDs, the only signed IDs, are padded to 16 digits.
   if (typeof value === "bigint" && hex) return value.toString(16).padStart(type === "int64" ? 16 : 0, "0");
   return nameOfValue(values ?? {}, value) ?? String(value);
 }
 
-/** As Go's `%q`: what can be printed, and escapes for the rest, also for bytes that are no text. */
+/** Quotes like Go's `%q`: printable characters as they are, and escapes for the rest, including invalid UTF-8. */
 export function goQuoted(bytes: Buffer): string {
   let text = "";
   for (let i = 0; i < bytes.length; ) {

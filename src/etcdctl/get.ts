@@ -1,3 +1,4 @@
+/** The `get` command. `txn` reuses its flags and its request builder. */
 import { Command } from "commander";
 import { RangeRequest, RangeResponse, SortOrder, SortTarget } from "../proto/gen/etcdserverpb.ts";
 import type { Context } from "./context.ts";
@@ -37,7 +38,10 @@ export async function get(context: Context, args: readonly string[], options: Ge
   print(context, RangeResponse, response, () => printRange(context, response, options.printValueOnly));
 }
 
-/** The range a key, an end and the flags --prefix and --from-key name. */
+/**
+ * The key range given by the arguments `<key> [range_end]`, `--prefix` and `--from-key`. `name` is the command, for
+ * errors.
+ */
 export function keyRange(
   name: string,
   args: readonly string[],

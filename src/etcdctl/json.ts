@@ -1,8 +1,9 @@
+/** The `-w json` output format. */
 import { type FieldInfo, type MessageCodec, valueIn } from "../proto/wire.ts";
 
 /**
- * A message the way Go's encoding/json prints etcd's structs, which is what `etcdctl -w json` shows: the .proto's field names,
- * zero values left out, bytes in base64, 64-bit integers as bare digits, a oneof wrapped in Go's type names.
+ * Formats a message as Go's encoding/json formats etcd's structs: the .proto field names, zero values omitted, bytes in
+ * base64, 64-bit integers as plain numbers, and a oneof wrapped in Go's type names.
  */
 export function goJson<Message>(codec: MessageCodec<Message>, message: Message): string {
   const parts: string[] = [];
@@ -14,7 +15,7 @@ export function goJson<Message>(codec: MessageCodec<Message>, message: Message):
   return `{${parts.join(",")}}`;
 }
 
-/** A string as Go escapes it: also what would be markup in HTML. */
+/** A JSON string with Go's escaping, which also covers HTML special characters. */
 export function goString(text: string): string {
   return JSON.stringify(text).replace(
     /[<>&\u2028\u2029]/g,

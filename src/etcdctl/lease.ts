@@ -1,3 +1,4 @@
+/** The `lease` commands: grant, revoke, timetolive, list and keep-alive. */
 import { Command } from "commander";
 import type { LeaseLost } from "../client/lease-keeper.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
@@ -90,7 +91,7 @@ export async function leaseList(context: Context): Promise<void> {
   print(context, LeaseLeasesResponse, response, simple, listJson);
 }
 
-/** Without --once until the lease is lost or the program is ended. */
+/** Without `--once`, runs until the lease is lost or the process is terminated. */
 export async function leaseKeepAlive(
   context: Context,
   args: readonly string[],
@@ -144,7 +145,7 @@ function timeToLiveText(
   return withKeys ? [times, ", attached keys([", ...names, "])"] : [times];
 }
 
-// ------------------------------------------------- JSON, in the shapes of Go's client library: not the protocol's messages
+// These follow the JSON of clientv3's own response types, which differs from that of the protobuf messages.
 
 function flatHeader(header: ResponseHeader | null): string {
   const text = goJson(ResponseHeader, header ?? ResponseHeader.create()).slice(1, -1);

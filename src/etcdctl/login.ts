@@ -1,4 +1,4 @@
-/** `--user`, `--password` and `--auth-jwt-token`, which every command takes, and passwords that are asked for. */
+/** The global flags `--user`, `--password` and `--auth-jwt-token`, and password prompts. */
 import { Option } from "commander";
 import type { Credentials, SignedToken } from "../client/credentials.ts";
 import type { World } from "./context.ts";
@@ -6,14 +6,14 @@ import { badArguments } from "./errors.ts";
 
 export const LOGIN_OPTIONS: readonly Option[] = [
   new Option("--user <name[:password]>", "username[:password] for authentication (prompt if password is not supplied)"),
-  new Option("--password <password>", "password for authentication (--user then holds the name alone)"),
+  new Option("--password <password>", "password for authentication (--user must then be only the username)"),
   new Option("--auth-jwt-token <token>", "JWT token used for authentication, instead of --user and --password"),
 ];
 
-/** The password may still have to be asked for: then it is null. */
+/** A null password means that the user must be prompted for it. */
 type LoginFlags = SignedToken | { readonly username: string; readonly password: string | null };
 
-/** `read` gives a flag's value, if it has one. */
+/** The credentials in the flags, or null if there are none. `read` returns a flag's value. */
 export function loginFlags(read: (option: Option) => unknown): LoginFlags | null {
   const [user, password, token] = LOGIN_OPTIONS.map(read) as (string | undefined)[];
   if (token) return { token };
@@ -23,12 +23,13 @@ export function loginFlags(read: (option: Option) => unknown): LoginFlags | null
   return { username, password: inline };
 }
 
-export async function complete(login: LoginFlags | null, world: World): Promise<Credentials | null> {
+/** Prompts for the password if the flags did not give one. */
+export async function promptIfNeeded(login: LoginFlags | null, world: World): Promise<Credentials | null> {
   if (login === null || "token" in login) return login;
   return { username: login.username, password: login.password ?? (await world.askPassword("Password: ")) };
 }
 
-/** Twice, as whoever types a new one does not see it. */
+/** Prompts for a new password twice, since it is not echoed. */
 export async function newPassword(name: string, world: World): Promise<string> {
   const first = await world.askPassword(`Password of ${name}: `);
   if (first === "") throw badArguments("empty password");

@@ -1,7 +1,8 @@
 #!/usr/bin/env node
-import { runHere } from "./node.ts";
+/** The entry point of `etcdctl-ts`. */
+import { runEtcdctl } from "./node.ts";
 
-// A pipe closed by its reader (`etcdctl-ts get ... | head`) ends the program quietly.
+// Exit quietly when the reader closes the pipe, as in `etcdctl-ts get ... | head`.
 process.stdout.on("error", () => process.exit(0));
 
-await runHere("etcdctl", process.argv.slice(2));
+await runEtcdctl("etcdctl", process.argv.slice(2));

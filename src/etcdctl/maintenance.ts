@@ -1,4 +1,4 @@
-/** compaction, alarm and defrag. */
+/** The `compaction`, `alarm` and `defrag` commands. */
 import { Command } from "commander";
 import {
   AlarmAction,
@@ -38,7 +38,8 @@ export async function compaction(
   print(context, CompactionResponse, response, () => context.line(`compacted revision ${Number(text)}`));
 }
 
-// --------------------------------------------------------------------------------------------------------------- alarms
+// ---------------------------------------------------------------------------------------------------------------
+// alarms
 
 export function alarmListCommand(): Command {
   return new Command("list").description("Lists all alarms");
@@ -52,7 +53,7 @@ export function alarmDisarmCommand(): Command {
   return new Command("disarm").description("Disarms all alarms");
 }
 
-/** Each that is raised, one after the other: told are those that this has disarmed. */
+/** Disarms the active alarms one by one, and prints those that it disarmed. */
 export async function alarmDisarm(context: Context): Promise<void> {
   const { maintenance } = context.client();
   const raised = await maintenance.alarm({});
@@ -69,7 +70,8 @@ function printAlarms(context: Context, { alarms }: AlarmResponse): void {
     context.line(`memberID:${memberId} alarm:${nameOfValue(AlarmType, alarm) ?? alarm} `);
 }
 
-// --------------------------------------------------------------------------------------------------------------- defrag
+// ---------------------------------------------------------------------------------------------------------------
+// defrag
 
 export function defragCommand(): Command {
   return new Command("defrag")

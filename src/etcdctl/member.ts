@@ -1,3 +1,4 @@
+/** The `member` commands: list, add, remove, update and promote. */
 import { Command } from "commander";
 import { hex } from "../base/ids.ts";
 import {
@@ -88,7 +89,7 @@ export async function memberAdd(context: Context, args: readonly string[], optio
   context.line('ETCD_INITIAL_CLUSTER_STATE="existing"');
 }
 
-/** What Go's client refuses before it asks. */
+/** Validates a peer URL before sending it, with the rules and messages of Go's client. */
 function checkUrl(text: string): void {
   const [, scheme = "", rest = ""] = /^([a-z]+):\/\/(.*)$/i.exec(text.trim()) ?? [];
   const refuse = (why: string): CommandError => new CommandError(ExitCode.ERROR, `${why}: ${text}`);
@@ -101,7 +102,7 @@ function checkUrl(text: string): void {
   if (slash !== -1) throw refuse("URL must not contain a path");
 }
 
-// ------------------------------------------------------------------------------------------------------------ by its id
+// ------------------------------------------------------------------------------------------- remove, update, promote
 
 export function memberRemoveCommand(): Command {
   return new Command("remove")

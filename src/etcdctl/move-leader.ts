@@ -1,3 +1,4 @@
+/** The `move-leader` command. */
 import { Command } from "commander";
 import { hex } from "../base/ids.ts";
 import { MoveLeaderResponse } from "../proto/gen/etcdserverpb.ts";
@@ -13,7 +14,7 @@ export function moveLeaderCommand(): Command {
     .allowExcessArguments();
 }
 
-/** Whichever of the endpoints leads is asked. */
+/** Finds the leader among the endpoints and sends the request to it. */
 export async function moveLeader(context: Context, args: readonly string[]): Promise<void> {
   if (args.length !== 1) throw badArguments("move-leader command needs 1 argument");
   const target = parseMemberId(args[0] as string);

@@ -1,4 +1,4 @@
-/** One command line of etcdctl's on this machine, for its own program and for `etcd-ts snapshot`. */
+/** Runs an etcdctl command line with real I/O. Used by `etcdctl-ts` and by `etcd-ts snapshot`. */
 
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
@@ -14,8 +14,8 @@ import { ExitCode } from "./errors.ts";
 import { run } from "./program.ts";
 import type { TlsFlags } from "./tls.ts";
 
-/** Runs `argv` as the program `name`; the exit code is the process's when that has nothing more to do. */
-export async function runHere(name: string, argv: readonly string[]): Promise<void> {
+/** Runs `argv` as the program `name` and sets `process.exitCode`. */
+export async function runEtcdctl(name: string, argv: readonly string[]): Promise<void> {
   process.exitCode = await run(argv, {
     name,
     network: nodeStreams,
@@ -29,19 +29,19 @@ export async function runHere(name: string, argv: readonly string[]): Promise<vo
     whenInterrupted,
     readBackup: summaryOfFile,
     async restoreBackup(path, options) {
-      // It brings along half the server.
+      // Imported lazily, because it loads much of the server.
       const { restore } = await import("../etcd/restore/restore.ts");
       return restore(path, options);
     },
     out: (data) => process.stdout.write(data),
     error: (text) => process.stderr.write(`${text}\n`),
   });
-  // A command that failed half way through its input must not wait for the rest of it.
+  // An open stdin would keep the process alive after a command failed partway through its input.
   process.stdin.destroy();
 }
 
-export function secureNetwork({ cacert, cert, key, isUnchecked }: TlsFlags): StreamNetwork {
-  return tlsStreams({ ...readClientFiles(cacert, cert, key), verifyServer: !isUnchecked });
+export function secureNetwork({ cacert, cert, key, skipVerify }: TlsFlags): StreamNetwork {
+  return tlsStreams({ ...readClientFiles(cacert, cert, key), verifyServer: !skipVerify });
 }
 
 export function runProgram(
@@ -55,7 +55,7 @@ export function runProgram(
       process.stderr.write(`${error.message}\n`);
       resolve(ExitCode.ERROR);
     });
-    // 128 and the signal's number is what shells say; the number itself is not known here.
+    // Killed by a signal: report 128, the base of the shell's 128 + signal convention.
     child.once("exit", (code) => resolve(code ?? ExitCode.BAD_ARGUMENTS));
   });
 }
@@ -66,13 +66,13 @@ function whenInterrupted(): Promise<void> {
   });
 }
 
-/** Reads a line from the terminal without showing it; from a pipe as any line. The prompt goes to standard error. */
+/** Prompts on standard error and reads a line from the terminal without echo, or from a pipe. */
 function askPassword(prompt: string): Promise<string> {
   process.stderr.write(prompt);
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines = createInterface({ input: process.stdin, output: nowhere, terminal: process.stdin.isTTY === true });
   return new Promise((resolve) => {
-    // Ctrl-C ends the program as it does everywhere.
+    // readline intercepts Ctrl-C, so re-raise the signal.
     lines.once("SIGINT", () => process.kill(process.pid, "SIGINT"));
     lines.once("close", () => {
       process.stderr.write("\n");

@@ -1,3 +1,4 @@
+/** Prints responses in the format that `--write-out` selects. */
 import type {
   DeleteRangeResponse,
   PutResponse,
@@ -12,7 +13,7 @@ import { fieldLines } from "./fields.ts";
 import { goJson } from "./json.ts";
 import { printable } from "./text.ts";
 
-/** Prints a response as the flags say; `simple` in the format of that name. `json`: where Go's client library has a shape of its own. */
+/** `simple` prints the simple format. `json` overrides the default JSON where clientv3 has its own response type. */
 export function print<Message>(
   context: Context,
   codec: MessageCodec<Message>,

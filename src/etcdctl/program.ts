@@ -1,11 +1,12 @@
+/** Assembles the etcdctl command tree, resolves global flags, and turns errors into messages and exit codes. */
 import { Command, CommanderError, Option } from "commander";
 import { durationError, parseDurationMs } from "../base/duration.ts";
 import { EndpointError, splitEndpoints } from "../client/endpoints.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import { authGroup } from "./auth.ts";
 import type { AddCommand } from "./command.ts";
-import { takeBeginnings } from "./command-prefixes.ts";
-import { addLineCommands } from "./concurrency.ts";
+import { addPrefixAliases } from "./command-prefixes.ts";
+import { addConcurrencyCommands } from "./concurrency.ts";
 import { Context, type GlobalFlags, type World } from "./context.ts";
 import { del, delCommand } from "./del.ts";
 import { downgradeGroup } from "./downgrade.ts";
@@ -31,7 +32,7 @@ import {
   leaseTimeToLive,
   leaseTimeToLiveCommand,
 } from "./lease.ts";
-import { complete, LOGIN_OPTIONS, loginFlags } from "./login.ts";
+import { LOGIN_OPTIONS, loginFlags, promptIfNeeded } from "./login.ts";
 import {
   alarmDisarm,
   alarmDisarmCommand,
@@ -75,7 +76,7 @@ const GLOBAL_OPTIONS: readonly Option[] = [
   ),
   ...LOGIN_OPTIONS,
   ...TLS_OPTIONS,
-  // This client finds out by itself whether its connections are alive, and has no more to say of its calls.
+  // Accepted for compatibility and ignored: this client manages its own keepalives and has no debug log.
   new Option("--keepalive-time <duration>", "keepalive time for client connections").hideHelp(),
   new Option("--keepalive-timeout <duration>", "keepalive timeout for client connections").hideHelp(),
   new Option("--debug", "enable client-side debug logging").hideHelp(),
@@ -83,15 +84,15 @@ const GLOBAL_OPTIONS: readonly Option[] = [
 
 type Formats = readonly GlobalFlags["format"][];
 
-/** What a command can print that has one response. */
+/** The output formats of commands with a single protobuf response. */
 const FORMATS: Formats = ["simple", "json", "fields", "protobuf"];
-/** What the others can. */
-const FEW_FORMATS: Formats = ["simple", "json"];
+/** The output formats of the other commands. */
+const BASIC_FORMATS: Formats = ["simple", "json"];
 
-/** Runs one command line (without the program's name) and gives the exit code. Prints every error itself. */
+/** Runs a command line (without the program name), prints any error, and returns the exit code. */
 export async function run(argv: readonly string[], world: World): Promise<number> {
   try {
-    await buildProgram(world).parseAsync(spellOutBooleans(argv), { from: "user" });
+    await buildProgram(world).parseAsync(normalizeBooleans(argv), { from: "user" });
     return ExitCode.SUCCESS;
   } catch (error) {
     return report(error, world);
@@ -103,7 +104,7 @@ function buildProgram(world: World): Command {
   const add: AddCommand = (parent, command, action, formats = FORMATS) => {
     for (const option of GLOBAL_OPTIONS) command.addOption(option);
     command.action(async () => {
-      const user = await complete(
+      const user = await promptIfNeeded(
         loginFlags((option) => readFlag(command, world.environment, option)),
         world,
       );
@@ -120,12 +121,12 @@ function buildProgram(world: World): Command {
   add(program, putCommand(), put);
   add(program, delCommand(), del);
   add(program, txnCommand(), txn);
-  add(program, watchCommand(), watch, FEW_FORMATS);
+  add(program, watchCommand(), watch, BASIC_FORMATS);
   add(program, compactionCommand(), compaction);
   add(program, defragCommand(), defrag);
   add(program, moveLeaderCommand(), moveLeader);
   add(program, versionCommand(), version);
-  addLineCommands(program, add);
+  addConcurrencyCommands(program, add);
   const lease = new Command("lease").description("Lease related commands");
   add(lease, leaseGrantCommand(), leaseGrant);
   add(lease, leaseRevokeCommand(), leaseRevoke);
@@ -139,27 +140,27 @@ function buildProgram(world: World): Command {
   add(member, memberUpdateCommand(), memberUpdate);
   add(member, memberPromoteCommand(), memberPromote);
   const endpoint = new Command("endpoint").description("Endpoint related commands");
-  add(endpoint, endpointHealthCommand(), endpointHealth, FEW_FORMATS);
-  add(endpoint, endpointStatusCommand(), endpointStatus, [...FEW_FORMATS, "table"]);
-  add(endpoint, endpointHashKvCommand(), endpointHashKv, [...FEW_FORMATS, "table"]);
+  add(endpoint, endpointHealthCommand(), endpointHealth, BASIC_FORMATS);
+  add(endpoint, endpointStatusCommand(), endpointStatus, [...BASIC_FORMATS, "table"]);
+  add(endpoint, endpointHashKvCommand(), endpointHashKv, [...BASIC_FORMATS, "table"]);
   const alarm = new Command("alarm").description("Alarm related commands");
   add(alarm, alarmListCommand(), alarmList);
   add(alarm, alarmDisarmCommand(), alarmDisarm);
   const snapshot = new Command("snapshot").description("Manages etcd node snapshots");
   add(snapshot, snapshotSaveCommand(), snapshotSave);
-  add(snapshot, snapshotStatusCommand(), snapshotStatus, [...FEW_FORMATS, "table"]);
+  add(snapshot, snapshotStatusCommand(), snapshotStatus, [...BASIC_FORMATS, "table"]);
   add(snapshot, snapshotRestoreCommand(), snapshotRestore);
   const others = [authGroup(add), userGroup(add), roleGroup(add), downgradeGroup(add)];
   for (const group of [lease, member, endpoint, alarm, snapshot, ...others]) program.addCommand(group);
   program.addCommand(helpCommand(program));
   for (const option of GLOBAL_OPTIONS) program.addOption(option);
-  takeBeginnings(program);
+  addPrefixAliases(program);
   program.name(world.name);
   overrideExit(program, world);
   return program;
 }
 
-/** Commander's own help command knows its whole name alone. */
+/** Replaces commander's built-in help command, which cannot be abbreviated. */
 function helpCommand(program: Command): Command {
   return new Command("help")
     .description("Help about any command")
@@ -169,7 +170,7 @@ function helpCommand(program: Command): Command {
     });
 }
 
-/** Commander must neither end the process nor print errors: both are `report`'s. */
+/** Keeps commander from exiting and from printing errors; `report` handles both. */
 function overrideExit(command: Command, world: World): void {
   const writeOut = (text: string): void => world.out(text);
   command.exitOverride().configureOutput({ writeOut, writeErr: writeOut, outputError() {} });
@@ -190,7 +191,10 @@ function globalFlags(command: Command, environment: World["environment"], format
   return { endpoints: splitEndpoints(endpoints), commandTimeoutMs, dialTimeoutMs, format: known, hex, tls };
 }
 
-/** A global flag from before or after the command's name, else from the environment; both at once is an error. */
+/**
+ * A global flag's value from the command line (before or after the command name) or its ETCDCTL_ variable. Giving both
+ * is an error, as in Go's etcdctl.
+ */
 function readFlag(command: Command, environment: World["environment"], option: Option): unknown {
   const name = option.attributeName();
   const variable = `ETCDCTL_${(option.long as string).slice(2).toUpperCase().replaceAll("-", "_")}`;
@@ -207,21 +211,21 @@ function duration(text: string, flag: string): number {
   const ms = parseDurationMs(text);
   if (ms === null || ms === 0)
     throw badArguments(
-      `invalid argument "${text}" for "--${flag}" flag: ${ms === 0 ? "no time at all" : durationError(text)}`,
+      `invalid argument "${text}" for "--${flag}" flag: ${ms === 0 ? "must be greater than 0" : durationError(text)}`,
     );
   return ms;
 }
 
-const ON_BY_THEMSELVES: ReadonlySet<string> = new Set(["--insecure-transport", "--interactive"]);
+const NEGATABLE_FLAGS: ReadonlySet<string> = new Set(["--insecure-transport", "--interactive"]);
 
-/** `--prefix=true` is `--prefix`, `--prefix=false` is nothing, as Go's flags have it. */
-function spellOutBooleans(argv: readonly string[]): string[] {
+/** Supports Go's boolean syntax: `--x=true` becomes `--x`, and `--x=false` is dropped or becomes `--no-x`. */
+function normalizeBooleans(argv: readonly string[]): string[] {
   const end = argv.indexOf("--");
   return argv.flatMap((argument, i) => {
     const match = end === -1 || i < end ? /^(--[a-z-]+)=(true|false)$/.exec(argument) : null;
     if (match === null) return [argument];
     if (match[2] === "true") return [match[1] as string];
-    return ON_BY_THEMSELVES.has(match[1] as string) ? [`--no-${match[1]?.slice(2)}`] : [];
+    return NEGATABLE_FLAGS.has(match[1] as string) ? [`--no-${match[1]?.slice(2)}`] : [];
   });
 }
 
@@ -242,7 +246,7 @@ function report(error: unknown, world: World): number {
   throw error;
 }
 
-/** What commander refused, in etcdctl's words. */
+/** Reports a commander error with the wording of Go's etcdctl. */
 function reportUsage(error: CommanderError, world: World): number {
   const subject = /'(.*)'/s.exec(error.message)?.[1] ?? "";
   switch (error.code) {

@@ -1,3 +1,4 @@
+/** The `put` command. `txn` reuses its flags and its request builder. */
 import { Command } from "commander";
 import { PutRequest, PutResponse } from "../proto/gen/etcdserverpb.ts";
 import { type Context, readAll } from "./context.ts";
@@ -27,7 +28,7 @@ export async function put(context: Context, args: readonly string[], options: Pu
   print(context, PutResponse, await context.client().kv.put(request), printPut);
 }
 
-/** `missingValue` is asked when no argument gives the value. */
+/** `missingValue` is called for the value if the arguments do not include one. */
 export async function putRequest(
   args: readonly string[],
   options: PutOptions,

@@ -1,21 +1,21 @@
-/** snapshot restore, as etcdctl 3.4 and etcdutl 3.7 have it. */
+/** The `snapshot restore` command, with the flags of etcdctl 3.4 and etcdutl 3.7. */
 import { Command, Option } from "commander";
 import type { Context } from "./context.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
 
-/** The server's: who founds the new cluster, and where its data lie. */
+/** Flags that are passed on as server flags: the new cluster's members and the data directory. */
 const SERVER_OPTIONS: readonly Option[] = [
-  new Option("--name <name>", "Human-readable name for this member (default)"),
-  new Option("--data-dir <dir>", "Path to the output data directory, missing or empty (NAME.etcd)"),
-  new Option("--wal-dir <dir>", "Not supported: the WAL lies in --data-dir"),
-  new Option("--initial-cluster <name=url,...>", "Initial cluster configuration (this member alone)"),
-  new Option("--initial-cluster-token <token>", "Initial cluster token (etcd-cluster)"),
-  new Option("--initial-advertise-peer-urls <url,...>", "This member's peer URLs (http://localhost:2380)"),
+  new Option("--name <name>", "Human-readable name for this member (default: default)"),
+  new Option("--data-dir <dir>", "Output data directory; must be missing or empty (default: NAME.etcd)"),
+  new Option("--wal-dir <dir>", "Not supported: the WAL is always in --data-dir"),
+  new Option("--initial-cluster <name=url,...>", "Initial cluster configuration (default: only this member)"),
+  new Option("--initial-cluster-token <token>", "Initial cluster token (default: etcd-cluster)"),
+  new Option("--initial-advertise-peer-urls <url,...>", "This member's peer URLs (default: http://localhost:2380)"),
 ];
-/** Of etcdutl's, where they are about its database. */
-const IDLE_OPTIONS: readonly Option[] = [
-  new Option("--initial-memory-map-size <bytes>", "Has no effect"),
-  new Option("--timeout <duration>", "Has no effect"),
+/** etcdutl's bbolt flags, accepted for compatibility and ignored. */
+const IGNORED_OPTIONS: readonly Option[] = [
+  new Option("--initial-memory-map-size <bytes>", "Ignored; accepted for compatibility with etcdutl"),
+  new Option("--timeout <duration>", "Ignored; accepted for compatibility with etcdutl"),
 ];
 
 interface Options {
@@ -30,10 +30,10 @@ export function snapshotRestoreCommand(): Command {
     .description("Restores an etcd member snapshot to an etcd-ts data directory")
     .argument("[filename]")
     .allowExcessArguments()
-    .option("--skip-hash-check", "Ignore the SHA-256 behind the snapshot (a copy from a data directory has none)")
+    .option("--skip-hash-check", "Skip the SHA-256 check (required for a file copied from a data directory)")
     .option("--bump-revision <count>", "How much to increase the latest revision after restore", "0")
-    .option("--mark-compacted", "Mark that revision as compacted (required with --bump-revision, and only then)");
-  for (const option of [...SERVER_OPTIONS, ...IDLE_OPTIONS]) command.addOption(option);
+    .option("--mark-compacted", "Mark that revision as compacted (must be used together with --bump-revision)");
+  for (const option of [...SERVER_OPTIONS, ...IGNORED_OPTIONS]) command.addOption(option);
   return command;
 }
 
@@ -43,10 +43,10 @@ export async function snapshotRestore(context: Context, args: readonly string[],
   const bumpRevision = Number(options.bumpRevision);
   if (!/^\d+$/.test(options.bumpRevision) || !Number.isSafeInteger(bumpRevision))
     throw badArguments(
-      `invalid argument "${options.bumpRevision}" for "--bump-revision" flag: not a number of revisions`,
+      `invalid argument "${options.bumpRevision}" for "--bump-revision" flag: expected a non-negative integer`,
     );
   if (bumpRevision > 0 !== (options.markCompacted === true))
-    throw badArguments("--mark-compacted required if --bump-revision > 0, and only then");
+    throw badArguments("--mark-compacted required if --bump-revision > 0, and not allowed otherwise");
   const flags = new Map<string, readonly string[]>();
   for (const option of SERVER_OPTIONS) {
     const value = options[option.attributeName()];
@@ -57,6 +57,6 @@ export async function snapshotRestore(context: Context, args: readonly string[],
   const { dataDir, revision } = await restoring.catch((error: Error) => {
     throw new CommandError(ExitCode.ERROR, error.message);
   });
-  // As etcdctl, which says it in its log.
+  // Printed to stderr, where Go's etcdctl logs it.
   context.world.error(`restored ${path} in ${dataDir}: revision ${revision}`);
 }

@@ -1,3 +1,4 @@
+/** The `role` commands. */
 import { Command } from "commander";
 import { PermissionType } from "../proto/gen/authpb.ts";
 import {
@@ -102,7 +103,7 @@ interface KeyRange {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The empty key stands for the first that there may be. */
+/** The key range of a permission. The empty key stands for the lowest possible key. */
 function rangeOf([key = "", end]: readonly string[], { prefix, fromKey }: RangeOptions): KeyRange {
   if (prefix && fromKey) throw badArguments("--from-key and --prefix flags are mutually exclusive");
   if (end !== undefined && (prefix || fromKey))

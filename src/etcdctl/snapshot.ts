@@ -1,4 +1,4 @@
-/** snapshot save and snapshot status. */
+/** The `snapshot save` and `snapshot status` commands. */
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { Command } from "commander";
@@ -8,7 +8,7 @@ import { badArguments, CommandError, ExitCode } from "./errors.ts";
 import { printTable } from "./table.ts";
 import { formatSize } from "./text.ts";
 
-/** Only the owner may read it: it holds everything. */
+/** A snapshot holds all data, so only its owner may read it. */
 const FILE_MODE = 0o600;
 
 export function snapshotSaveCommand(): Command {
@@ -18,7 +18,9 @@ export function snapshotSaveCommand(): Command {
     .allowExcessArguments();
 }
 
-/** Takes as long as it takes. The file is there whole and synced, or not at all. */
+/**
+ * Has no timeout. Writes to a temporary file and renames it, so the result is either complete and synced, or absent.
+ */
 export async function snapshotSave(context: Context, args: readonly string[]): Promise<void> {
   const [path] = args;
   if (path === undefined || args.length !== 1) throw badArguments("snapshot save expects one argument");
@@ -48,7 +50,7 @@ async function receive(context: Context, file: FileHandle): Promise<void> {
     size += bytes.length;
   });
   if (!hasSum(size)) throw new Error(`sha256 checksum not found [bytes: ${size}]`);
-  if (!sha256.matches()) throw new Error("the snapshot was damaged on its way: its sha256 is not that of its bytes");
+  if (!sha256.matches()) throw new Error("the snapshot was corrupted in transit: sha256 mismatch");
   await file.sync();
 }
 
@@ -57,7 +59,8 @@ async function syncFolder(path: string): Promise<void> {
   await folder.sync().finally(() => folder.close());
 }
 
-// --------------------------------------------------------------------------------------------------------------- status
+// ---------------------------------------------------------------------------------------------------------------
+// status
 
 export function snapshotStatusCommand(): Command {
   return new Command("status")
@@ -66,7 +69,7 @@ export function snapshotStatusCommand(): Command {
     .allowExcessArguments();
 }
 
-/** Of what `snapshot save` writes and earlier versions wrote, and of the database of a member that is stopped: etcd's and ours. */
+/** Reads a snapshot from this or an earlier version, or the database of a stopped member, from Go etcd or etcd-ts. */
 export async function snapshotStatus(context: Context, args: readonly string[]): Promise<void> {
   const [path] = args;
   if (path === undefined || args.length !== 1) throw badArguments("snapshot status requires exactly one argument");
@@ -82,8 +85,6 @@ export async function snapshotStatus(context: Context, args: readonly string[]):
   if (context.flags.format === "table") printTable(context, ["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE"], [row]);
   else context.line(row.join(", "));
 }
-
-// ---------------------------------------------------------------------------------------------------------------- small
 
 function failed(message: string): CommandError {
   return new CommandError(ExitCode.INTERRUPTED, message);

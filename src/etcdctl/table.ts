@@ -1,6 +1,7 @@
+/** The `-w table` output format. */
 import type { Context } from "./context.ts";
 
-/** A table as etcdctl draws it: titles in the middle, cells to the right. */
+/** Prints a table in the style of Go's etcdctl: titles centred, cells right-aligned. */
 export function printTable(context: Context, titles: readonly string[], rows: readonly (readonly string[])[]): void {
   const widths = titles.map((title, i) => Math.max(title.length, ...rows.map((row) => (row[i] ?? "").length)));
   const rule = `+${widths.map((width) => "-".repeat(width + 2)).join("+")}+`;

@@ -1,3 +1,4 @@
+/** Parsing and formatting of keys, numbers and IDs, matching Go's etcdctl. */
 import { badArguments } from "./errors.ts";
 
 const encoder = new TextEncoder();
@@ -6,13 +7,13 @@ export function bytesOf(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
-/** Keys and values as the simple format shows them: raw bytes, or each as \xNN. */
+/** A key or value for the simple format: raw, or with `hex` each byte as \xNN. */
 export function printable(bytes: Uint8Array, hex: boolean): Uint8Array {
   if (!hex) return bytes;
   return bytesOf(Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join(""));
 }
 
-/** The first key after all keys with this prefix; "\0" (every key) when there is none. */
+/** The range end that covers all keys with this prefix; "\0" (no upper bound) if the prefix is empty or all 0xff. */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {
     const byte = prefix[i] as number;
@@ -24,34 +25,34 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   return new Uint8Array(1);
 }
 
-/** A short time as Go prints it. */
+/** Formats a duration under a minute like Go's `time.Duration`. */
 export function formatDuration(ms: number): string {
   const digits = (value: number): string => String(Number(value.toFixed(6)));
   if (ms < 1) return `${digits(ms * 1000)}µs`;
   return ms < 1000 ? `${digits(ms)}ms` : `${digits(ms / 1000)}s`;
 }
 
-/** Bytes in powers of 1000, the way etcdctl shows a database's size: "20 kB", "1.2 MB". */
+/** Formats a size in decimal units, as Go's etcdctl does: "20 kB", "1.2 MB". */
 export function formatSize(bytes: number): string {
   const units = ["B", "kB", "MB", "GB", "TB", "PB"];
   let exponent = 0;
   while (exponent < units.length - 1 && bytes >= 1000 ** (exponent + 1)) exponent++;
   const scaled = Math.floor((bytes / 1000 ** exponent) * 10 + 0.5) / 10;
   if (exponent > 0 && scaled < 10) return `${scaled.toFixed(1)} ${units[exponent]}`;
-  // Go rounds a half to the even neighbour: 20480 bytes are "20 kB".
+  // Go rounds halves to even: 20480 bytes is "20 kB".
   const whole = scaled % 1 === 0.5 ? 2 * Math.round(scaled / 2) : Math.round(scaled);
   return `${whole} ${units[exponent]}`;
 }
 
-/** A whole number as a flag gives it; `what` names the flag in the message. */
+/** Parses an integer flag. `what` is the flag's name, for the error. */
 export function parseInteger(text: string, what: string): number {
   const value = Number(text);
   if (!/^-?\d+$/.test(text) || !Number.isSafeInteger(value))
-    throw badArguments(`invalid argument "${text}" for "--${what}" flag: not a whole number`);
+    throw badArguments(`invalid argument "${text}" for "--${what}" flag: expected an integer`);
   return value;
 }
 
-/** A signed number of 64 bits, read as Go's strconv.ParseInt does; its words when it is none. */
+/** Parses like Go's strconv.ParseInt. Returns Go's error message if the text is invalid. */
 export function parseInt64(text: string, base: 10 | 16): bigint | string {
   const [, sign, digits] = (base === 10 ? /^([+-]?)(\d+)$/ : /^([+-]?)([\da-f]+)$/i).exec(text) ?? [];
   const problem = (what: string): string => `strconv.ParseInt: parsing ${JSON.stringify(text)}: ${what}`;
@@ -61,19 +62,19 @@ export function parseInt64(text: string, base: 10 | 16): bigint | string {
   return BigInt.asIntN(64, value) === value ? value : problem("value out of range");
 }
 
-/** A lease id in hex; `what` names the argument in the message. */
+/** Parses a hexadecimal lease ID. `what` names the argument in the error. */
 export function parseLease(text: string, what: string): bigint {
   const id = parseInt64(text, 16);
   if (typeof id === "string") throw badArguments(`bad ${what} (${id}), expecting ID in Hex`);
   return id;
 }
 
-/** A lease id as Go's %016x has it. */
+/** Formats a lease ID like Go's %016x. */
 export function leaseName(id: bigint): string {
   return id < 0n ? `-${(-id).toString(16).padStart(15, "0")}` : id.toString(16).padStart(16, "0");
 }
 
-/** A member's id in hexadecimal; text that is none comes back as Go's complaint about it. */
+/** Parses a hexadecimal member ID. Returns Go's error message if the text is invalid. */
 export function parseMemberId(text: string): bigint | string {
   if (!/^[0-9a-fA-F]+$/.test(text)) return `strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`;
   const id = BigInt(`0x${text}`);

@@ -1,4 +1,4 @@
-/** The little language of `etcdctl txn`: `mod("key") > "0"` and `put key "value" --lease=12`. */
+/** Parses the input lines of `etcdctl txn`, such as `mod("key") > "0"` and `put key "value" --lease=12`. */
 import type { Command } from "commander";
 import { type Compared, compare, type Operator, op } from "../client/txn.ts";
 import type { Compare, RequestOp } from "../proto/gen/etcdserverpb.ts";
@@ -42,7 +42,7 @@ function parseTarget(line: string, name: string, value: string): Compared {
   }
 }
 
-/** One get, put or del with its own flags. */
+/** Parses a get, put or del line, with that command's flags. */
 export async function parseOperation(line: string): Promise<RequestOp> {
   const [name, ...words] = splitWords(line);
   switch (name) {
@@ -73,7 +73,7 @@ function parseFlags<Options>(command: Command, words: readonly string[]): { args
   return { args: command.args, options: command.opts() as Options };
 }
 
-/** Words separated by spaces; in double quotes with escapes, in single quotes as they are. */
+/** Splits a line at spaces. Double quotes allow escapes; single quotes are literal. */
 export function splitWords(line: string): string[] {
   const words = line.match(/"(?:[^"\\]|\\.)*"|'[^']*'|[^\s"']+/g) ?? [];
   return words.map((word) => {
@@ -82,14 +82,14 @@ export function splitWords(line: string): string[] {
   });
 }
 
-/** A Go string literal: interpreted in double quotes, raw in back quotes. */
+/** Decodes a Go string literal: interpreted in double quotes, raw in backquotes. */
 function unquote(literal: string): string {
   const inner = literal.slice(1, -1);
   if (literal.startsWith("`")) return inner;
   const escapes: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", a: "\x07", b: "\b", f: "\f", v: "\v" };
   return inner.replace(/\\(x[0-9a-f]{2}|u[0-9a-f]{4}|.)/gi, (_, code: string) => {
     const unit = Number.parseInt(code.slice(1), 16);
-    // In Go this is one byte, which no string of ours can hold.
+    // In Go this is a single raw byte, which a JavaScript string cannot represent.
     if (/^x[89a-f]/i.test(code)) throw invalid(`byte escapes above \\x7f are not supported: ${literal}`);
     if (code.length > 1) return String.fromCharCode(unit);
     if (code === "\\" || code === '"') return code;

@@ -1,3 +1,4 @@
+/** The `txn` command. */
 import { Command, Option } from "commander";
 import { type Compare, type RequestOp, TxnResponse } from "../proto/gen/etcdserverpb.ts";
 import { type Context, Lines } from "./context.ts";
@@ -15,7 +16,9 @@ export function txnCommand(): Command {
     .addOption(new Option("--no-interactive").hideHelp());
 }
 
-/** Compares, operations on success, operations on failure: lines from standard input, each part ended by an empty one. */
+/**
+ * Reads the comparisons, success operations and failure operations from standard input, each ended by an empty line.
+ */
 export async function txn(context: Context, _args: readonly string[], options: TxnOptions): Promise<void> {
   const lines = new Lines(context.world.stdin);
   const prompt = (text: string): void => {

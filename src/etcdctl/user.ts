@@ -1,3 +1,4 @@
+/** The `user` commands. */
 import { Command, Option } from "commander";
 import {
   AuthUserAddResponse,
@@ -16,13 +17,13 @@ import { print } from "./print.ts";
 import { printRole } from "./role.ts";
 
 interface PasswordOptions {
-  /** False: the password is the first word of standard input. */
+  /** If false, the password is the first word of standard input. */
   readonly interactive?: boolean;
 }
 
 interface AddOptions extends PasswordOptions {
   readonly newUserPassword?: string;
-  /** False: nobody logs in by one. Otherwise it is the caller's own, a global flag. */
+  /** False with `--no-password`. Otherwise this is the global `--password`, which is the caller's own. */
   readonly password: unknown;
 }
 
@@ -30,13 +31,13 @@ export function userGroup(add: AddCommand): Command {
   const group = new Command("user").description("User related commands");
   const command = (name: string, about: string, usage: string): Command =>
     new Command(name).description(about).argument("[arguments...]", usage);
-  const asking = (made: Command): Command =>
+  const withPasswordFlags = (made: Command): Command =>
     made
       .addOption(new Option("--interactive").hideHelp())
       .option("--no-interactive", "read the password from standard input; the same as --interactive=false");
   add(
     group,
-    asking(command("add", "Adds a new user", "<user name or user:password>"))
+    withPasswordFlags(command("add", "Adds a new user", "<user name or user:password>"))
       .option("--new-user-password <password>", "supply password from the command line flag")
       .option("--no-password", "create a user without password (CN based auth only)"),
     addUser,
@@ -51,7 +52,7 @@ export function userGroup(add: AddCommand): Command {
     getUser,
   );
   add(group, command("list", "Lists all users", ""), listUsers);
-  add(group, asking(command("passwd", "Changes password of user", "<user name>")), changePassword);
+  add(group, withPasswordFlags(command("passwd", "Changes password of user", "<user name>")), changePassword);
   add(group, command("grant-role", "Grants a role to a user", "<user name> <role name>"), grantRole);
   add(group, command("revoke-role", "Revokes a role from a user", "<user name> <role name>"), revokeRole);
   return group;

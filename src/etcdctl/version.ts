@@ -1,7 +1,8 @@
+/** The `version` command. */
 import { Command } from "commander";
 import type { Context } from "./context.ts";
 
-/** The etcd release whose behaviour this client has. */
+/** The etcd release that this client is compatible with. */
 const VERSION = "3.7.1";
 
 export function versionCommand(): Command {

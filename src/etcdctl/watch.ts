@@ -1,3 +1,4 @@
+/** The `watch` command. */
 import { Command } from "commander";
 import type { WatchError } from "../client/watch.ts";
 import { ResponseHeader, WatchCreateRequest, type WatchResponse } from "../proto/gen/etcdserverpb.ts";
@@ -25,7 +26,7 @@ export function watchCommand(): Command {
     .option("--rev <revision>", "Revision to start watching", "0");
 }
 
-/** Prints events until the server ends the watch or the process is ended. */
+/** Prints events until the server cancels the watch or the process is terminated. */
 export async function watch(context: Context, args: readonly string[], options: WatchOptions): Promise<void> {
   const request = watchRequest(args, options);
   const error = await new Promise<WatchError | null>((closed) => {
@@ -58,7 +59,7 @@ function watchRequest(args: readonly string[], options: WatchOptions): WatchCrea
   });
 }
 
-/** JSON as Go's client library names its own watch response, which is not the protocol's message. */
+/** The JSON format follows clientv3's WatchResponse, which differs from the protobuf message. */
 function printWatch(context: Context, response: WatchResponse): void {
   if (context.flags.format === "json") {
     const header = goJson(ResponseHeader, response.header ?? ResponseHeader.create());

@@ -81,7 +81,7 @@ export const MUTANTS: readonly Mutant[] = [
   raftMutant("vote-twice", "votes for several candidates in one term", { mayVote: () => true }),
   raftMutant("ignore-log", "votes for candidates whose log is not up to date", { logUpToDate: () => true }),
   raftMutant("unmatched-append", "accepts appends without the log matching check", { matches: () => true }),
-  raftMutant("truncate-always", "cuts its log wherever an append baseIndex, committed or not", {
+  raftMutant("truncate-always", "truncates its log at every append, even without a conflict", {
     conflicts: () => true,
   }),
   raftMutant("commit-earlier-terms", "commits entries of earlier terms by counting replicas", {

@@ -1,3 +1,4 @@
+/** Abbreviated command names resolve as they do in Go's etcdctl. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
@@ -13,19 +14,19 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   member: ["add", "list", "promote", "remove", "update"],
   snapshot: ["save", "status"],
 };
-/** Each command's name and all its beginnings, behind the group's own name. */
+/** Every prefix of every command name, preceded by its group. */
 const WORDS: readonly (readonly string[])[] = Object.entries(GROUPS).flatMap(([group, names]) => {
-  const beginnings = new Set(names.flatMap((name) => Array.from(name, (_, i) => name.slice(0, i + 1))));
-  return [...beginnings].map((word) => [...(group === "" ? [] : [group]), word]);
+  const prefixes = new Set(names.flatMap((name) => Array.from(name, (_, i) => name.slice(0, i + 1))));
+  return [...prefixes].map((word) => [...(group === "" ? [] : [group]), word]);
 });
 
-/** Which command the words mean to this etcdctl, its group where they mean none in it; null: none at all. */
+/** The command that the words resolve to; only the group if the last word is ambiguous, and null if nothing matches. */
 async function meaning(words: readonly string[]): Promise<string | null> {
   const { stdout } = await etcdctl("127.0.0.1:1", [...words, "--help"]);
   return /^Usage: etcdctl ([a-z- ]+?) [[<]/.exec(stdout)?.[1] ?? null;
 }
 
-test("a beginning that only one command has stands for it, at every level", async () => {
+test("an unambiguous prefix selects its command, at every level", async () => {
   const meanings = {
     compact: "compaction",
     a: null,
@@ -51,10 +52,10 @@ const found = spawnSync("etcdctl", ["version"], {
 });
 const skip = /^API version: 3\.4$/m.test(found.stdout ?? "") ? false : "no etcdctl 3.4 is installed";
 
-test("every beginning means here what it means to etcdctl", { skip }, async () => {
+test("every prefix resolves to the same command as in Go's etcdctl", { skip }, async () => {
   for (const words of WORDS) {
     const { stdout } = spawnSync("etcdctl", [...words, "--help"], { encoding: "utf8" });
-    // It leaves the group's name out, mostly.
+    // Go's help usually omits the group's name.
     const theirs = /^NAME:\n\t(?:[a-z]+ )?([a-z-]+) - /.exec(stdout)?.[1] ?? null;
     assert.equal((await meaning(words))?.split(" ").at(-1) ?? null, theirs, words.join(" "));
   }

@@ -1,3 +1,4 @@
+/** The `fields` and `protobuf` output formats. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Context } from "../../src/etcdctl/context.ts";
@@ -22,7 +23,7 @@ test("strings are quoted as Go quotes them", () => {
     assert.equal(goQuoted(bytes), quoted);
 });
 
-test("a response is told one value a line", () => {
+test("the fields format prints one value per line", () => {
   const header = ResponseHeader.create({ clusterId: 10n, memberId: 11n, revision: 3, raftTerm: 2 });
   const kv = KeyValue.create({ key: Buffer.from("k"), value: Buffer.from("v"), modRevision: 3, lease: 12n });
   const response = { kind: "responsePut", value: { header: null, prevKv: kv } } as const;
@@ -40,10 +41,12 @@ test("a response is told one value a line", () => {
   assert.deepEqual(fieldLines(AuthRoleListResponse, roles, false), ['"Roles" : "a" "b"']);
 });
 
-test("a response is given as it came", () => {
+test("the protobuf format prints the encoded response", () => {
   const out: Uint8Array[] = [];
   const context = { flags: { format: "protobuf" }, world: { out: (data: Uint8Array) => out.push(data) } };
   const response = AuthRoleListResponse.create({ roles: ["a", "b"] });
-  print(context as unknown as Context, AuthRoleListResponse, response, () => assert.fail("it is another format"));
+  print(context as unknown as Context, AuthRoleListResponse, response, () =>
+    assert.fail("the simple format must not be used"),
+  );
   assert.deepEqual(AuthRoleListResponse.decode(Buffer.concat(out)), response);
 });

@@ -1,3 +1,4 @@
+/** Recovery from a NOSPACE alarm with the commands from etcd's documentation. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
@@ -9,7 +10,7 @@ import { whyNot } from "../support/etcd-server.ts";
 import { startRecorded } from "./recorded-server.ts";
 import { etcdctl } from "./world.ts";
 
-/** Word for word what etcd's maintenance page tells people to type against a full store, but for the port. */
+/** The recovery commands from etcd's maintenance guide, unchanged except for the port. */
 const RECIPE = `
 rev=$(ETCDCTL_API=3 etcdctl --endpoints=:$PORT endpoint status --write-out="json" | egrep -o '"revision":[0-9]*' | egrep -o '[0-9].*')
 ETCDCTL_API=3 etcdctl --endpoints=:$PORT compact $rev

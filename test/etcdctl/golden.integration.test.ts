@@ -1,3 +1,6 @@
+/**
+ * Golden tests: given the same server responses, etcdctl-ts prints what Go's etcdctl printed in recorded transcripts.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -27,7 +30,7 @@ import { type FakeMember, startMember } from "../client/member.ts";
 import { fromGoJson, readTranscript, skipGolden } from "./golden.ts";
 import { answering, etcdctl } from "./world.ts";
 
-/** What the fake member answers next; every request it saw. */
+/** The fake member's next response. */
 let answer: unknown = null;
 let members: unknown = null;
 const seen: unknown[] = [];
@@ -66,12 +69,15 @@ const kv = (key: string, value = ""): KeyValue => KeyValue.create({ key: bytes(k
 const range = (...pairs: [string, string?][]): RangeResponse =>
   RangeResponse.create({ kvs: pairs.map(([key, value]) => kv(key, value)), count: pairs.length });
 
-/** The same command with the same answer prints the same and ends the same. */
-async function same(name: string, given: unknown): Promise<unknown> {
+/**
+ * Replays a transcript against the response `given`, and asserts the same output and exit code. Returns the request
+ * sent.
+ */
+async function replay(name: string, given: unknown): Promise<unknown> {
   const transcript = readTranscript(name);
   answer = given;
   seen.length = 0;
-  // Recorded with the endpoints of three members.
+  // Some transcripts were recorded with the endpoints of a three-member cluster.
   const args = transcript.args.filter((word) => !word.startsWith("--endpoints="));
   const result = await etcdctl(member.endpoint, args, transcript.stdin);
   const { stdout, stderr, exit } = transcript;
@@ -100,7 +106,7 @@ test("simple output of get, put and del is what etcdctl printed", { skip: skipGo
       prevKvs: [kv("foo", "bar5"), kv("foo2", "v2")],
     }),
   };
-  for (const [name, given] of Object.entries(answers)) await same(name, given);
+  for (const [name, given] of Object.entries(answers)) await replay(name, given);
 });
 
 test("JSON output is byte for byte what etcdctl printed", { skip: skipGolden }, async () => {
@@ -119,10 +125,10 @@ test("JSON output is byte for byte what etcdctl printed", { skip: skipGolden }, 
     "F-008-txn-failure-json": TxnResponse,
   };
   for (const [name, codec] of Object.entries(names))
-    await same(name, fromGoJson<unknown>(codec, readTranscript(name).stdout));
+    await replay(name, fromGoJson<unknown>(codec, readTranscript(name).stdout));
 });
 
-test("what etcdctl refuses itself is refused with its words and exit code", { skip: skipGolden }, async () => {
+test("client-side errors have etcdctl's messages and exit codes", { skip: skipGolden }, async () => {
   const names = [
     "A-016-put-ignore-value-with-value",
     "A-019-put-lease-bad",
@@ -139,10 +145,10 @@ test("what etcdctl refuses itself is refused with its words and exit code", { sk
     "A-109-member-add-noargs",
     "A-110-member-add-badurl",
   ];
-  for (const name of names) assert.equal(await same(name, null), undefined, `${name} asks no server`);
+  for (const name of names) assert.equal(await replay(name, null), undefined, `${name} sends no request`);
 });
 
-test("a server's refusal is printed with its text and exit code 1", { skip: skipGolden }, async () => {
+test("a server error is printed with its text and exit code 1", { skip: skipGolden }, async () => {
   const answers: Record<string, GrpcError> = {
     "A-015-put-ignore-value-missing": new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: key not found"),
     "A-018-put-lease-notfound": new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found"),
@@ -160,10 +166,10 @@ test("a server's refusal is printed with its text and exit code 1", { skip: skip
     "A-111-member-add-dup": new GrpcError(StatusCode.FAILED_PRECONDITION, "etcdserver: Peer URLs already exists"),
     "A-112-member-update-missing": new GrpcError(StatusCode.NOT_FOUND, "etcdserver: member not found"),
   };
-  for (const [name, error] of Object.entries(answers)) await same(name, error);
+  for (const [name, error] of Object.entries(answers)) await replay(name, error);
 });
 
-test("unknown flags and commands end with 1 and name the culprit", { skip: skipGolden }, async () => {
+test("unknown flags and commands exit with 1 and are named in the error", { skip: skipGolden }, async () => {
   for (const name of ["A-139-bad-command", "A-140-bad-flag"]) {
     const { args, exit, stderr } = readTranscript(name);
     const result = await etcdctl(member.endpoint, args);
@@ -181,7 +187,7 @@ test("txn reads compares and operations as etcdctl does", { skip: skipGolden }, 
       { response: { kind: "responseDeleteRange", value: DeleteRangeResponse.create({ deleted: 1 }) } },
     ],
   });
-  const request = (await same("A-054-txn-success", succeeded)) as TxnRequest;
+  const request = (await replay("A-054-txn-success", succeeded)) as TxnRequest;
   assert.deepEqual(
     request.compare.map((compare) => [compare.target, compare.result, compare.targetUnion]),
     [
@@ -194,7 +200,7 @@ test("txn reads compares and operations as etcdctl does", { skip: skipGolden }, 
     ["requestPut", "requestRange", "requestDeleteRange"],
   );
   assert.equal(request.failure.length, 1);
-  await same(
+  await replay(
     "A-055-txn-failure",
     TxnResponse.create({
       responses: ["k1,a", "k2,b"].map((pair) => ({
@@ -202,7 +208,7 @@ test("txn reads compares and operations as etcdctl does", { skip: skipGolden }, 
       })),
     }),
   );
-  await same(
+  await replay(
     "F-009-txn-interactive",
     TxnResponse.create({
       succeeded: true,
@@ -242,9 +248,10 @@ test("flags become the request etcdctl sends", async () => {
 
 test("member list, endpoint status and health are what etcdctl printed", { skip: skipGolden }, async () => {
   members = fromGoJson(MemberListResponse, readTranscript("A-103-member-list-json").stdout);
-  for (const name of ["A-102-member-list", "A-103-member-list-json", "A-105-member-list-table"]) await same(name, null);
+  for (const name of ["A-102-member-list", "A-103-member-list-json", "A-105-member-list-table"])
+    await replay(name, null);
   members = fromGoJson(MemberListResponse, readTranscript("D-008-member-list-hex-json").stdout);
-  for (const name of ["D-006-member-list", "D-007-member-list-table"]) await same(name, null);
+  for (const name of ["D-006-member-list", "D-007-member-list-table"]) await replay(name, null);
   const [, text = ""] = /"Status":(.*)\}\]\n$/s.exec(readTranscript("A-118-endpoint-status-json").stdout) ?? [];
   answer = fromGoJson(StatusResponse, text);
   for (const name of ["A-117-endpoint-status", "A-118-endpoint-status-json"]) {
@@ -261,7 +268,7 @@ test("member list, endpoint status and health are what etcdctl printed", { skip:
   assert.match(json.stdout, /^\[\{"endpoint":"[^"]+","health":true,"took":"[^"]+"\}\]\n$/);
 });
 
-test("changes of the membership print what etcdctl printed, ids in columns", { skip: skipGolden }, async () => {
+test("membership changes print what etcdctl printed, with padded IDs", { skip: skipGolden }, async () => {
   const header = ResponseHeader.create({ clusterId: 0xc538b2ee42afe368n });
   const urls = ["http://127.0.0.1:33804"];
   const d4 = { id: 0xb4dc2c6df9e7875dn, name: "", peerUrls: urls, clientUrls: [], isLearner: true };
@@ -272,11 +279,11 @@ test("changes of the membership print what etcdctl printed, ids in columns", { s
     { id: 3n, name: "d2", peerUrls: ["http://127.0.0.1:33802"], clientUrls: [], isLearner: false },
   ];
   const added = MemberAddResponse.create({ header, member: d4, members: four });
-  assert.deepEqual(await same("D-015-learner-add", added), { peerUrls: urls, isLearner: true });
-  assert.deepEqual(await same("D-029-learner-promote", MemberPromoteResponse.create({ header })), { id: d4.id });
+  assert.deepEqual(await replay("D-015-learner-add", added), { peerUrls: urls, isLearner: true });
+  assert.deepEqual(await replay("D-029-learner-promote", MemberPromoteResponse.create({ header })), { id: d4.id });
   const moved = { id: d4.id, peerUrls: ["http://127.0.0.1:33814"] };
-  assert.deepEqual(await same("D-031-member-update", MemberUpdateResponse.create({ header })), moved);
-  assert.deepEqual(await same("D-033-member-remove", MemberRemoveResponse.create({ header })), { id: d4.id });
+  assert.deepEqual(await replay("D-031-member-update", MemberUpdateResponse.create({ header })), moved);
+  assert.deepEqual(await replay("D-033-member-remove", MemberRemoveResponse.create({ header })), { id: d4.id });
   const short = MemberAddResponse.create({
     header: { ...header, clusterId: 0x43a92949fa1eac2n },
     member: { ...d4, id: 0xd31d2f27962fff25n },
@@ -287,7 +294,7 @@ test("changes of the membership print what etcdctl printed, ids in columns", { s
   assert.equal(line, readTranscript("E-013-member-add-1to2").stdout.split("\n")[0]);
 });
 
-test("move-leader asks the endpoint that leads, and says so when none does", { skip: skipGolden }, async () => {
+test("move-leader sends to the leader's endpoint, and fails if none is the leader", { skip: skipGolden }, async () => {
   const header = ResponseHeader.create({ memberId: 0x835a6a06930b139fn });
   answer = StatusResponse.create({ header, leader: 0xff288a3918f140b4n });
   const refused = await etcdctl(member.endpoint, ["move-leader", "ff288a3918f140b4"]);
@@ -306,7 +313,7 @@ test("move-leader asks the endpoint that leads, and says so when none does", { s
     assert.equal((await etcdctl(member.endpoint, ["move-leader", ...args])).exit, 128);
 });
 
-test("watch prints events and ends with 5 when the server cancels", { skip: skipGolden }, async () => {
+test("watch prints events and exits with 5 when the server cancels", { skip: skipGolden }, async () => {
   const header = ResponseHeader.create({
     clusterId: 11181292361725890910n,
     memberId: 4246855703801386168n,
@@ -322,7 +329,7 @@ test("watch prints events and ends with 5 when the server cancels", { skip: skip
   const created = WatchResponse.create({ header, watchId: 1n, created: true });
   const delivered = WatchResponse.create({ header: { ...header, revision: 23 }, watchId: 1n, events });
   const compacted = WatchResponse.create({ header, watchId: 1n, canceled: true, compactRevision: 6 });
-  for (const name of ["A-097-watch-compacted", "A-098-watch-compacted-json"]) await same(name, [created, compacted]);
+  for (const name of ["A-097-watch-compacted", "A-098-watch-compacted-json"]) await replay(name, [created, compacted]);
   const request = seen[0] as WatchRequest;
   assert.equal(request.requestUnion?.kind === "createRequest" && request.requestUnion.value.startRevision, 2);
   for (const name of ["A-092-watch-rev", "A-094-watch-rev-json"]) {
@@ -342,7 +349,7 @@ test("a flag given by the environment and the command line is refused", async ()
   assert.match(json.stdout, /^\{"kvs"/);
 });
 
-test("an endpoint nobody listens on ends with 1 within the command's time-out", async () => {
+test("an unreachable endpoint gives exit code 1 within the command timeout", async () => {
   const result = await etcdctl("127.0.0.1:1", ["get", "x", "--command-timeout=300ms"]);
   assert.equal(result.exit, 1);
   assert.match(result.stderr, /^Error: /);
@@ -354,7 +361,7 @@ test("an endpoint nobody listens on ends with 1 within the command's time-out", 
   );
 });
 
-test("the program ends at the first bad line, though its input stays open", async () => {
+test("txn exits at the first invalid line even if stdin stays open", async () => {
   const main = fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url));
   const child = spawn(process.execPath, [main, "txn"], { stdio: ["pipe", "ignore", "pipe"] });
   let stderr = "";
@@ -367,7 +374,7 @@ test("the program ends at the first bad line, though its input stays open", asyn
   assert.equal(stderr, 'Error: malformed comparison: bogus("k") = "1" (unknown target bogus)\n');
 });
 
-test("help goes to standard output and is no failure", async () => {
+test("help goes to standard output with exit code 0", async () => {
   for (const args of [[], ["--help"], ["get", "--help"], ["member"]]) {
     const { exit, stdout, stderr } = await etcdctl(member.endpoint, args);
     assert.deepEqual([exit, stderr], [0, ""], args.join(" "));

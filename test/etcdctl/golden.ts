@@ -1,10 +1,11 @@
+/** Reads the recorded transcripts of Go's etcdctl. */
 import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import type { MessageCodec } from "../../src/proto/wire.ts";
 
 export const GOLDEN_DIRECTORY: string = path.resolve("..", "shared", "data", "etcdctl-golden");
 
-/** False, or why tests against the transcripts cannot run. */
+/** The reason to skip tests that need the transcripts, or false. */
 export const skipGolden: string | false = existsSync(GOLDEN_DIRECTORY)
   ? false
   : "no ../shared/data/etcdctl-golden beside the repository";
@@ -15,7 +16,7 @@ export interface Transcript {
   readonly stdin: string;
   readonly exit: number;
   readonly stdout: string;
-  /** Without the client library's own log lines, which are Go's. */
+  /** Excludes the log lines of Go's client library. */
   readonly stderr: string;
 }
 
@@ -30,9 +31,9 @@ export function readTranscript(name: string): Transcript {
   return { args, stdin, exit: Number(section("exit")), stdout: section("stdout"), stderr };
 }
 
-/** Reads what Go's encoding/json printed of a message back into one; the inverse of src/etcdctl/json.ts. */
+/** Parses a message from Go's JSON; the inverse of src/etcdctl/json.ts. */
 export function fromGoJson<Message>(codec: MessageCodec<Message>, text: string): Message {
-  // Ids pass the safe integers: their digits are kept as strings.
+  // IDs exceed the safe integer range, so parse them as strings.
   return readObject(codec, JSON.parse(text.replace(/:(\d{16,})/g, ':"$1"')) as Plain) as Message;
 }
 

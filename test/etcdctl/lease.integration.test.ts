@@ -1,4 +1,4 @@
-/** The lease commands with a member that answers as the recorded one did. */
+/** Golden tests of the lease commands, against a fake member that gives the recorded responses. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
@@ -17,7 +17,7 @@ import { type FakeMember, startMember } from "../client/member.ts";
 import { readTranscript, skipGolden } from "./golden.ts";
 import { answering, etcdctl } from "./world.ts";
 
-/** What the fake member answers next; every request it saw. */
+/** The fake member's next response. */
 let answer: unknown = null;
 const seen: unknown[] = [];
 let member: FakeMember;
@@ -45,8 +45,10 @@ before(async () => {
 });
 after(() => member.close());
 
-/** The same command with the same answer prints the same and ends the same. */
-async function same(name: string, given: unknown): Promise<unknown> {
+/**
+ * Replays a transcript against the response `given`, and asserts equal output and exit code. Returns the request sent.
+ */
+async function replay(name: string, given: unknown): Promise<unknown> {
   const { args, stdin, stdout, stderr, exit } = readTranscript(name);
   answer = given;
   seen.length = 0;
@@ -81,28 +83,34 @@ test("grant, revoke, timetolive and list are what etcdctl printed", { skip: skip
     "A-089-lease-ttl-gone": timeLeft({ id: LEASE, ttl: -1 }),
     "A-090-lease-ttl-gone-json": timeLeft({ header: at(20), id: LEASE, ttl: -1 }),
   };
-  for (const [name, given] of Object.entries(answers)) await same(name, given);
-  const put = (await same("A-075-put-lease", PutResponse.create())) as PutRequest;
+  for (const [name, given] of Object.entries(answers)) await replay(name, given);
+  const put = (await replay("A-075-put-lease", PutResponse.create())) as PutRequest;
   assert.equal(put.lease, LEASE);
 });
 
 test("keep-alive prints each renewal, and that the lease is gone", { skip: skipGolden }, async () => {
   const renewed = LeaseKeepAliveResponse.create({ header: at(19), id: LEASE, ttl: 600 });
-  for (const name of ["A-082-lease-keepalive-once", "A-083-lease-keepalive-once-json"]) await same(name, renewed);
-  await same("A-084-lease-keepalive-missing", LeaseKeepAliveResponse.create({ id: 0x1234n }));
+  for (const name of ["A-082-lease-keepalive-once", "A-083-lease-keepalive-once-json"]) await replay(name, renewed);
+  await replay("A-084-lease-keepalive-missing", LeaseKeepAliveResponse.create({ id: 0x1234n }));
   answer = LeaseKeepAliveResponse.create({ id: 0x1234n });
   const kept = await etcdctl(member.endpoint, ["lease", "keep-alive", "1234"]);
   assert.deepEqual(kept, { exit: 0, stdout: "lease 0000000000001234 expired or revoked.\n", stderr: "" });
 });
 
-test("what the server or the command itself refuses has etcdctl's words and exit code", {
+test("server and client-side errors have etcdctl's messages and exit codes", {
   skip: skipGolden,
 }, async () => {
-  await same("A-018-put-lease-notfound", new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found"));
-  await same("A-074-lease-grant-toolarge", new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: too large lease TTL"));
-  await same("A-087-lease-revoke-again", new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found"));
+  await replay(
+    "A-018-put-lease-notfound",
+    new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found"),
+  );
+  await replay("A-074-lease-grant-toolarge", new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: too large lease TTL"));
+  await replay(
+    "A-087-lease-revoke-again",
+    new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found"),
+  );
   for (const name of ["A-073-lease-grant-bad", "A-088-lease-revoke-badid"])
-    assert.equal(await same(name, null), undefined, `${name} asks no server`);
+    assert.equal(await replay(name, null), undefined, `${name} sends no request`);
   answer = new GrpcError(StatusCode.PERMISSION_DENIED, "etcdserver: permission denied");
   for (const command of [["timetolive", "12"], ["list"], ["keep-alive", "--once", "12"]]) {
     const { exit, stderr } = await etcdctl(member.endpoint, ["lease", ...command]);

@@ -1,9 +1,10 @@
+/** Starts a real server that matches the recorded transcripts. */
 import { freePorts, type ServerKind, ServerProcess } from "../support/etcd-server.ts";
 import type { Owner } from "../support/owner.ts";
 
 /**
- * A cluster of one server under the URLs and the token that the transcripts were recorded with, so that its ids are the recorded ones;
- * it listens on free ports instead. Resolves when it serves.
+ * A single-member cluster that advertises the recorded URLs and token, and so has the recorded IDs, but listens on free
+ * ports. Resolves when it is ready.
  */
 export async function startRecorded(
   owner: Owner,
@@ -12,7 +13,9 @@ export async function startRecorded(
 ): Promise<ServerProcess> {
   const [clientPort, peerPort] = (await freePorts(owner, 2)) as [number, number];
   const server = new ServerProcess(owner, {
-    ...{ kind, clientPort, peerPort },
+    kind,
+    clientPort,
+    peerPort,
     advertiseClientUrl: "http://127.0.0.1:33790",
     advertisePeerUrl: "http://127.0.0.1:33800",
     flags: ["--initial-cluster-token=golden", ...flags],

@@ -1,3 +1,4 @@
+/** etcdctl-ts against real servers: etcd-ts and Go etcd. */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -14,7 +15,7 @@ import { etcdctl } from "./world.ts";
 
 const main = fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url));
 
-/** The term depends on how often a cluster of one elects itself; the recorded one needed two. */
+/** Masks the Raft term, which depends on how many elections the member needed. */
 const mask = (text: string): string => text.replace(/("raft_term":|"RaftTerm" : )\d+/, "$1T");
 
 for (const kind of ["etcd-ts", "etcd"] as const) {
@@ -34,7 +35,7 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
         const name = file.replace(/\.txt$/, "");
         const { args, stdin, exit, stdout, stderr } = readTranscript(name);
         if (args.includes("--count-only")) continue;
-        // Formats this etcdctl lacks: the command runs all the same, because it may write.
+        // Output in these formats is not compared, but the command still runs because it may write.
         const other = args.some((arg) => ["table", "protobuf"].includes(arg));
         const given = other ? args.filter((arg, i) => arg !== "-w" && args[i - 1] !== "-w") : args;
         const result = await etcdctl(server.endpoint, given, stdin);
@@ -69,7 +70,7 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
       assert.match(stdout, /^127\.0\.0\.1:\d+, [0-9a-f]+, 3\.\d+\.\d+, [\d.]+ \w+, true, false, \d+, \d+, \d+, \n$/);
     });
 
-    test("a snapshot is saved, and the program itself tells what is in it", async (context) => {
+    test("a saved snapshot is summarized by the real executable", async (context) => {
       const folder = mkdtempSync(join(tmpdir(), "faultline-snapshot-"));
       context.after(() => rmSync(folder, { recursive: true, force: true }));
       const path = join(folder, "snap.db");
@@ -82,13 +83,13 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
       const args = [main, "snapshot", "status", path, "-w", "json"];
       const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
       assert.deepEqual([status, stderr], [0, ""]);
-      // etcd's own tools find the same hash: test/system/conformance/restores.integration.test.ts.
-      const { hash: _, ...told } = JSON.parse(stdout) as Readonly<Record<string, number>>;
-      assert.deepEqual(told, { revision: header.revision, totalKey: count, totalSize: statSync(path).size - 32 });
+      // test/system/conformance/restores.integration.test.ts compares the hash with that of etcd's own tools.
+      const { hash: _, ...summary } = JSON.parse(stdout) as Readonly<Record<string, number>>;
+      assert.deepEqual(summary, { revision: header.revision, totalKey: count, totalSize: statSync(path).size - 32 });
       assert.deepEqual(readdirSync(folder), ["snap.db"]);
     });
 
-    test("the program itself prints events as they come, until it is ended", async () => {
+    test("the real executable streams watch events until it is killed", async () => {
       const put = await etcdctl(server.endpoint, ["put", "w/1", "before", "-w", "json"]);
       const { revision } = (JSON.parse(put.stdout) as { header: { revision: number } }).header;
       const args = [main, "--endpoints", server.endpoint, "watch", "w/", "--prefix", "--prev-kv", `--rev=${revision}`];

@@ -1,4 +1,4 @@
-/** snapshot save and status: what etcdctl printed, files that are whole or not there, and files that are not ours. */
+/** `snapshot save` and `snapshot status`: golden output, atomic saving, and invalid files. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -18,9 +18,9 @@ const SUM = new Uint8Array(createHash("sha256").update(STORE).digest());
 let folder = "";
 let path = "";
 let member: FakeMember;
-/** What the member sends. */
+/** The chunks that the fake member sends. */
 let blobs: readonly Uint8Array[] = [];
-let refusal: GrpcError | null = null;
+let streamError: GrpcError | null = null;
 
 before(async () => {
   member = await startMember((server) => {
@@ -28,7 +28,7 @@ before(async () => {
       stream.receive({
         message() {
           for (const blob of blobs) stream.send(SnapshotResponse.create({ blob }));
-          stream.end(refusal ?? undefined);
+          stream.end(streamError ?? undefined);
         },
         ended() {},
         cancelled() {},
@@ -41,20 +41,20 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "faultline-snapshot-"));
   path = join(folder, "snap.db");
   blobs = [STORE.subarray(0, 5000), STORE.subarray(5000), SUM];
-  refusal = null;
+  streamError = null;
 });
 
-/** The folder is gone afterwards. */
+/** Removes the test's folder afterwards. */
 function clean(context: { after(end: () => void): void }): void {
   const made = folder;
   context.after(() => rmSync(made, { recursive: true, force: true }));
 }
 
-async function same(name: string, readBackup?: Parameters<typeof etcdctl>[4]): Promise<void> {
+async function replay(name: string, readBackup?: Parameters<typeof etcdctl>[4]): Promise<void> {
   const { args, exit, stdout } = readTranscript(name);
   const here = args.map((word) => word.replace("DATA-DIR", folder));
   const result = await etcdctl(member.endpoint, here, "", {}, readBackup);
-  // Its log on stderr is not imitated.
+  // etcdctl-ts does not reproduce the log that Go's etcdctl writes to stderr.
   assert.deepEqual(result, { exit, stdout: stdout.replace("DATA-DIR", folder), stderr: "" }, name);
 }
 
@@ -63,7 +63,7 @@ const failure = (message: string, exit: number): Result => ({ exit, stdout: "", 
 
 test("save leaves the store and its SHA-256 in the file, and nothing else", { skip: skipGolden }, async (context) => {
   clean(context);
-  await same("A-130-snapshot-save");
+  await replay("A-130-snapshot-save");
   assert.deepEqual(readdirSync(folder), ["snap.db"]);
   assert.ok(readFileSync(path).equals(Buffer.concat([STORE, SUM])));
 });
@@ -71,34 +71,34 @@ test("save leaves the store and its SHA-256 in the file, and nothing else", { sk
 test("status prints what etcdctl printed", { skip: skipGolden }, async (context) => {
   clean(context);
   writeFileSync(path, Buffer.concat([STORE, SUM]));
-  const readBackup: Parameters<typeof etcdctl>[4] = async (asked) => {
-    assert.equal(asked, path);
+  const readBackup: Parameters<typeof etcdctl>[4] = async (given) => {
+    assert.equal(given, path);
     return { hash: 0x2b78402c, revision: 23, keys: 30, bytes: STORE.length };
   };
   for (const name of ["A-131-snapshot-status", "A-132-snapshot-status-json", "A-133-snapshot-status-table"])
-    await same(name, readBackup);
+    await replay(name, readBackup);
 });
 
-test("a copy that is not whole is not kept, and one that was there stays", async (context) => {
+test("an incomplete or corrupt snapshot is discarded, and an existing file is kept", async (context) => {
   clean(context);
   writeFileSync(path, "the one before");
   const damaged = STORE.slice();
   damaged[777] = 1;
   const cases: readonly (readonly [readonly Uint8Array[], GrpcError | null, string])[] = [
-    [[damaged, SUM], null, "the snapshot was damaged on its way: its sha256 is not that of its bytes"],
+    [[damaged, SUM], null, "the snapshot was corrupted in transit: sha256 mismatch"],
     [[STORE], null, `sha256 checksum not found [bytes: ${STORE.length}]`],
     [[STORE.subarray(0, 9)], new GrpcError(StatusCode.UNKNOWN, "EIO: i/o error, read"), "EIO: i/o error, read"],
   ];
   for (const [sent, error, message] of cases) {
     blobs = sent;
-    refusal = error;
+    streamError = error;
     assert.deepEqual(await save(), failure(message, 5));
     assert.deepEqual(readdirSync(folder), ["snap.db"]);
   }
   assert.equal(readFileSync(path, "utf8"), "the one before");
 });
 
-test("what cannot be saved says why", async (context) => {
+test("save reports invalid arguments and file errors", async (context) => {
   clean(context);
   const two = "127.0.0.1:1,127.0.0.1:2";
   const many = "snapshot must be requested to one selected node, not multiple [127.0.0.1:1 127.0.0.1:2]";
@@ -112,7 +112,7 @@ test("what cannot be saved says why", async (context) => {
   assert.deepEqual([exit, /ENOENT.*snap\.db\.part/.test(stderr)], [5, true], stderr);
 });
 
-test("status says of a damaged or absent file what it is", async (context) => {
+test("status reports a missing, empty or corrupt file", async (context) => {
   clean(context);
   const status = (): Promise<Result> => etcdctl(member.endpoint, ["snapshot", "status", path]);
   const absent = await status();

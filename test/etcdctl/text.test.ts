@@ -1,3 +1,4 @@
+/** Formatting and parsing helpers of etcdctl, including the txn input language. */
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
@@ -47,18 +48,18 @@ test("strings in JSON are escaped as Go escapes them", () => {
   assert.equal(goString('<a href="x">&\u2028'), '"\\u003ca href=\\"x\\"\\u003e\\u0026\\u2028"');
 });
 
-test("words of a txn line keep what stands in quotes", () => {
+test("quoted words in a txn line are kept together", () => {
   assert.deepEqual(splitWords(`put k "a \\"b\\"\\n" 'c "d"' --lease=1`), ["put", "k", 'a "b"\n', 'c "d"', "--lease=1"]);
 });
 
-test("a transaction in another encoding is refused, not written with other letters", async () => {
+test("txn input that is not UTF-8 is rejected instead of being mangled", async () => {
   const lines = new Lines(Readable.from([Buffer.from("put k schlüssel\n", "latin1")]));
   await assert.rejects(lines.next(), { message: "standard input is not UTF-8" });
   const split = Buffer.from("put k schlüssel\n");
   assert.equal(await new Lines(Readable.from([split.subarray(0, 11), split.subarray(11)])).next(), "put k schlüssel");
 });
 
-test("every kind of compare is understood, short names too", () => {
+test("every comparison target is parsed, including the short names", () => {
   const compares: Record<string, unknown> = {
     'version("k") > "3"': { kind: "version", value: 3 },
     'ver("k") = "3"': { kind: "version", value: 3 },

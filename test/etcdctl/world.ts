@@ -1,3 +1,4 @@
+/** Runs etcdctl in the test's process, with captured I/O. */
 import { spawnSync } from "node:child_process";
 import { Prng } from "../../src/base/prng.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
@@ -15,7 +16,7 @@ export interface Result {
   readonly stderr: string;
 }
 
-/** Runs one etcdctl command line in this process against `endpoint`, given as etcdctl's environment gives it. */
+/** Runs one command line against `endpoint`, which is passed as ETCDCTL_ENDPOINTS. */
 export async function etcdctl(
   endpoint: string,
   args: readonly string[],
@@ -58,7 +59,9 @@ export async function etcdctl(
   return { exit, stdout: Buffer.concat(out).toString("utf8"), stderr };
 }
 
-/** A fake member's way to answer any call: remembers the request, and gives what the test has ready, thrown when it is an error. */
+/**
+ * A handler for a fake member: records the request in `seen` and returns `answer()`, or throws it if it is a GrpcError.
+ */
 export function answering(seen: unknown[], answer: () => unknown): (request: unknown) => never {
   return (request) => {
     seen.push(request);

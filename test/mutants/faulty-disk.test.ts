@@ -53,7 +53,7 @@ test("unsynced writes are readable by the process, but reach the real disk only 
   await synced.close();
 });
 
-test("on a slow disk each sync takes as long as it is faults, and nothing else does", async (t) => {
+test("a slow disk delays syncs by the configured time, but not plain writes", async (t) => {
   const { disk, clock } = setUp(nodeDisk(temporaryDirectory(t)), { syncDelayMs: 100, forgetful: false });
   const file = await disk.open("log", { create: true });
   await file.write(bytes("x"), 0);

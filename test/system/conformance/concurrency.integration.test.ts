@@ -110,5 +110,5 @@ test("lock warns when its lease is lost under a running command", async (context
   const [held] = (await client.kv.range({ key: "l/", rangeEnd: "l0" })).kvs;
   await client.lease.revoke(held?.lease ?? 0n);
   await eventually(() => stderr.endsWith("\n"), "the warning");
-  assert.equal(stderr, "Warning: session expired: the command runs on without the lock\n");
+  assert.equal(stderr, "Warning: session expired: the command keeps running without the lock\n");
 });
