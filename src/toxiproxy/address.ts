@@ -1,8 +1,9 @@
+/** Parses and resolves listen and upstream addresses, with the error texts of Go's net package. */
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { systemError } from "./errors.ts";
 
-/** `host` empty: every interface. */
+/** An empty `host` means all interfaces. */
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -10,7 +11,7 @@ export interface Address {
 
 const PORT_MAX = 65535;
 
-/** Takes "host:port", "[v6]:port" and ":port" apart; empty is any port on every interface. Throws 500 with Go's text. */
+/** Parses "host:port", "[v6]:port" or ":port". The empty string is any port on all interfaces. Throws ApiError 500. */
 export function parseAddress(text: string): Address {
   if (text === "") return { host: "", port: 0 };
   const match = /^(?:\[([^\]]*)\]|([^:]*)):([^:]*)$/.exec(text);
@@ -18,14 +19,14 @@ export function parseAddress(text: string): Address {
     const reason = text.includes(":") ? "too many colons in address" : "missing port in address";
     throw systemError(`address ${text}: ${reason}`);
   }
-  // Names of services are not looked up.
+  // Unlike Go, service names such as "http" are not resolved.
   if (!/^\d*$/.test(match[3] ?? "")) throw systemError(`lookup tcp/${match[3]}: unknown port`);
   const port = Number(match[3]);
   if (!Number.isInteger(port) || port < 0 || port > PORT_MAX) throw systemError(`address ${match[3]}: invalid port`);
   return { host: match[1] ?? match[2] ?? "", port };
 }
 
-/** The same with the host's name looked up, IPv4 first. Throws 500. */
+/** Like `parseAddress`, but also resolves the host name, preferring IPv4. Throws ApiError 500. */
 export async function resolveAddress(text: string): Promise<Address> {
   const { host, port } = parseAddress(text);
   if (host === "" || isIP(host) !== 0) return { host, port };

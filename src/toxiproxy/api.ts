@@ -1,3 +1,7 @@
+/**
+ * The HTTP API of the embedded Toxiproxy: routes, responses and errors as in Shopify's server, plus extensions under
+ * /x/.
+ */
 import { randomUUID } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { posix } from "node:path";
@@ -8,7 +12,7 @@ import type { Metrics } from "./metrics.ts";
 import type { PopulateResult, Proxies } from "./proxies.ts";
 import type { ProxyJson } from "./proxy.ts";
 
-/** Its own version of the 2.12 line's behaviour. */
+/** The Toxiproxy release that this server is compatible with, and a suffix that identifies it. */
 export const VERSION = "2.12.0-faultline";
 
 const BODY_MAX_BYTES: number = 4 * 1024 * 1024;
@@ -31,25 +35,25 @@ interface Request {
   readonly body: string;
 }
 
-/** What the API speaks for. */
-export interface Served {
+/** The server state that the handlers work on. */
+export interface ServerState {
   readonly proxies: Proxies;
   readonly events: EventLog;
   readonly metrics: Metrics;
 }
 
-type Handler = (served: Served, request: Request) => Promise<Reply> | Reply;
+type Handler = (state: ServerState, request: Request) => Promise<Reply> | Reply;
 
 interface Route {
   readonly path: RegExp;
-  /** "*" answers any other. */
+  /** The key "*" matches any other method. */
   readonly methods: Readonly<Record<string, Handler>>;
 }
 
 const json = (status: number, value: unknown): Reply => ({ status, type: JSON_TYPE, body: encode(value) });
 const NO_CONTENT: Reply = { status: 204 };
 
-// What the path names is looked up before the body is read: 404 wins over 400.
+// Look up the proxy and toxic before decoding the body, so that 404 takes precedence over 400.
 const updateProxy: Handler = async ({ proxies }, { proxy, body }) => {
   proxies.get(proxy);
   return json(200, (await proxies.update(proxy, decodeObject(body))).json());
@@ -136,7 +140,7 @@ const ROUTES: readonly Route[] = [
   },
 ];
 
-/** Unknown without a metrics flag. */
+/** Only routed if a metrics flag is set. */
 const METRICS_ROUTE: Route = {
   path: /^\/metrics$/,
   methods: {
@@ -148,15 +152,15 @@ const METRICS_ROUTE: Route = {
   },
 };
 
-/** Written by hand: an object of ours would put names that are numbers first. */
+/** Builds the JSON by hand, because a JavaScript object would move numeric names to the front. */
 function byName(proxies: readonly ProxyJson[]): string {
   return `{${proxies.map((proxy) => `${encode(proxy.name)}:${encode(proxy)}`).join(",")}}`;
 }
 
-/** Refusals look unlike those of other requests: as JSON, with what was done before. */
-async function populate({ proxies }: Served, { body }: Request): Promise<Reply> {
+/** Unlike other endpoints, returns errors as application/json, together with the proxies created before the error. */
+async function populate({ proxies }: ServerState, { body }: Request): Promise<Reply> {
   const result = await populateOrError(proxies, body);
-  // Go writes a list that was never appended to as null.
+  // Go encodes a nil slice as null.
   const done = result.proxies.length === 0 ? null : result.proxies;
   if (result.error === null) return json(201, { proxies: done });
   const { message, status } = result.error;
@@ -172,14 +176,14 @@ async function populateOrError(proxies: Proxies, body: string): Promise<Populate
   }
 }
 
-/** The real server's HTTP surface, and our own under /x/. Changes are made one at a time, in the order in which requests are complete. */
-export function createApi(served: Served): Server {
+/** Creates the HTTP server. Requests are handled one at a time, in the order in which their bodies arrive. */
+export function createApi(state: ServerState): Server {
   let tail: Promise<void> = Promise.resolve();
   const server = createServer({ requestTimeout: READ_TIMEOUT_MS, keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS });
   server.on("request", async (incoming, response) => {
     try {
       const body = await readBody(incoming);
-      tail = tail.then(() => answer(served, incoming, body, response));
+      tail = tail.then(() => handle(state, incoming, body, response));
     } catch {
       response.destroy();
     }
@@ -187,8 +191,8 @@ export function createApi(served: Served): Server {
   return server;
 }
 
-async function answer(
-  served: Served,
+async function handle(
+  state: ServerState,
   incoming: IncomingMessage,
   body: string | ApiError,
   response: ServerResponse,
@@ -201,7 +205,7 @@ async function answer(
     response.setHeader("location", encodeURI(clean) + (query === undefined ? "" : `?${query}`));
     return send(response, { status: 301 });
   }
-  const routes = served.metrics.wanted ? [...ROUTES, METRICS_ROUTE] : ROUTES;
+  const routes = state.metrics.wanted ? [...ROUTES, METRICS_ROUTE] : ROUTES;
   const route = routes.find((candidate) => candidate.path.test(path));
   if (route === undefined) return send(response, plainError(404, "404 page not found"));
   const handler = route.methods[incoming.method ?? ""] ?? route.methods["*"];
@@ -212,7 +216,7 @@ async function answer(
   const { proxy = "", toxic = "" } = route.path.exec(path)?.groups ?? {};
   try {
     if (body instanceof ApiError) throw body;
-    send(response, await handler(served, { proxy, toxic, query: new URLSearchParams(query), body }));
+    send(response, await handler(state, { proxy, toxic, query: new URLSearchParams(query), body }));
   } catch (error) {
     const status = error instanceof ApiError ? error.status : 500;
     const message = error instanceof Error ? error.message : String(error);
@@ -242,7 +246,7 @@ function decodePath(raw: string): string | null {
   }
 }
 
-/** The body, or the refusal of one that is too long. Rejects when the client goes away. */
+/** Returns the body, or an error if it is too large. Rejects if the client disconnects. */
 async function readBody(incoming: IncomingMessage): Promise<string | ApiError> {
   const parts: Buffer[] = [];
   let size = 0;

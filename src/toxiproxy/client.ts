@@ -1,3 +1,4 @@
+/** The harness's client for the Toxiproxy HTTP API. */
 import { Toxiproxy } from "toxiproxy-node-client";
 import type { EventsPage } from "./events.ts";
 import type { TrafficJson } from "./traffic.ts";
@@ -15,7 +16,7 @@ export interface ProxyState extends ProxySpec {
   readonly enabled: boolean;
 }
 
-/** The attributes of each type, as the server names them. */
+/** The attributes of each toxic type, under the API's names. */
 export type ToxicSettings =
   | { readonly type: "latency"; readonly attributes: { readonly latency: number; readonly jitter: number } }
   | { readonly type: "bandwidth"; readonly attributes: { readonly rate: number } }
@@ -30,11 +31,11 @@ export type ToxicSettings =
 export type ToxicSpec = ToxicSettings & {
   readonly name: string;
   readonly stream: "upstream" | "downstream";
-  /** Share of connections it is active on, in [0, 1]. */
+  /** The probability, in [0, 1], that the toxic is active on a connection. */
   readonly toxicity: number;
 };
 
-/** A refused or failed request; `status` null: the server could not be reached. */
+/** A failed API request. `status` is null if there was no HTTP error status, as when the server is unreachable. */
 export class ToxiproxyRequestError extends Error {
   override readonly name = "ToxiproxyRequestError";
   readonly status: number | null;
@@ -46,8 +47,8 @@ export class ToxiproxyRequestError extends Error {
 }
 
 /**
- * A Toxiproxy server, ours or the real one, through `toxiproxy-node-client`. Every method throws ToxiproxyRequestError; proxies
- * and toxics are known by name, so that nothing here goes stale.
+ * Controls the embedded server or Shopify's through `toxiproxy-node-client`. Every method throws ToxiproxyRequestError.
+ * Proxies and toxics are addressed by name, so there is no cached state to go stale.
  */
 export class ToxiproxyClient {
   readonly url: string;
@@ -56,25 +57,25 @@ export class ToxiproxyClient {
   constructor(url: string) {
     this.url = url.replace(/\/+$/, "");
     this.#toxiproxy = new Toxiproxy(this.url);
-    // The package's own requests lose the server's status and text; it lets us bring others. Its type is a class with private
-    // members, which no other class can have: hence the cast.
+    // Replace the package's HTTP client, which drops the server's status and error text. Its type has private members,
+    // hence the cast.
     this.#toxiproxy.api = new HttpClient() as unknown as Toxiproxy["api"];
   }
 
   async version(): Promise<string> {
-    const answer = await this.#toxiproxy.getVersion();
-    // JSON; older servers (2.5) answer with the bare version.
-    return /"version":\s*"([^"]*)"/.exec(answer)?.[1] ?? answer.trim();
+    const response = await this.#toxiproxy.getVersion();
+    // The response is JSON, except from old servers (2.5), which send the bare version.
+    return /"version":\s*"([^"]*)"/.exec(response)?.[1] ?? response.trim();
   }
 
-  /** Creates or replaces; the answer has the bound addresses, in the order asked. */
+  /** Creates or replaces proxies. Returns them, with their bound addresses, in the order of `specs`. */
   async populate(specs: readonly ProxySpec[]): Promise<readonly ProxyState[]> {
-    // The package cannot read the real server's answer to an empty list.
+    // The package cannot parse the server's response to an empty list.
     if (specs.length === 0) return [];
     const proxies = await this.#toxiproxy.populate(specs.map((spec) => ({ ...spec, enabled: true })));
     return specs.map((spec) => {
       const proxy = proxies[spec.name];
-      if (proxy === undefined) throw new ToxiproxyRequestError("populate", null, `the answer lacks ${spec.name}`);
+      if (proxy === undefined) throw new ToxiproxyRequestError("populate", null, `the response lacks ${spec.name}`);
       return state(proxy);
     });
   }
@@ -83,7 +84,7 @@ export class ToxiproxyClient {
     return Object.values(await this.#toxiproxy.getAll()).map(state);
   }
 
-  /** Disabled: connections are closed and new ones refused. */
+  /** Disabling a proxy closes its connections and refuses new ones. */
   async setEnabled(proxy: string, enabled: boolean): Promise<ProxyState> {
     const current = await this.#toxiproxy.get(proxy);
     return state(await current.update({ enabled, listen: current.listen, upstream: current.upstream }));
@@ -102,13 +103,13 @@ export class ToxiproxyClient {
     await current.update(toxic);
   }
 
-  /** The names of those that a proxy has. */
+  /** The names of a proxy's toxics. */
   async toxics(proxy: string): Promise<readonly string[]> {
     const url = `${this.url}/proxies/${encodeURIComponent(proxy)}/toxics`;
     return (await this.#toxiproxy.api.get<readonly { readonly name: string }[]>(url)).data.map(({ name }) => name);
   }
 
-  /** A toxic that is already gone is fine. */
+  /** Succeeds if the toxic does not exist. */
   async removeToxic(proxy: string, toxic: string): Promise<void> {
     try {
       await (await (await this.#toxiproxy.get(proxy)).getToxic(toxic)).remove();
@@ -117,27 +118,30 @@ export class ToxiproxyClient {
     }
   }
 
-  /** Every proxy up, every toxic gone, nothing stalled. */
+  /** Enables every proxy, removes all toxics and ends all stalls. */
   async reset(): Promise<void> {
     await this.#toxiproxy.reset();
   }
 
-  /** Ours only (the real server answers 404): sockets stay open and stand still, new ones wait, until `resume`. */
+  /** Embedded server only (Shopify's returns 404): freezes all connections, new ones included, until `resume`. */
   async stall(proxy: string): Promise<void> {
     await this.#toxiproxy.api.post(this.#stallUrl(proxy));
   }
 
-  /** Everything goes on where it stood; no byte was lost. */
+  /** Ends a stall. No bytes are lost. */
   async resume(proxy: string): Promise<void> {
     await this.#toxiproxy.api.delete(this.#stallUrl(proxy));
   }
 
-  /** Ours only (the real server answers 404): what happened after the event numbered `after`. */
+  /** Embedded server only (Shopify's returns 404): the events with a sequence number above `after`. */
   async events(after = 0): Promise<EventsPage> {
     return (await this.#toxiproxy.api.get<EventsPage>(`${this.url}/x/events?after=${after}`)).data;
   }
 
-  /** Ours only: what has passed each proxy so far, by name. Null: the real server, which does not say. */
+  /**
+   * The byte and connection counts of each proxy, by name. Returns null for Shopify's server, which lacks this
+   * endpoint.
+   */
   async traffic(): Promise<Readonly<Record<string, TrafficJson>> | null> {
     try {
       return (await this.#toxiproxy.api.get<Readonly<Record<string, TrafficJson>>>(`${this.url}/x/traffic`)).data;
@@ -156,7 +160,7 @@ function state({ name, listen, upstream, enabled }: ProxyState): ProxyState {
   return { name, listen, upstream, enabled };
 }
 
-/** The package's HTTP client once more, with the server's status and text in its errors and a time limit. */
+/** A replacement for the package's HTTP client that has a timeout, and the server's status and text in its errors. */
 class HttpClient {
   async get<T>(url: string): Promise<{ data: T }> {
     return this.#request("GET", url);
@@ -197,7 +201,7 @@ class HttpClient {
   }
 }
 
-/** "fetch failed" hides what the system said in its cause. */
+/** `fetch` reports only "fetch failed"; the system error is in its `cause`. */
 function reason(error: unknown): string {
   const cause = error instanceof Error ? (error.cause ?? error) : error;
   return cause instanceof Error ? cause.message : String(cause);
@@ -208,7 +212,7 @@ function errorText(body: string): string {
     const parsed: unknown = JSON.parse(body);
     if (typeof parsed === "object" && parsed !== null && "error" in parsed) return String(parsed.error);
   } catch {
-    // Not every error of the server is JSON.
+    // Some error responses are plain text.
   }
   return body.trim();
 }

@@ -1,31 +1,32 @@
+/** One proxied TCP connection. */
 import { lookup } from "node:dns";
 import { connect, type Socket } from "node:net";
 import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
 import { type Address, parseAddress } from "./address.ts";
 import { Link } from "./link.ts";
-import { sharing } from "./lookup.ts";
+import { deduplicated } from "./lookup.ts";
 import type { Direction, Toxic } from "./toxic.ts";
 
-const LOOKUP = sharing(lookup);
+const LOOKUP = deduplicated(lookup);
 
 export interface ConnectionOptions {
-  /** Paused. */
+  /** The accepted socket, still paused. */
   readonly client: Socket;
   readonly upstream: string;
-  /** The proxy's toxics of one direction at the moment of asking. */
+  /** Returns the proxy's current toxics for one direction. */
   readonly toxics: (direction: Direction) => readonly Toxic[];
-  /** Held back until `resume`: not even dialled. */
+  /** If true, the upstream is not dialled until `resume`. */
   readonly stalled: boolean;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly opened: (connection: Connection) => void;
   readonly dialFailed: (error: string) => void;
-  /** Called once, when both sockets are gone. */
+  /** Called once, when both sockets have closed. */
   readonly closed: (connection: Connection) => void;
 }
 
-/** One accepted client, its own dial to the server behind the proxy, and a link for each direction between them. */
+/** The client's socket, the socket dialled to the upstream, and a `Link` for each direction. */
 export class Connection {
   readonly #options: ConnectionOptions;
   readonly #client: Socket;
@@ -35,7 +36,7 @@ export class Connection {
   #stalled: boolean;
   #resets = false;
 
-  /** Nothing is read before the dial has succeeded. If it fails the client is simply closed. */
+  /** Nothing is read from the client until the dial succeeds. If it fails, the client's socket is closed. */
   constructor(options: ConnectionOptions) {
     this.#options = options;
     this.#client = options.client;
@@ -48,7 +49,7 @@ export class Connection {
     return this.#links.get(direction);
   }
 
-  /** Everything stands still, ends included; both sockets stay open. */
+  /** Stops forwarding data and EOFs. Both sockets stay open. */
   stall(): void {
     this.#stalled = true;
     for (const link of this.#links.values()) link.stall();
@@ -110,7 +111,7 @@ export class Connection {
 
   #watch(socket: Socket): void {
     this.#open++;
-    // An error is always followed by close, which is what counts here.
+    // An error is always followed by "close", which is handled below.
     socket.on("error", () => undefined);
     socket.once("close", () => {
       this.#open--;

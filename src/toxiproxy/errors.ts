@@ -1,4 +1,4 @@
-/** What the API refuses: status and text are the real server's. */
+/** API errors, with the status codes and texts of Shopify's Toxiproxy. */
 export class ApiError extends Error {
   override readonly name = "ApiError";
   readonly status: number;
@@ -18,5 +18,5 @@ export const invalidStream = (): ApiError =>
 export const invalidToxicType = (): ApiError => new ApiError(400, "invalid toxic type");
 export const toxicExists = (): ApiError => new ApiError(409, "toxic already exists");
 export const toxicNotFound = (): ApiError => new ApiError(404, "toxic not found");
-/** What the operating system refuses: a bad address, a port in use. */
+/** An error from the operating system, such as an invalid address or a port in use. */
 export const systemError = (text: string): ApiError => new ApiError(500, text);

@@ -1,7 +1,7 @@
+/** A bounded log of proxy events, served at /x/events. Shopify's server has no equivalent. */
 import type { Clock } from "../env/clock.ts";
 import type { ToxicJson } from "./toxic.ts";
 
-/** What happened to one proxy. */
 export type ProxyEvent = { readonly proxy: string } & (
   | { readonly kind: "proxy-started"; readonly listen: string; readonly upstream: string }
   | { readonly kind: "proxy-start-failed"; readonly listen: string; readonly error: string }
@@ -11,14 +11,14 @@ export type ProxyEvent = { readonly proxy: string } & (
       readonly kind: "connection-opened";
       readonly connection: number;
       readonly client: string;
-      /** Names of the toxics whose draw put them to work on it. */
+      /** The names of the toxics that are active on this connection, as decided by their toxicity. */
       readonly active: readonly string[];
     }
   | { readonly kind: "dial-failed"; readonly connection: number; readonly error: string }
   | {
       readonly kind: "connection-closed";
       readonly connection: number;
-      /** Read from the client, and from the server. */
+      /** Bytes read from the client (upstream) and from the server (downstream). */
       readonly upstreamBytes: number;
       readonly downstreamBytes: number;
     }
@@ -29,19 +29,19 @@ export type LoggedEvent = ProxyEvent & { readonly seq: number; readonly atMs: nu
 
 export interface EventsPage {
   readonly events: readonly LoggedEvent[];
-  /** Of the newest event there is: ask with it as `after` next time. */
+  /** The sequence number of the newest event. Pass it as `after` in the next request. */
   readonly last: number;
-  /** Events after the asked-for one that are no longer kept. */
+  /** Number of requested events that have already been evicted. */
   readonly dropped: number;
 }
 
 const EVENTS_MAX = 10_000;
 
-/** The newest events of all proxies. */
+/** Keeps the latest `EVENTS_MAX` events of all proxies. */
 export class EventLog {
   readonly #clock: Clock;
   readonly #listener: (event: LoggedEvent) => void;
-  /** A ring: the event `seq` is at `seq % EVENTS_MAX`. */
+  /** A ring buffer: event `seq` is at `seq % EVENTS_MAX`. */
   readonly #ring: LoggedEvent[] = [];
   #last = 0;
 
@@ -57,7 +57,7 @@ export class EventLog {
     this.#listener(logged);
   }
 
-  /** Everything kept that came after the event `after`, oldest first. */
+  /** The retained events with a sequence number above `after`, oldest first. */
   since(after: number): EventsPage {
     const oldest = Math.max(1, this.#last - EVENTS_MAX + 1);
     const from = Math.max(oldest, after + 1);

@@ -1,12 +1,13 @@
+/**
+ * Decodes request bodies as Go's encoding/json does, because clients rely on it: field names are case-insensitive,
+ * unknown fields and anything after the first value are ignored, null means absent, and a wrong type is an error
+ * (including 5.0 or 1e3 for an integer).
+ */
 import { badRequestBody } from "./errors.ts";
 
-/**
- * Request bodies read as Go's decoder reads them, because clients rely on it: names match in any case, unknown names and
- * whatever follows the first value are ignored, null is "absent", and a wrong type is refused; for an integer, 5.0 and 1e3 are.
- */
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** As written: 5.0 is not the integer 5. */
+/** Keeps a number's source text, because 5.0 is not a valid integer. */
 class NumberLiteral {
   readonly text: string;
 
@@ -24,7 +25,7 @@ const WORDS: readonly (readonly [string, unknown])[] = [
   ["null", null],
 ];
 
-/** The first JSON value of a text. Every method throws 400. */
+/** Parses the first JSON value in a text. Every method throws ApiError 400. */
 class Reader {
   readonly #text: string;
   #at = 0;
@@ -84,7 +85,7 @@ class Reader {
     }
   }
 
-  /** The next character that is no white space; empty at the end. */
+  /** Skips whitespace and returns the next character, or "" at the end. */
   #peek(): string {
     while (" \t\r\n".includes(this.#text[this.#at] ?? "x")) this.#at++;
     return this.#text[this.#at] ?? "";
@@ -108,7 +109,7 @@ class Reader {
   }
 }
 
-/** The first JSON value of `text`. Throws 400. */
+/** Parses the first JSON value in `text`. Throws ApiError 400. */
 export function decodeFirst(text: string): unknown {
   if (text.trim() === "") throw badRequestBody("EOF");
   return new Reader(text).value(0);
@@ -118,7 +119,7 @@ export function decodeObject(text: string): JsonObject {
   return asObject(decodeFirst(text));
 }
 
-/** Null is an empty object, as in Go, where it leaves the struct as it was. */
+/** Treats null as an empty object, since in Go it leaves the struct unchanged. */
 export function asObject(value: unknown): JsonObject {
   if (value === null || value === undefined) return {};
   if (typeof value === "object" && !Array.isArray(value) && !(value instanceof NumberLiteral))
@@ -140,7 +141,7 @@ export function booleanField(object: JsonObject, name: string): boolean | undefi
   return typedField(object, name, "bool", (value) => (typeof value === "boolean" ? value : undefined));
 }
 
-/** A 32-bit float, as near as its shortest decimal: what was given comes back. */
+/** Rounds to a 32-bit float and returns its shortest decimal form, so that 0.3 is echoed as 0.3. */
 export function floatField(object: JsonObject, name: string): number | undefined {
   return typedField(object, name, "float32", (value) => {
     if (!(value instanceof NumberLiteral)) return undefined;
@@ -149,7 +150,7 @@ export function floatField(object: JsonObject, name: string): number | undefined
   });
 }
 
-/** A 64-bit integer; beyond 2^53 it saturates. */
+/** Accepts any 64-bit integer, and clamps it to the safe integer range. */
 export function integerField(object: JsonObject, name: string): number | undefined {
   return typedField(object, name, "int64", (value) => {
     if (!(value instanceof NumberLiteral) || !/^-?\d{1,19}$/.test(value.text)) return undefined;
@@ -163,7 +164,7 @@ export function objectField(object: JsonObject, name: string): JsonObject {
   return asObject(field(object, name));
 }
 
-/** As Go writes JSON: characters that HTML could mistake are escaped. */
+/** Encodes like Go, which also escapes HTML special characters. */
 export function encode(value: unknown): string {
   return JSON.stringify(value).replace(
     /[<>&\u2028\u2029]/g,

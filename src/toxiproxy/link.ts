@@ -1,3 +1,4 @@
+/** One direction of a proxied connection, with its chain of toxics. */
 import type { Socket } from "node:net";
 import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
@@ -6,7 +7,7 @@ import { NOOP } from "./toxics/noop.ts";
 import type { Chunk, Stage, StagePort } from "./toxics/stage.ts";
 import { type Receiver, Writer } from "./writer.ts";
 
-/** What a read of the real server brings at most. */
+/** The read buffer size of Shopify's server, and so the largest chunk that a toxic sees. */
 const CHUNK_MAX_BYTES: number = 32 * 1024;
 
 export interface LinkOptions {
@@ -14,7 +15,7 @@ export interface LinkOptions {
   readonly source: Socket;
   readonly destination: Socket;
   readonly toxics: readonly Toxic[];
-  /** The destination is reset instead of closed. */
+  /** Close the destination with a TCP reset instead of a FIN. */
   readonly resets: boolean;
   readonly stalled: boolean;
   readonly clock: Clock;
@@ -22,11 +23,12 @@ export interface LinkOptions {
 }
 
 /**
- * One direction of one connection: source -> a slot for each toxic, in order of addition -> destination. Toxics come, change
- * and go while data flows; a slot that is interrupted passes on what it holds, so no byte is lost or reordered.
+ * Data flows from the source through one slot per toxic, in the order they were added, to the destination. Toxics can
+ * be added, updated and removed while data flows: an interrupted slot flushes what it holds, so no byte is lost or
+ * reordered.
  *
- * There is no half-close: when the stream's end has passed all slots, the whole destination is closed, and its other half, the
- * source of the opposite link, ends with it.
+ * There is no half-close. When EOF has passed all slots, the destination socket is closed completely, which also ends
+ * the opposite link.
  */
 export class Link {
   readonly #source: Socket;
@@ -48,46 +50,46 @@ export class Link {
     source.on("data", (bytes: Buffer) => this.#read(bytes));
     source.on("end", () => this.#end());
     source.on("close", () => this.#end());
-    destination.on("drain", () => this.#regulate());
+    destination.on("drain", () => this.#applyBackpressure());
     destination.on("close", () => this.#abandon());
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
-  /** Bytes that came from the source. */
+  /** Bytes read from the source. */
   readBytes = 0;
 
-  /** Bytes given to the destination; null when it went away before it had all. */
+  /** Bytes written to the destination; null if it closed before everything was written. */
   get writtenBytes(): number | null {
     return this.#writer.failed ? null : this.#writer.writtenBytes;
   }
 
-  /** Bytes given to the destination, whatever became of it. */
+  /** Bytes written to the destination, even if it closed early. */
   get sentBytes(): number {
     return this.#writer.writtenBytes;
   }
 
-  /** The toxics that are at work here now, by name: the others lost the draw. */
+  /** The names of the toxics that are active on this link, as decided by their toxicity. */
   get active(): readonly string[] {
     return this.#slots.filter((slot) => slot.active).map((slot) => slot.toxic.name);
   }
 
   add(toxic: Toxic): void {
-    // A stream whose end has already left the last slot has nothing for a new one.
+    // EOF has already passed the last slot, so a new toxic would have nothing to act on.
     if (this.#writer.ended) return;
     this.#slots.at(-1)?.restart();
     this.#append(toxic);
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
   update(toxic: Toxic): void {
     this.#slots.find((slot) => slot.toxic === toxic)?.restart();
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
   remove(toxic: Toxic): void {
     const index = this.#slots.findIndex((slot) => slot.toxic === toxic);
     const slot = this.#slots[index];
-    // One that is about to end the stream stays until it has.
+    // A toxic that is committed to closing the stream cannot be removed.
     if (slot === undefined || !slot.leave()) return;
     this.#slots.splice(index, 1);
     const previous = this.#slots[index - 1];
@@ -95,24 +97,24 @@ export class Link {
       previous.next = slot.next;
       previous.restart();
     }
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
-  /** From now on nothing is read and nothing written, not even an end. */
+  /** Stops reading and writing, including EOF, until `resume`. */
   stall(): void {
     this.#stalled = true;
     this.#writer.hold();
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
   resume(): void {
     this.#stalled = false;
     this.#writer.release();
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
   #append(toxic: Toxic): void {
-    const slot = new Slot(toxic, this.#writer, this.#clock, this.#prng, () => this.#regulate());
+    const slot = new Slot(toxic, this.#writer, this.#clock, this.#prng, () => this.#applyBackpressure());
     const last = this.#slots.at(-1);
     if (last !== undefined) last.next = slot;
     this.#slots.push(slot);
@@ -127,7 +129,7 @@ export class Link {
       for (let at = 0; at < bytes.length; at += CHUNK_MAX_BYTES)
         first.receive({ bytes: bytes.subarray(at, at + CHUNK_MAX_BYTES), readAtMs });
     }
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
   #end(): void {
@@ -136,29 +138,32 @@ export class Link {
     (this.#slots[0] ?? this.#writer).end();
   }
 
-  /** The destination is gone: what was on its way is dropped, and the source is read on only to see it end. */
+  /** The destination has closed. Drops the buffered data, and keeps reading the source only to see its EOF. */
   #abandon(): void {
     this.#writer.abandon();
     for (const slot of this.#slots) slot.abandon();
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
-  /** Back-pressure: the source is read only while no slot and not the destination's socket is full. */
-  #regulate(): void {
+  /** Applies backpressure: pauses the source while any slot or the destination socket is full. */
+  #applyBackpressure(): void {
     const full = !this.#writer.ended && (this.#writer.full || this.#slots.some((slot) => slot.full));
     if (full || this.#stalled) this.#source.pause();
     else if (this.#source.isPaused()) this.#source.resume();
   }
 }
 
-/** A toxic's place in a link: draws whether it is active here, and replaces its stage when it changes. */
+/**
+ * A toxic's position in a link. It decides randomly whether the toxic is active here, and restarts its stage on
+ * changes.
+ */
 class Slot implements Receiver {
   readonly toxic: Toxic;
   next: Receiver;
   active = false;
   readonly #port: StagePort;
-  /** Chance has a stream of its own, so that a toxic's jitter does not shift the draws. */
-  readonly #draws: Prng;
+  /** A separate random stream for activation, so that jitter does not affect which connections are hit. */
+  readonly #activationRng: Prng;
   #stage: Stage;
   #inputEnded = false;
   #outputEnded = false;
@@ -166,7 +171,7 @@ class Slot implements Receiver {
   constructor(toxic: Toxic, next: Receiver, clock: Clock, prng: Prng, passed: () => void) {
     this.toxic = toxic;
     this.next = next;
-    this.#draws = prng.fork();
+    this.#activationRng = prng.fork();
     this.#port = {
       clock,
       prng: prng.fork(),
@@ -195,24 +200,27 @@ class Slot implements Receiver {
     this.#stage.end();
   }
 
-  /** Begins anew with the toxic's present attributes and a new draw. */
+  /** Restarts the stage with the toxic's current attributes, and decides again whether it is active. */
   restart(): void {
-    if (this.#outputEnded || this.#stage.doomed) return;
+    if (this.#outputEnded || this.#stage.isClosing) return;
     const waiting = this.#interrupt();
     this.#stage = this.#start();
     for (const chunk of waiting) if (!this.#outputEnded) this.#stage.receive(chunk);
     if (this.#inputEnded && !this.#outputEnded) this.#stage.end();
   }
 
-  /** Passes on everything, and the end if it had come or the toxic takes its connections with it. False: it cannot leave. */
+  /**
+   * Flushes the slot for removal, and forwards EOF if it was received or the toxic closes on removal. Returns false if
+   * the slot cannot be removed.
+   */
   leave(): boolean {
-    if (!this.#outputEnded && this.#stage.doomed) return false;
+    if (!this.#outputEnded && this.#stage.isClosing) return false;
     for (const chunk of this.#interrupt()) this.#port.forward(chunk);
     if (this.#inputEnded || this.toxic.kind.closesOnRemoval) this.#close();
     return true;
   }
 
-  /** Nobody is left to hear it. */
+  /** Stops the stage and discards its output, because the destination has closed. */
   abandon(): void {
     this.#outputEnded = true;
     this.#stage.stop();
@@ -231,7 +239,7 @@ class Slot implements Receiver {
   }
 
   #start(): Stage {
-    this.active = this.#draws.float() < this.toxic.toxicity;
+    this.active = this.#activationRng.float() < this.toxic.toxicity;
     return (this.active ? this.toxic.kind : NOOP).start(this.#port, this.toxic.attributes);
   }
 }

@@ -1,21 +1,22 @@
+/** Binds a proxy's listener. */
 import type { Server } from "node:net";
 import { type Address, formatAddress, resolveAddress } from "./address.ts";
 import { ApiError, systemError } from "./errors.ts";
 
-/** Throws 500 with the text of Go's listen. */
+/** Resolves to the bound address. Throws ApiError 500 with the text of Go's net.Listen. */
 export async function bind(server: Server, listen: string): Promise<Address> {
   const address = await resolveAddress(listen).catch((error: unknown) => {
     throw error instanceof ApiError ? systemError(`listen tcp: ${error.message}`) : error;
   });
   await new Promise<void>((resolve, reject) => {
     server.once("error", (error: NodeJS.ErrnoException) => reject(bindError(error, address)));
-    // As in Go, all of IPv4 is all of both.
+    // As in Go, 0.0.0.0 listens on both IPv4 and IPv6.
     const everywhere = address.host === "" || address.host === "0.0.0.0";
     server.listen(everywhere ? { port: address.port } : address, resolve);
   });
   const bound = server.address();
   if (bound === null || typeof bound === "string") throw systemError("listen tcp: no address bound");
-  // Accept errors (too many open files) pass: the listener goes on.
+  // Ignore accept errors such as EMFILE; the listener keeps running.
   server.on("error", () => undefined);
   return { host: bound.address, port: bound.port };
 }

@@ -1,25 +1,28 @@
+/** The server's JSON log. */
 import type { Clock } from "../env/clock.ts";
 import type { LoggedEvent } from "./events.ts";
 
-/** Zerolog's names, which the real server takes from LOG_LEVEL, mildest first. */
+/** The zerolog levels that Shopify's server accepts in LOG_LEVEL, least severe first. */
 const LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "panic", "disabled"] as const;
 type Level = (typeof LEVELS)[number];
 
-/** One line of JSON on stdout for each thing that is at least as grave as the level. */
+/** Prints one JSON line to stdout for each message at or above the configured level. */
 export class Log {
   readonly #clock: Clock;
-  readonly #least: number;
+  readonly #minLevel: number;
 
-  /** `level`: LOG_LEVEL as it came; without one everything is printed, and an unknown one is told. */
+  /**
+   * `level` is the value of LOG_LEVEL. If it is unset or unknown, everything is printed; an unknown one is also logged.
+   */
   constructor(clock: Clock, level: string | undefined) {
     this.#clock = clock;
-    this.#least = Math.max(0, LEVELS.indexOf((level ?? "trace") as Level));
+    this.#minLevel = Math.max(0, LEVELS.indexOf((level ?? "trace") as Level));
     if (level !== undefined && !LEVELS.includes(level as Level))
       this.line("error", `unknown LOG_LEVEL value: "${level}"`);
   }
 
   line(level: Level, message: string, details: object = {}): void {
-    if (LEVELS.indexOf(level) < this.#least) return;
+    if (LEVELS.indexOf(level) < this.#minLevel) return;
     const time = new Date(this.#clock.wallMs()).toISOString();
     console.log(JSON.stringify({ level, time, message, ...details }));
   }

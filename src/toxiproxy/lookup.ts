@@ -1,22 +1,24 @@
+/** Deduplicates concurrent DNS lookups. */
 import type { LookupFunction } from "node:net";
 
 /**
- * Connections that want the same name at the same time share one question to the system. Node has few threads for those, and a name that
- * nobody knows, as that of a container which is down, keeps one for seconds: each redial would take another, until no upstream is reached.
+ * Concurrent lookups of the same name share one call. Node has few threads for getaddrinfo, and an unresolvable name
+ * (such as a stopped container's) blocks one for seconds, so redials would soon starve the lookups of all other
+ * upstreams.
  */
-export function sharing(lookup: LookupFunction): LookupFunction {
+export function deduplicated(lookup: LookupFunction): LookupFunction {
   const waiting = new Map<string, Parameters<LookupFunction>[2][]>();
-  return (host, options, answer) => {
-    const question = JSON.stringify([host, options]);
-    const others = waiting.get(question);
+  return (host, options, callback) => {
+    const key = JSON.stringify([host, options]);
+    const others = waiting.get(key);
     if (others !== undefined) {
-      others.push(answer);
+      others.push(callback);
       return;
     }
-    const all = [answer];
-    waiting.set(question, all);
+    const all = [callback];
+    waiting.set(key, all);
     lookup(host, options, (...found) => {
-      waiting.delete(question);
+      waiting.delete(key);
       for (const each of all) each(...found);
     });
   };

@@ -1,3 +1,4 @@
+/** The embedded Toxiproxy as a program, with the flags of Shopify's `toxiproxy-server`. */
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { nodeClock } from "../env/node/clock.ts";
@@ -16,9 +17,9 @@ const USAGE = `Usage of toxiproxy:
   -host string        host for the HTTP API to listen on (default "localhost")
   -port string        port for the HTTP API to listen on (default "8474")
   -config string      JSON file with proxies to create on startup
-  -seed int           seed of every random choice (default 1)
-  -proxy-metrics      serve bytes passed by each proxy under /metrics
-  -runtime-metrics    serve metrics of the process under /metrics
+  -seed int           seed for toxicity, jitter and slicing (default 1)
+  -proxy-metrics      serve per-proxy byte counters at /metrics
+  -runtime-metrics    serve process metrics at /metrics
   -version            print the version
 `;
 
@@ -34,7 +35,9 @@ interface Flags {
   readonly print: "version" | "usage" | null;
 }
 
-/** The real server's flags are Go's: one dash or two, "-port 1" or "-port=1", "-version" or "-version=true". Throws Error. */
+/**
+ * Parses flags in Go's syntax: one dash or two, "-port 1" or "-port=1", "-version" or "-version=true". Throws Error.
+ */
 function readFlags(argv: readonly string[]): Flags {
   const long = argv.map((argument) => argument.replace(/^-(?=[a-z])/, "--"));
   const args = long.filter((argument) => !OFF.test(argument)).map((argument) => argument.replace(ON, "$1"));
@@ -65,7 +68,7 @@ function readFlags(argv: readonly string[]): Flags {
   };
 }
 
-/** As the real server: a file that cannot be read or populated is told, and the server starts all the same. */
+/** As in Shopify's server, an unreadable or invalid file is logged, and the server starts anyway. */
 async function populateFrom(file: string, proxies: Proxies, log: Log): Promise<void> {
   try {
     const result = await proxies.populate(decodeFirst(readFileSync(file, "utf8")));

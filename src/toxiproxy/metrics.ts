@@ -1,7 +1,8 @@
+/** The Prometheus metrics at GET /metrics, under the names that Shopify's server uses. */
 import { collectDefaultMetrics, Registry } from "prom-client";
 import type { Direction } from "./toxic.ts";
 
-/** The real server's labels, in the order in which it prints them. */
+/** In the order in which Shopify's server prints them. */
 export interface TrafficLabels {
   readonly direction: Direction;
   readonly listener: string;
@@ -12,8 +13,8 @@ export interface TrafficLabels {
 const SERIES_MAX = 10_000;
 
 /**
- * GET /metrics under the real server's names. Bytes are added when a link ends. Written by hand because the real server's help
- * lines are empty, which prom-client refuses; the process's own metrics come from there.
+ * A link's bytes are counted when it ends. The proxy counters are formatted by hand because their HELP text must be
+ * empty, which prom-client rejects; the process metrics do come from prom-client.
  */
 export class Metrics {
   readonly #received: Map<string, number> | null;
@@ -32,7 +33,7 @@ export class Metrics {
     return this.#received !== null || this.#runtime !== null;
   }
 
-  /** `sentBytes` null: the writing side failed, and the real server does not count it then. */
+  /** `sentBytes` is null if writing failed, in which case Shopify's server does not count them either. */
   linkEnded(labels: TrafficLabels, receivedBytes: number, sentBytes: number | null): void {
     if (this.#received === null) return;
     add(this.#received, labels, receivedBytes);
@@ -54,7 +55,7 @@ function add(series: Map<string, number>, labels: TrafficLabels, bytes: number):
   const key = Object.entries({ direction, listener, proxy, upstream })
     .map(([name, value]) => `${name}="${escapeLabel(value)}"`)
     .join(",");
-  // Proxies that come and go on new ports must not fill the memory.
+  // Bound the number of series, since every new proxy port adds some.
   if (!series.has(key) && series.size >= SERIES_MAX) return;
   series.set(key, (series.get(key) ?? 0) + bytes);
 }

@@ -1,3 +1,4 @@
+/** The server's collection of proxies. */
 import { Prng } from "../base/prng.ts";
 import type { Context } from "./context.ts";
 import { ApiError, missingField, proxyExists, proxyNotFound } from "./errors.ts";
@@ -9,13 +10,13 @@ interface ProxyRequest extends ProxySpec {
   readonly enabled: boolean;
 }
 
-/** What `populate` did; `error` tells why it stopped before the end. */
+/** The proxies that `populate` handled, and the error that stopped it, if any. */
 export interface PopulateResult {
   readonly proxies: readonly ProxyJson[];
   readonly error: ApiError | null;
 }
 
-/** All proxies by name. The caller sees to it that one change ends before the next begins. */
+/** The caller must not start a change before the previous one has finished. */
 export class Proxies {
   readonly #proxies = new Map<string, ToxicProxy>();
   readonly #context: Context;
@@ -26,25 +27,25 @@ export class Proxies {
     this.#prng = new Prng(seed);
   }
 
-  /** By name. */
+  /** All proxies, sorted by name. */
   all(): readonly ProxyJson[] {
     const sorted = [...this.#proxies.values()].sort((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)));
     return sorted.map((proxy) => proxy.json());
   }
 
-  /** Our own: of each proxy, by name. */
+  /** The traffic counts of each proxy, by name (an extension). */
   traffic(): Readonly<Record<string, TrafficJson>> {
     return Object.fromEntries([...this.#proxies].map(([name, proxy]) => [name, proxy.traffic()]));
   }
 
-  /** Throws 404. */
+  /** Throws ApiError 404. */
   get(name: string): ToxicProxy {
     const proxy = this.#proxies.get(name);
     if (proxy === undefined) throw proxyNotFound();
     return proxy;
   }
 
-  /** Throws 400, 409, and 500 when the address cannot be bound: then there is no such proxy afterwards. */
+  /** Throws ApiError 400, 409, or 500 if the address cannot be bound; the proxy is then not created. */
   async create(body: JsonObject): Promise<ToxicProxy> {
     const request = readRequest(body);
     if (request.name === "") throw missingField("name");
@@ -70,8 +71,8 @@ export class Proxies {
   }
 
   /**
-   * Creates or replaces in order; a proxy with the same addresses stays as it is, toxics and `enabled` included. All are checked
-   * before the first is touched (throws 400); the first that cannot be started ends it.
+   * Creates or replaces proxies in order. A proxy with unchanged addresses is kept, with its toxics and `enabled`
+   * state. Validates all requests first (throws ApiError 400), and stops at the first proxy that fails to start.
    */
   async populate(body: unknown): Promise<PopulateResult> {
     const requests = asArray(body).map((item) => readRequest(asObject(item)));
@@ -91,7 +92,9 @@ export class Proxies {
     return { proxies: done, error: null };
   }
 
-  /** Every proxy up again, without toxics and not stalled. Throws 500 at the first that cannot be started. */
+  /**
+   * Enables every proxy, removes its toxics and ends its stall. Throws ApiError 500 at the first that fails to start.
+   */
   async reset(): Promise<void> {
     for (const proxy of this.#proxies.values()) {
       await proxy.start();
@@ -108,7 +111,7 @@ export class Proxies {
     const present = this.#proxies.get(request.name);
     if (present === undefined) return await this.#add(request);
     if (!(await present.differs(request))) return present;
-    // It stays, stopped, when the new one cannot be started.
+    // If the new proxy fails to start, the old one remains, stopped.
     await present.stop();
     return await this.#add(request);
   }

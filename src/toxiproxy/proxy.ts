@@ -1,3 +1,4 @@
+/** One TCP proxy. */
 import { createServer, type Server, type Socket } from "node:net";
 import type { Prng } from "../base/prng.ts";
 import { formatAddress, resolveAddress } from "./address.ts";
@@ -23,7 +24,9 @@ export interface ProxyJson extends ProxySpec {
   readonly toxics: readonly ToxicJson[];
 }
 
-/** A listener in front of one server, with toxics on what passes. Its toxics outlive stops and restarts. */
+/**
+ * Forwards connections to one upstream through its toxics. The toxics are kept when the proxy is stopped and restarted.
+ */
 export class ToxicProxy {
   readonly name: string;
   #listen: string;
@@ -37,7 +40,7 @@ export class ToxicProxy {
   #accepted = 0;
   #stalled = false;
 
-  /** Stopped at first. */
+  /** The proxy does not listen until `start`. */
   constructor(spec: ProxySpec, context: Context, prng: Prng) {
     this.name = spec.name;
     this.#listen = spec.listen;
@@ -63,7 +66,7 @@ export class ToxicProxy {
     return { name, listen, upstream, enabled, toxics: this.toxics() };
   }
 
-  /** Binds; from then on `listen` is the bound address. Does nothing when it is already up. Throws 500. */
+  /** Starts listening, and sets `listen` to the bound address. Does nothing if already started. Throws ApiError 500. */
   async start(): Promise<void> {
     if (this.#server !== null) return;
     const server = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true });
@@ -81,7 +84,7 @@ export class ToxicProxy {
     this.#context.events.add({ kind: "proxy-started", proxy: name, listen, upstream });
   }
 
-  /** New connections are refused and the present ones closed, both sides, at once. */
+  /** Stops listening and closes both sides of every connection immediately. */
   async stop(): Promise<void> {
     const server = this.#server;
     if (server === null) return;
@@ -93,8 +96,8 @@ export class ToxicProxy {
   }
 
   /**
-   * Takes on what is given. A changed address restarts the proxy, which drops its connections; a failed start leaves it stopped
-   * with the new addresses. Throws 500.
+   * A changed address restarts the proxy, which drops its connections. If the restart fails, the proxy stays stopped
+   * with the new addresses. Throws ApiError 500.
    */
   async update(change: {
     readonly listen: string;
@@ -109,12 +112,14 @@ export class ToxicProxy {
     await (change.enabled ? this.start() : this.stop());
   }
 
-  /** As the real server compares: the given address resolved, the present one as it stands. Throws 500. */
+  /**
+   * Compares as Shopify's server does: the new listen address is resolved, the current one is not. Throws ApiError 500.
+   */
   async differs({ listen, upstream }: { readonly listen: string; readonly upstream: string }): Promise<boolean> {
     return formatAddress(await resolveAddress(listen)) !== this.#listen || upstream !== this.#upstream;
   }
 
-  /** Our own: what has passed since it was created, connections that are still open included. */
+  /** The traffic since the proxy was created, including open connections (an extension). */
   traffic(): TrafficJson {
     return this.#traffic.json(this.#connections);
   }
@@ -123,7 +128,7 @@ export class ToxicProxy {
     return this.#stalled;
   }
 
-  /** Our own: nothing is read or written any more and new connections wait, until `resume`; lasts over restarts. */
+  /** Freezes all connections, new ones included, until `resume` (an extension). A stall survives restarts. */
   stall(): void {
     if (this.#stalled) return;
     this.#stalled = true;
@@ -138,7 +143,7 @@ export class ToxicProxy {
     this.#context.events.add({ kind: "resumed", proxy: this.name });
   }
 
-  /** All of one direction after all of the other, each in order of addition. */
+  /** Upstream toxics first, then downstream ones, each in the order they were added. */
   toxics(): readonly ToxicJson[] {
     return DIRECTIONS.flatMap((each) => this.#toxics.filter(({ direction }) => direction === each)).map(toxicJson);
   }

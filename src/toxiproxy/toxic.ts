@@ -1,19 +1,20 @@
+/** A toxic's settings, and their conversion from and to the API's JSON. */
 import { invalidStream, invalidToxicType } from "./errors.ts";
 import { floatField, integerField, type JsonObject, objectField, stringField } from "./json.ts";
 import { TOXIC_KINDS } from "./toxics/kinds.ts";
 import type { Attributes, ToxicKind } from "./toxics/stage.ts";
 
-/** `upstream`: bytes from the client to the server; `downstream`: the way back. */
+/** `upstream` is from the client to the server, and `downstream` the reverse. */
 export type Direction = "upstream" | "downstream";
 
-/** A toxic of one proxy. Links hold on to the object: an update changes it in place and restarts its slots. */
+/** Links keep a reference to this object: an update mutates it and restarts its slots. */
 export interface Toxic {
   readonly name: string;
   readonly kind: ToxicKind;
   readonly direction: Direction;
-  /** The direction as the client spelled it, which is how it is answered. */
+  /** The direction in the client's own capitalization, which responses echo. */
   readonly stream: string;
-  /** Chance in [0, 1] that it is active on a connection; other numbers are accepted and mean never or always. */
+  /** The probability of being active on a connection. Values outside [0, 1] are accepted and mean never or always. */
   toxicity: number;
   attributes: Attributes;
 }
@@ -26,7 +27,10 @@ export interface ToxicJson {
   readonly toxicity: number;
 }
 
-/** A toxic from a request, checked in the real server's order; `checkName` refuses a name that is taken. Throws 400. */
+/**
+ * Builds a toxic from a request, validating in the same order as Shopify's server. `checkName` throws if the name is
+ * taken. Throws ApiError 400.
+ */
 export function createToxic(body: JsonObject, checkName: (name: string) => void): Toxic {
   const given = {
     name: stringField(body, "name") ?? "",
@@ -43,19 +47,19 @@ export function createToxic(body: JsonObject, checkName: (name: string) => void)
   const name = given.name === "" ? `${kind.type}_${stream}` : given.name;
   checkName(name);
   const zero = Object.fromEntries(kind.attributeNames.map((attribute) => [attribute, 0]));
-  const { merged, refused } = mergeAttributes(kind, zero, attributes);
-  if (refused !== null) throw refused;
+  const { merged, firstError } = mergeAttributes(kind, zero, attributes);
+  if (firstError !== null) throw firstError;
   return { name, kind, direction, stream, toxicity: given.toxicity, attributes: merged };
 }
 
 /**
- * Takes over the attributes that are named and the toxicity; nothing else of a toxic can change. Throws 400; attributes beside a
- * refused one are taken over all the same, because the real server decodes in place.
+ * Updates the given attributes and the toxicity; nothing else can change. Throws ApiError 400. Valid attributes are
+ * applied even if another is rejected, because Shopify's server decodes in place.
  */
 export function updateToxic(toxic: Toxic, body: JsonObject): void {
-  const { merged, refused } = mergeAttributes(toxic.kind, toxic.attributes, objectField(body, "attributes"));
+  const { merged, firstError } = mergeAttributes(toxic.kind, toxic.attributes, objectField(body, "attributes"));
   toxic.attributes = merged;
-  if (refused !== null) throw refused;
+  if (firstError !== null) throw firstError;
   toxic.toxicity = floatField(body, "toxicity") ?? toxic.toxicity;
 }
 
@@ -68,15 +72,15 @@ function mergeAttributes(
   kind: ToxicKind,
   present: Attributes,
   given: JsonObject,
-): { readonly merged: Attributes; readonly refused: unknown } {
+): { readonly merged: Attributes; readonly firstError: unknown } {
   const merged: Record<string, number> = { ...present };
-  let refused: unknown = null;
+  let firstError: unknown = null;
   for (const name of kind.attributeNames) {
     try {
       merged[name] = integerField(given, name) ?? merged[name] ?? 0;
     } catch (error) {
-      refused ??= error;
+      firstError ??= error;
     }
   }
-  return { merged, refused };
+  return { merged, firstError };
 }

@@ -1,23 +1,24 @@
+/** Live traffic counts, served at /x/traffic. Shopify's metrics count a connection only after it has closed. */
 import type { Connection } from "./connection.ts";
 import type { Direction } from "./toxic.ts";
 
 const DIRECTIONS: readonly Direction[] = ["upstream", "downstream"];
 
-/** One way through a proxy: what came in and was not sent on is on its way, or lost. */
-export interface Passed {
+/** Byte counts of one direction. The difference is data that is buffered or was dropped. */
+export interface ByteCounts {
   readonly receivedBytes: number;
   readonly sentBytes: number;
 }
 
 export interface TrafficJson {
-  readonly upstream: Passed;
-  readonly downstream: Passed;
-  /** Connections that are open now, and those that have ended. */
+  readonly upstream: ByteCounts;
+  readonly downstream: ByteCounts;
+  /** Number of connections that are currently open. */
   readonly open: number;
   readonly closed: number;
 }
 
-/** Counts of one proxy over all of its connections. The metrics of the real server know of a connection only when it has ended. */
+/** Sums the counts of one proxy's open and closed connections. */
 export class Traffic {
   readonly #past: Record<Direction, { receivedBytes: number; sentBytes: number }> = {
     upstream: { receivedBytes: 0, sentBytes: 0 },

@@ -1,3 +1,4 @@
+/** The last stage of a link, which writes to the destination socket. */
 import type { Socket } from "node:net";
 import type { Chunk } from "./toxics/stage.ts";
 
@@ -6,26 +7,26 @@ export interface Receiver {
   end(): void;
 }
 
-/** The end of a link: the destination's socket, which a stall keeps waiting. */
+/** During a stall, it buffers both data and EOF. */
 export class Writer implements Receiver {
   writtenBytes = 0;
-  /** Something came too late for the destination. */
+  /** True if data was lost because the destination had closed. */
   failed = false;
   readonly #socket: Socket;
   readonly #resets: boolean;
   #ended = false;
   #abandoned = false;
-  /** What came during a stall: no more than the link's stages held, because the source is not read. */
+  /** The data buffered during a stall. It is bounded by what the stages held, because the source is paused. */
   #held: Uint8Array[] | null = null;
   #endHeld = false;
 
-  /** `resets`: the socket's end is a reset. */
+  /** With `resets`, the socket is closed with a TCP reset. */
   constructor(socket: Socket, resets: boolean) {
     this.#socket = socket;
     this.#resets = resets;
   }
 
-  /** Nothing is written any more. */
+  /** True once no more data will be written. */
   get ended(): boolean {
     return this.#ended;
   }
@@ -47,7 +48,7 @@ export class Writer implements Receiver {
     }
   }
 
-  /** Closes the socket once all is written. */
+  /** Closes the socket after flushing. */
   end(): void {
     if (this.#ended) return;
     if (this.#held !== null) {
@@ -55,12 +56,12 @@ export class Writer implements Receiver {
       return;
     }
     this.#ended = true;
-    // The empty write is done when those before it have reached the kernel.
+    // The empty write completes once all earlier writes have reached the kernel.
     if (this.#resets) this.#socket.write("", () => this.#socket.resetAndDestroy());
     else this.#socket.destroySoon();
   }
 
-  /** The socket is gone. */
+  /** Called when the socket has closed. */
   abandon(): void {
     if (!this.#ended) {
       this.#abandoned = true;

@@ -1,17 +1,17 @@
-/** The HTTP surface, held against what the real server answers. */
+/** Conformance tests of the HTTP API, run against both the embedded server and Shopify's. */
 import assert from "node:assert/strict";
 import { request } from "node:http";
 import { ToxiproxyRequestError } from "../../src/toxiproxy/client.ts";
 import { conformance } from "./servers.ts";
 import { dial, echo, startServer } from "./support.ts";
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly body: string;
 }
 
-function call(url: string, method: string, path: string, body?: string, headers = {}): Promise<Answer> {
+function call(url: string, method: string, path: string, body?: string, headers = {}): Promise<HttpResponse> {
   const { hostname, port } = new URL(url);
   return new Promise((resolve, reject) => {
     const outgoing = request({ hostname, port, method, path, headers, agent: false }, async (incoming) => {
@@ -24,8 +24,8 @@ function call(url: string, method: string, path: string, body?: string, headers 
   });
 }
 
-/** Method, path and body; status and text. */
-type Refusal = readonly [string, string, string | undefined, number, string | RegExp];
+/** The request's method, path and body, and the expected status and error text. */
+type ErrorCase = readonly [string, string, string | undefined, number, string | RegExp];
 
 const UPSTREAM = "127.0.0.1:1";
 const proxyBody = (name: string, more: object = {}) =>
@@ -42,7 +42,7 @@ await conformance("HTTP API", (claim) => {
   });
 
   claim(
-    "the version is JSON with a space and a line end of its own",
+    "the version response has its own JSON spacing and a trailing newline",
     async (t, target) => {
       const { url } = await target.start(t);
       const version = await call(url, "GET", "/version");
@@ -52,12 +52,12 @@ await conformance("HTTP API", (claim) => {
     7,
   );
 
-  claim("a created proxy is answered with its bound address, its fields in order", async (t, target) => {
+  claim("a created proxy is returned with its bound address and its fields in order", async (t, target) => {
     const { url } = await target.start(t);
     const created = await call(url, "POST", "/proxies", proxyBody("a", { listen: "localhost:0", toxics: [{}] }));
     assert.equal(created.status, 201);
     const parsed = JSON.parse(created.body);
-    // A field that got out by accident, which ours leaves out.
+    // Shopify's server leaks an internal Logger field, which the embedded one omits.
     const names = Object.keys(parsed).filter((name) => name !== "Logger");
     assert.deepEqual(names, ["name", "listen", "upstream", "enabled", "toxics"]);
     assert.match(parsed.listen, /^127\.0\.0\.1:[1-9]\d*$/);
@@ -67,11 +67,11 @@ await conformance("HTTP API", (claim) => {
     assert.deepEqual(JSON.parse((await call(url, "GET", "/proxies")).body), { a: parsed });
   });
 
-  claim("every refusal has the real server's status, text and headers", async (t, target) => {
+  claim("every error has the real server's status, text and headers", async (t, target) => {
     const { url } = await target.start(t);
     const taken = JSON.parse((await call(url, "POST", "/proxies", proxyBody("a"))).body).listen;
     await call(url, "POST", "/proxies/a/toxics", JSON.stringify({ type: "latency" }));
-    const cases: readonly Refusal[] = [
+    const cases: readonly ErrorCase[] = [
       ["POST", "/proxies", "", 400, "bad request body: EOF"],
       ["POST", "/proxies", "{", 400, "bad request body: unexpected EOF"],
       ["POST", "/proxies", '{"name":"x', 400, "bad request body: unexpected EOF"],
@@ -108,7 +108,7 @@ await conformance("HTTP API", (claim) => {
           ["192.0.2.1:80", "listen tcp 192.0.2.1:80: bind: cannot assign requested address"],
           ["nohost.invalid:1", /^listen tcp: lookup nohost\.invalid.*: (no such host|.*)$/],
         ] as const
-      ).map(([listen, text]): Refusal => ["POST", "/proxies", proxyBody("b", { listen }), 500, text]),
+      ).map(([listen, text]): ErrorCase => ["POST", "/proxies", proxyBody("b", { listen }), 500, text]),
       ["GET", "/proxies/b", undefined, 404, "proxy not found"],
       ["POST", "/proxies/b", "{", 404, "proxy not found"],
       ["DELETE", "/proxies/b", undefined, 404, "proxy not found"],
@@ -128,7 +128,7 @@ await conformance("HTTP API", (claim) => {
       ["POST", "/proxies/a/toxics", '{"type":"latency","toxicity":1e39}', 400, /number 1e39 into .* float32$/],
       ["POST", "/proxies/a/toxics", '{"type":"noop","toxicity":"1"}', 400, /^bad request body: /],
       ...["1e3", "5.0", "9223372036854775808", "[]", "true"].map(
-        (value): Refusal => [
+        (value): ErrorCase => [
           "POST",
           "/proxies/a/toxics",
           `{"type":"latency","name":"x","attributes":{"jitter":${value}}}`,
@@ -163,14 +163,14 @@ await conformance("HTTP API", (claim) => {
       ["DELETE", "/proxies/a/toxics/x", undefined, 404, "toxic not found"],
     ];
     for (const [method, path, body, status, text] of cases) {
-      const answer = await call(url, method, path, body);
+      const response = await call(url, method, path, body);
       const label = `${method} ${path} ${body}`;
-      assert.equal(answer.status, status, label);
-      assert.equal(answer.headers["content-type"], "text/plain; charset=utf-8", label);
-      assert.equal(answer.headers["x-content-type-options"], "nosniff", label);
-      assert.ok(answer.headers["x-toxiproxy-request-id"], label);
-      assert.ok(answer.body.endsWith("}\n"), label);
-      const parsed = JSON.parse(answer.body);
+      assert.equal(response.status, status, label);
+      assert.equal(response.headers["content-type"], "text/plain; charset=utf-8", label);
+      assert.equal(response.headers["x-content-type-options"], "nosniff", label);
+      assert.ok(response.headers["x-toxiproxy-request-id"], label);
+      assert.ok(response.body.endsWith("}\n"), label);
+      const parsed = JSON.parse(response.body);
       assert.deepEqual(Object.keys(parsed), ["error", "status"], label);
       assert.equal(parsed.status, status, label);
       if (typeof text === "string") assert.equal(parsed.error, text, label);
@@ -180,7 +180,7 @@ await conformance("HTTP API", (claim) => {
   });
 
   claim(
-    "unknown paths, wrong methods, doubled slashes and browsers are turned away as by the real server",
+    "unknown paths, wrong methods, doubled slashes and browsers are rejected as by the real server",
     async (t, target) => {
       const { url } = await target.start(t);
       const unknown = await call(url, "GET", "/nothing");
@@ -193,14 +193,14 @@ await conformance("HTTP API", (claim) => {
       for (const path of ["/proxies/", "/proxies/a%2Fb", "/metrics"])
         assert.equal((await call(url, "GET", path)).status, 404, path);
       for (const method of ["HEAD", "PUT", "OPTIONS"]) {
-        const answer = await call(url, method, "/proxies/a");
-        assert.deepEqual([answer.status, answer.body], [405, ""], method);
+        const response = await call(url, method, "/proxies/a");
+        assert.deepEqual([response.status, response.body], [405, ""], method);
       }
       assert.equal((await call(url, "GET", "//proxies/./a?x=1")).headers["location"], "/proxies/a?x=1");
       const broken = await call(url, "GET", "/proxies/%zz");
       assert.deepEqual([broken.status, broken.body], [400, "400 Bad Request"]);
       const elsewhere = await call(url, "GET", "/nothing", undefined, { "user-agent": "Mozilla/5.0" });
-      assert.equal(elsewhere.status, 404, "browsers are turned away on known paths only");
+      assert.equal(elsewhere.status, 404, "browsers are rejected on known paths only");
       const browser = await call(url, "GET", "/proxies", undefined, { "user-agent": "Mozilla/5.0" });
       assert.deepEqual([browser.status, browser.body], [403, "User agent not allowed\n"]);
     },
@@ -252,12 +252,12 @@ await conformance("HTTP API", (claim) => {
   });
 
   claim(
-    "populate checks all before it creates any, keeps what is the same, and stops at the first failure",
+    "populate validates everything first, keeps unchanged proxies, and stops at the first failure",
     async (t, target) => {
       const { url } = await target.start(t);
       const populate = async (list: unknown) => {
-        const answer = await call(url, "POST", "/populate", JSON.stringify(list));
-        return { ...answer, json: JSON.parse(answer.body) };
+        const response = await call(url, "POST", "/populate", JSON.stringify(list));
+        return { ...response, json: JSON.parse(response.body) };
       };
       const spec = (name: string, listen = "127.0.0.1:0") => ({ name, listen, upstream: UPSTREAM });
       const bad = await populate([spec("a"), { upstream: UPSTREAM }]);
@@ -281,7 +281,7 @@ await conformance("HTTP API", (claim) => {
       assert.equal(same.status, 201);
       const kept = JSON.parse((await call(url, "GET", "/proxies/a")).body);
       assert.deepEqual([kept.toxics.length, kept.enabled], [1, false], "toxics kept, not enabled again");
-      // Older ones answered what was asked instead of what there is.
+      // Older versions echoed the request instead of the existing proxy.
       if (target.minor >= 12) assert.deepEqual(same.json.proxies, [kept]);
       await call(url, "POST", "/proxies/a", JSON.stringify({ enabled: true }));
       const replaced = await populate([{ ...spec("a", listen), upstream: "127.0.0.1:2" }]);
@@ -365,7 +365,7 @@ await conformance("HTTP API", (claim) => {
   );
 
   claim(
-    "an update to an address that cannot be parsed changes nothing and is told without the word listen",
+    "an update to an address that cannot be parsed changes nothing and its error has no listen prefix",
     async (t, target) => {
       const { url } = await target.start(t);
       const { listen } = JSON.parse((await call(url, "POST", "/proxies", proxyBody("a"))).body);
@@ -385,7 +385,7 @@ await conformance("HTTP API", (claim) => {
     12,
   );
 
-  claim("a disabled proxy keeps its address as given; listening everywhere is told as IPv6", async (t, target) => {
+  claim("a disabled proxy keeps its address as given; a wildcard listener is reported as [::]", async (t, target) => {
     const { url } = await target.start(t);
     const created = await call(url, "POST", "/proxies", proxyBody("a", { listen: "localhost:0", enabled: false }));
     assert.equal(JSON.parse(created.body).listen, "localhost:0");
@@ -395,8 +395,8 @@ await conformance("HTTP API", (claim) => {
     const enable = await call(url, "POST", "/proxies/a", JSON.stringify({ enabled: true }));
     assert.match(JSON.parse(enable.body).listen, /^127\.0\.0\.1:[1-9]/);
     for (const [which, everywhere] of Object.entries({ b: "0.0.0.0:0", c: ":0", d: "" })) {
-      const answer = await call(url, "POST", "/proxies", proxyBody(which, { listen: everywhere }));
-      assert.match(JSON.parse(answer.body).listen, /^\[::\]:[1-9]/, everywhere);
+      const response = await call(url, "POST", "/proxies", proxyBody(which, { listen: everywhere }));
+      assert.match(JSON.parse(response.body).listen, /^\[::\]:[1-9]/, everywhere);
       await call(url, "DELETE", `/proxies/${which}`);
     }
   });
@@ -435,7 +435,7 @@ await conformance("HTTP API", (claim) => {
     }
   });
 
-  claim("toxicity is a 32-bit float; a refused attribute does not keep the ones beside it out", async (t, target) => {
+  claim("toxicity is a 32-bit float; valid attributes are applied even if another is rejected", async (t, target) => {
     const { url } = await target.start(t);
     await call(url, "POST", "/proxies", proxyBody("a"));
     const path = "/proxies/a/toxics/latency_downstream";
@@ -464,34 +464,31 @@ await conformance("HTTP API", (claim) => {
     const after = JSON.parse((await call(url, "GET", "/proxies/b")).body);
     assert.deepEqual([after.listen, after.enabled, after.toxics.length], [b, false, 1]);
     for (const body of ["", "{}", "[5]", "[{]"]) {
-      const answer = await call(url, "POST", "/populate", body);
-      assert.equal(answer.headers["content-type"], "application/json", body);
-      assert.match(answer.body, /^\{"error":"bad request body: .*","status":400,"proxies":null\}$/, body);
+      const response = await call(url, "POST", "/populate", body);
+      assert.equal(response.headers["content-type"], "application/json", body);
+      assert.match(response.body, /^\{"error":"bad request body: .*","status":400,"proxies":null\}$/, body);
     }
     assert.equal((await call(url, "POST", "/populate", "null")).body, '{"proxies":null}');
   });
 
-  claim(
-    "a deleted proxy frees its port; reset brings up what was disabled and takes all toxics away",
-    async (t, target) => {
-      const { url } = await target.start(t);
-      const { listen } = JSON.parse((await call(url, "POST", "/proxies", proxyBody("a"))).body);
-      const deleted = await call(url, "DELETE", "/proxies/a");
-      assert.deepEqual([deleted.status, deleted.body], [204, ""]);
-      assert.equal((await call(url, "DELETE", "/proxies/a")).status, 404);
-      assert.equal((await call(url, "POST", "/proxies", proxyBody("b", { listen }))).status, 201);
-      for (const [type, stream] of [
-        ["latency", "upstream"],
-        ["latency", "downstream"],
-        ["timeout", "downstream"],
-      ])
-        await call(url, "POST", "/proxies/b/toxics", JSON.stringify({ type, stream }));
-      await call(url, "POST", "/proxies/b", '{"enabled":false}');
-      const reset = await call(url, "POST", "/reset");
-      assert.deepEqual([reset.status, reset.body], [204, ""]);
-      const after = JSON.parse((await call(url, "GET", "/proxies/b")).body);
-      assert.deepEqual([after.listen, after.enabled, after.toxics], [listen, true, []]);
-      assert.equal((await call(url, "GET", "/proxies/b/toxics")).body, "[]");
-    },
-  );
+  claim("a deleted proxy frees its port; reset enables disabled proxies and removes all toxics", async (t, target) => {
+    const { url } = await target.start(t);
+    const { listen } = JSON.parse((await call(url, "POST", "/proxies", proxyBody("a"))).body);
+    const deleted = await call(url, "DELETE", "/proxies/a");
+    assert.deepEqual([deleted.status, deleted.body], [204, ""]);
+    assert.equal((await call(url, "DELETE", "/proxies/a")).status, 404);
+    assert.equal((await call(url, "POST", "/proxies", proxyBody("b", { listen }))).status, 201);
+    for (const [type, stream] of [
+      ["latency", "upstream"],
+      ["latency", "downstream"],
+      ["timeout", "downstream"],
+    ])
+      await call(url, "POST", "/proxies/b/toxics", JSON.stringify({ type, stream }));
+    await call(url, "POST", "/proxies/b", '{"enabled":false}');
+    const reset = await call(url, "POST", "/reset");
+    assert.deepEqual([reset.status, reset.body], [204, ""]);
+    const after = JSON.parse((await call(url, "GET", "/proxies/b")).body);
+    assert.deepEqual([after.listen, after.enabled, after.toxics], [listen, true, []]);
+    assert.equal((await call(url, "GET", "/proxies/b/toxics")).body, "[]");
+  });
 });

@@ -1,4 +1,6 @@
-/** What happens to bytes: nothing lost, nothing reordered, and each toxic does what it says. Conditions, not sleeps. */
+/**
+ * Conformance tests of the data path: each toxic has its documented effect, and no byte is otherwise lost or reordered.
+ */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { connect, type Socket } from "node:net";
@@ -32,7 +34,7 @@ async function bench(t: TestContext, target: Target, serve: (socket: Socket) => 
   };
 }
 
-/** Remembers the server's side of the only connection. */
+/** Captures the upstream's side of the test's only connection. */
 function capture(): { readonly serve: (socket: Socket) => void; readonly peer: () => Promise<Peer> } {
   let resolve: (peer: Peer) => void;
   const promise = new Promise<Peer>((r) => {
@@ -84,54 +86,57 @@ await conformance("data", (claim) => {
       await add("upstream", latency(30));
       const peer = await dial(t, listen);
       peer.socket.write("first ");
-      const behind = await server.peer();
-      await behind.until(() => behind.length > 0);
+      const backend = await server.peer();
+      await backend.until(() => backend.length > 0);
       peer.socket.end("second");
-      await behind.until(() => behind.ended);
-      assert.equal(behind.received.toString(), "first second");
-      // No half-close: the way back is closed too.
+      await backend.until(() => backend.ended);
+      assert.equal(backend.received.toString(), "first second");
+      // There is no half-close: the other direction is closed too.
       await peer.until(() => peer.closed);
     },
   );
 
-  claim("no byte is lost or reordered while a latency toxic comes and goes in a tight loop", async (t, target) => {
-    const server = capture();
-    const { listen, add, remove, client } = await bench(t, target, server.serve);
-    const peer = await dial(t, listen);
-    const behind = await server.peer();
-    const MESSAGES = 65_535;
-    let changes = 0;
-    let sending = true;
-    const toggle = async (): Promise<void> => {
-      while (sending || changes < 20) {
-        await add("upstream", latency(5, 3));
-        await client.updateToxic("p", {
-          name: "latency_upstream",
-          stream: "upstream",
-          toxicity: 0.5,
-          type: "latency",
-          attributes: { latency: 3, jitter: 1 },
-        });
-        await remove("upstream", "latency");
-        changes++;
+  claim(
+    "no byte is lost or reordered while a latency toxic is added and removed in a tight loop",
+    async (t, target) => {
+      const server = capture();
+      const { listen, add, remove, client } = await bench(t, target, server.serve);
+      const peer = await dial(t, listen);
+      const backend = await server.peer();
+      const MESSAGES = 65_535;
+      let changes = 0;
+      let sending = true;
+      const toggle = async (): Promise<void> => {
+        while (sending || changes < 20) {
+          await add("upstream", latency(5, 3));
+          await client.updateToxic("p", {
+            name: "latency_upstream",
+            stream: "upstream",
+            toxicity: 0.5,
+            type: "latency",
+            attributes: { latency: 3, jitter: 1 },
+          });
+          await remove("upstream", "latency");
+          changes++;
+        }
+      };
+      const toggling = toggle();
+      for (let i = 0; i < MESSAGES; i++) {
+        const message = Buffer.alloc(2);
+        message.writeUInt16BE(i);
+        peer.socket.write(message);
+        if (i % 256 === 0) await new Promise((resolve) => setImmediate(resolve));
       }
-    };
-    const toggling = toggle();
-    for (let i = 0; i < MESSAGES; i++) {
-      const message = Buffer.alloc(2);
-      message.writeUInt16BE(i);
-      peer.socket.write(message);
-      if (i % 256 === 0) await new Promise((resolve) => setImmediate(resolve));
-    }
-    sending = false;
-    await toggling;
-    peer.socket.end();
-    await behind.until(() => behind.ended);
-    const { received } = behind;
-    assert.equal(received.length, 2 * MESSAGES);
-    for (let i = 0; i < MESSAGES; i++) assert.equal(received.readUInt16BE(2 * i), i);
-    assert.ok(changes >= 20);
-  });
+      sending = false;
+      await toggling;
+      peer.socket.end();
+      await backend.until(() => backend.ended);
+      const { received } = backend;
+      assert.equal(received.length, 2 * MESSAGES);
+      for (let i = 0; i < MESSAGES; i++) assert.equal(received.readUInt16BE(2 * i), i);
+      assert.ok(changes >= 20);
+    },
+  );
 
   claim("a connection with a down upstream is accepted and closed", async (t, target) => {
     const client = await target.start(t);
@@ -143,7 +148,7 @@ await conformance("data", (claim) => {
   });
 
   claim(
-    "timeout 0 swallows both ways; taking it away ends the connection on both sides, and the next one works",
+    "timeout 0 drops data in its direction; removing it closes both sides, and a new connection works",
     async (t, target) => {
       const server = capture();
       let accepted = 0;
@@ -153,20 +158,20 @@ await conformance("data", (claim) => {
         else echo(socket);
       });
       const peer = await dial(t, listen);
-      const behind = await server.peer();
+      const backend = await server.peer();
       peer.socket.write("before");
-      await behind.until(() => behind.length === 6);
+      await backend.until(() => backend.length === 6);
       await add("upstream", timeoutToxic(0));
       await add("downstream", latency(1));
       peer.socket.write("lost");
-      behind.socket.write("the other way still works");
+      backend.socket.write("the other way still works");
       await peer.until(() => peer.length === 25);
-      assert.equal(behind.length, 6);
+      assert.equal(backend.length, 6);
       await remove("upstream", "timeout");
-      await behind.until(() => behind.ended);
-      behind.socket.end();
+      await backend.until(() => backend.ended);
+      backend.socket.end();
       await peer.until(() => peer.closed);
-      assert.equal(behind.received.toString(), "before");
+      assert.equal(backend.received.toString(), "before");
       assert.equal(peer.error, null, "a clean end, no reset");
       const next = await dial(t, listen);
       next.socket.write("again");
@@ -174,7 +179,7 @@ await conformance("data", (claim) => {
     },
   );
 
-  claim("timeout > 0 closes a silent connection, and a client's end passes at once", async (t, target) => {
+  claim("timeout > 0 closes an idle connection, and forwards a client's EOF at once", async (t, target) => {
     const { listen, add, client } = await bench(t, target, echo);
     await add("upstream", timeoutToxic(20));
     const silent = await dial(t, listen);
@@ -193,26 +198,26 @@ await conformance("data", (claim) => {
   });
 
   claim(
-    "bandwidth 0 stalls but keeps: taking it away delivers, and the sender felt back-pressure",
+    "bandwidth 0 applies backpressure without losing data, and removing it delivers everything",
     async (t, target) => {
       const server = capture();
       const { listen, add, remove } = await bench(t, target, server.serve);
       const peer = await dial(t, listen);
-      const behind = await server.peer();
+      const backend = await server.peer();
       await add("upstream", bandwidth(0));
       const sent = randomBytes(16 * MIB, 2);
       let written = false;
       peer.socket.write(sent, () => {
         written = true;
       });
-      // The other direction works all the while: a round trip that proves the stall is of this one only.
-      behind.socket.write("x");
+      // The other direction still works, which shows that only this one is blocked.
+      backend.socket.write("x");
       await peer.until(() => peer.length === 1);
-      assert.equal(behind.length, 0);
-      assert.equal(written, false, "more than the buffers on the way hold");
+      assert.equal(backend.length, 0);
+      assert.equal(written, false, "the write exceeds all buffers on the path");
       await remove("upstream", "bandwidth");
-      await behind.until(() => behind.length >= sent.length);
-      assert.equal(digest(behind.received), digest(sent));
+      await backend.until(() => backend.length >= sent.length);
+      assert.equal(digest(backend.received), digest(sent));
     },
   );
 
@@ -221,15 +226,15 @@ await conformance("data", (claim) => {
     const { listen, add } = await bench(t, target, server.serve);
     await add("upstream", bandwidth(500));
     const peer = await dial(t, listen);
-    const behind = await server.peer();
+    const backend = await server.peer();
     const started = performance.now();
     peer.socket.write(Buffer.alloc(100_000));
-    await behind.until(() => behind.length === 100_000);
-    // 100 kB at 500 KB/s are 200 ms; a lower bound is safe on a busy machine.
+    await backend.until(() => backend.length === 100_000);
+    // 100 kB at 500 KB/s take 200 ms. Only a lower bound is safe on a busy host.
     assert.ok(performance.now() - started > 190);
   });
 
-  claim("latency is pipelined: twenty messages side by side take one delay, not twenty", async (t, target) => {
+  claim("latency is pipelined: twenty messages take one delay, not twenty", async (t, target) => {
     const { listen, add } = await bench(t, target, echo);
     await add("upstream", latency(1000));
     const peer = await dial(t, listen);
@@ -244,7 +249,7 @@ await conformance("data", (claim) => {
     assert.ok(tookMs < 10_000, `and far from twenty (${tookMs})`);
   });
 
-  claim("two latencies add up, and removing them lets what is held go at once", async (t, target) => {
+  claim("two latencies add up, and removing one flushes its buffered data at once", async (t, target) => {
     const server = capture();
     const { listen, client } = await bench(t, target, server.serve);
     const add = (name: string, latencyMs: number) =>
@@ -252,20 +257,20 @@ await conformance("data", (claim) => {
     await add("one", 60);
     await add("two", 60);
     const peer = await dial(t, listen);
-    const behind = await server.peer();
+    const backend = await server.peer();
     const started = performance.now();
     peer.socket.write("x");
-    await behind.until(() => behind.length === 1);
+    await backend.until(() => backend.length === 1);
     assert.ok(performance.now() - started >= 119);
     await client.removeToxic("p", "one");
     await client.removeToxic("p", "two");
     await add("hour", 3_600_000);
     peer.socket.write("held");
     await client.removeToxic("p", "hour");
-    await behind.until(() => behind.length === 5);
+    await backend.until(() => backend.length === 5);
   });
 
-  claim("toxicity decides for each connection, and anew when the toxic is updated", async (t, target) => {
+  claim("toxicity is applied per connection, and again when the toxic is updated", async (t, target) => {
     let accepted = 0;
     const { listen, add, client } = await bench(t, target, (socket) => {
       accepted++;
@@ -279,7 +284,7 @@ await conformance("data", (claim) => {
     await client.updateToxic("p", { ...toxic, toxicity: 1 });
     peer.socket.write("swallowed");
     await client.updateToxic("p", { ...toxic, toxicity: 0.5 });
-    // 64 connections at one half: all or none active has a chance of 2^-63.
+    // With 64 connections at toxicity 0.5, the probability that all or none are active is 2^-63.
     const peers = await Promise.all(Array.from({ length: 64 }, () => dial(t, listen)));
     for (const each of peers) each.socket.write("?");
     await eventually(() => accepted === 65 && peers.some((each) => each.length === 1));
@@ -295,10 +300,10 @@ await conformance("data", (claim) => {
       const server = capture();
       const { listen, add, client } = await bench(t, target, server.serve);
       const peer = await dial(t, listen);
-      const behind = await server.peer();
+      const backend = await server.peer();
       await add("downstream", latency(3_600_000));
       await client.setEnabled("p", false);
-      await Promise.all([peer.until(() => peer.closed), behind.until(() => behind.ended)]);
+      await Promise.all([peer.until(() => peer.closed), backend.until(() => backend.ended)]);
       const [host, port] = listen.split(":") as [string, string];
       const refused = new Peer(connect({ host, port: Number(port) }));
       await refused.until(() => refused.closed);
@@ -312,7 +317,7 @@ await conformance("data", (claim) => {
   );
 
   claim(
-    "an update of the upstream by another spelling of the listen address keeps it apart from a change",
+    "an update with an equivalent listen address keeps connections, and a new upstream drops them",
     async (t, target) => {
       const { listen, client } = await bench(t, target, echo);
       const peer = await dial(t, listen);
@@ -330,39 +335,39 @@ await conformance("data", (claim) => {
     },
   );
 
-  claim("an abrupt client does not leave its other half behind", async (t, target) => {
+  claim("a client's reset also closes the upstream connection", async (t, target) => {
     const server = capture();
     const { listen, add, remove } = await bench(t, target, server.serve);
     await add("upstream", bandwidth(0));
     const peer = await dial(t, listen);
-    const behind = await server.peer();
-    behind.socket.on("error", () => undefined);
-    behind.socket.write("x");
+    const backend = await server.peer();
+    backend.socket.on("error", () => undefined);
+    backend.socket.write("x");
     await peer.until(() => peer.length === 1);
     peer.socket.write("held");
     peer.socket.resetAndDestroy();
     await peer.until(() => peer.closed);
     await remove("upstream", "bandwidth");
-    await behind.until(() => behind.ended || behind.closed);
+    await backend.until(() => backend.ended || backend.closed);
   });
 
   claim(
-    "slicer: every byte arrives, in pieces of the asked-for size and no faster than the delay",
+    "slicer: every byte arrives, in pieces of the configured size and no faster than the delay",
     async (t, target) => {
       const server = capture();
       const { listen, add } = await bench(t, target, server.serve);
       await add("upstream", slicer(10, 0, 20_000));
       const peer = await dial(t, listen);
-      const behind = await server.peer();
+      const backend = await server.peer();
       const sizes: number[] = [];
-      behind.socket.on("data", (bytes: Buffer) => sizes.push(bytes.length));
+      backend.socket.on("data", (bytes: Buffer) => sizes.push(bytes.length));
       const sent = randomBytes(64, 3);
       const started = performance.now();
       peer.socket.write(sent);
-      await behind.until(() => behind.length === 64);
-      // Eight pieces of eight bytes; on a busy machine several of them may be seen at once.
+      await backend.until(() => backend.length === 64);
+      // Eight pieces of eight bytes. On a busy host, several may arrive in one read.
       assert.ok(performance.now() - started >= 7 * 20 - 2);
-      assert.ok(behind.received.equals(sent));
+      assert.ok(backend.received.equals(sent));
       assert.ok(
         sizes.every((size) => size % 8 === 0),
         sizes.join(),
@@ -371,24 +376,24 @@ await conformance("data", (claim) => {
   );
 
   claim(
-    "slicer with a variation covers megabytes byte for byte; taken away, the rest leaves at once",
+    "slicer with a size variation delivers a megabyte intact, and removing it flushes the rest",
     async (t, target) => {
       const server = capture();
       const { listen, add, remove } = await bench(t, target, server.serve);
       await add("upstream", slicer(1000, 500, 10));
       const peer = await dial(t, listen);
-      const behind = await server.peer();
+      const backend = await server.peer();
       const sent = randomBytes(MIB, 4);
       peer.socket.write(sent);
-      await behind.until(() => behind.length >= sent.length);
-      assert.equal(digest(behind.received), digest(sent));
+      await backend.until(() => backend.length >= sent.length);
+      assert.equal(digest(backend.received), digest(sent));
       await remove("upstream", "slicer");
       await add("upstream", slicer(1, 0, 3_600_000_000));
       peer.socket.write("0123456789");
-      await behind.until(() => behind.length > sent.length);
+      await backend.until(() => backend.length > sent.length);
       await remove("upstream", "slicer");
-      await behind.until(() => behind.length === sent.length + 10);
-      assert.equal(behind.received.subarray(sent.length).toString(), "0123456789");
+      await backend.until(() => backend.length === sent.length + 10);
+      assert.equal(backend.received.subarray(sent.length).toString(), "0123456789");
     },
   );
 
@@ -403,83 +408,83 @@ await conformance("data", (claim) => {
       const { listen, add } = await bench(t, target, server.serve);
       await add("upstream", limitData(10));
       const peer = await dial(t, listen);
-      const behind = await server.peer();
+      const backend = await server.peer();
       peer.socket.write(first);
       if (second !== "") {
-        await behind.until(() => behind.length === first.length);
+        await backend.until(() => backend.length === first.length);
         peer.socket.write(second);
       }
-      await Promise.all([behind.until(() => behind.ended), peer.until(() => peer.closed)]);
-      assert.equal(behind.received.toString(), "0123456789");
+      await Promise.all([backend.until(() => backend.ended), peer.until(() => peer.closed)]);
+      assert.equal(backend.received.toString(), "0123456789");
     });
 
-  claim("limit_data 0 passes nothing, but ends only when something comes; toxicity spares it", async (t, target) => {
+  claim("limit_data 0 passes nothing, but closes only when data arrives; toxicity 0 disables it", async (t, target) => {
     const server = capture();
     const { listen, add, client } = await bench(t, target, server.serve);
     await add("upstream", limitData(0), 0);
     const peer = await dial(t, listen);
-    const behind = await server.peer();
+    const backend = await server.peer();
     peer.socket.write("spared");
-    await behind.until(() => behind.length === 6);
+    await backend.until(() => backend.length === 6);
     await client.updateToxic("p", { name: "limit_data_upstream", stream: "upstream", toxicity: 1, ...limitData(0) });
-    behind.socket.write("idle is no reason");
+    backend.socket.write("idle is no reason");
     await peer.until(() => peer.length === 17);
     peer.socket.write("x");
-    await Promise.all([behind.until(() => behind.ended), peer.until(() => peer.closed)]);
-    assert.equal(behind.length, 6);
-  });
-
-  claim("limit_data counts on over updates of itself and anew once removed and added again", async (t, target) => {
-    const server = capture();
-    const { listen, add, remove, client } = await bench(t, target, server.serve);
-    const update = (bytes: number) =>
-      client.updateToxic("p", { name: "limit_data_upstream", stream: "upstream", toxicity: 1, ...limitData(bytes) });
-    await add("upstream", limitData(10));
-    const peer = await dial(t, listen);
-    const behind = await server.peer();
-    const send = async (text: string, total: number): Promise<void> => {
-      peer.socket.write(text);
-      await behind.until(() => behind.length === total);
-    };
-    await send("01234567", 8);
-    await update(20);
-    await send("01234567", 16);
-    await remove("upstream", "limit_data");
-    await add("upstream", limitData(10));
-    await send("01234567", 24);
-    // Fewer than have passed: the next byte ends it.
-    await update(4);
-    peer.socket.write("x");
-    await behind.until(() => behind.ended);
-    assert.equal(behind.length, 24);
+    await Promise.all([backend.until(() => backend.ended), peer.until(() => peer.closed)]);
+    assert.equal(backend.length, 6);
   });
 
   claim(
-    "slow_close holds back only the end, by no less than its delay; removed, it ends at once",
+    "limit_data keeps its count across updates, and restarts it when removed and added again",
     async (t, target) => {
       const server = capture();
       const { listen, add, remove, client } = await bench(t, target, server.serve);
-      await add("upstream", slowClose(150));
+      const update = (bytes: number) =>
+        client.updateToxic("p", { name: "limit_data_upstream", stream: "upstream", toxicity: 1, ...limitData(bytes) });
+      await add("upstream", limitData(10));
       const peer = await dial(t, listen);
-      const behind = await server.peer();
-      peer.socket.write("data passes");
-      await behind.until(() => behind.length === 11);
-      const started = performance.now();
-      peer.socket.end();
-      await behind.until(() => behind.ended);
-      assert.ok(performance.now() - started >= 149);
-      const hour = { name: "slow_close_upstream", stream: "upstream", toxicity: 1, ...slowClose(3_600_000) } as const;
-      await client.updateToxic("p", hour);
-      const next = await dial(t, listen);
-      next.socket.end("the end waits");
-      // An update begins the wait anew; it does not let the end through.
-      await client.updateToxic("p", hour);
-      await eventually(async () => (await client.proxies()).length === 1);
-      assert.equal(next.closed, false);
-      await remove("upstream", "slow_close");
-      await next.until(() => next.closed);
+      const backend = await server.peer();
+      const send = async (text: string, total: number): Promise<void> => {
+        peer.socket.write(text);
+        await backend.until(() => backend.length === total);
+      };
+      await send("01234567", 8);
+      await update(20);
+      await send("01234567", 16);
+      await remove("upstream", "limit_data");
+      await add("upstream", limitData(10));
+      await send("01234567", 24);
+      // A limit below the bytes already forwarded closes the connection at the next byte.
+      await update(4);
+      peer.socket.write("x");
+      await backend.until(() => backend.ended);
+      assert.equal(backend.length, 24);
     },
   );
+
+  claim("slow_close delays only the EOF, by at least its delay; removing it closes at once", async (t, target) => {
+    const server = capture();
+    const { listen, add, remove, client } = await bench(t, target, server.serve);
+    await add("upstream", slowClose(150));
+    const peer = await dial(t, listen);
+    const backend = await server.peer();
+    peer.socket.write("data passes");
+    await backend.until(() => backend.length === 11);
+    const started = performance.now();
+    peer.socket.end();
+    await backend.until(() => backend.ended);
+    assert.ok(performance.now() - started >= 149);
+    const hour = { name: "slow_close_upstream", stream: "upstream", toxicity: 1, ...slowClose(3_600_000) } as const;
+    await client.updateToxic("p", hour);
+    const next = await dial(t, listen);
+    next.socket.end("the end waits");
+    // An update restarts the delay instead of releasing the EOF.
+    await client.updateToxic("p", hour);
+    await eventually(async () => (await client.proxies()).length === 1);
+    assert.equal(next.closed, false);
+    await remove("upstream", "slow_close");
+    await next.until(() => next.closed);
+  });
 
   for (const stream of ["upstream", "downstream"] as const)
     for (const timeoutMs of [0, 100])
@@ -488,13 +493,13 @@ await conformance("data", (claim) => {
         const { listen, add } = await bench(t, target, server.serve);
         await add(stream, resetPeer(timeoutMs));
         const peer = await dial(t, listen);
-        const behind = await server.peer();
+        const backend = await server.peer();
         const started = performance.now();
-        (stream === "upstream" ? peer : behind).socket.write("x");
-        await Promise.all([peer.until(() => peer.closed), behind.until(() => behind.closed)]);
+        (stream === "upstream" ? peer : backend).socket.write("x");
+        await Promise.all([peer.until(() => peer.closed), backend.until(() => backend.closed)]);
         assert.ok(performance.now() - started >= timeoutMs - 1);
-        assert.deepEqual([peer.error?.code, behind.error?.code], ["ECONNRESET", "ECONNRESET"]);
-        assert.deepEqual([peer.length, behind.length], [0, 0]);
+        assert.deepEqual([peer.error?.code, backend.error?.code], ["ECONNRESET", "ECONNRESET"]);
+        assert.deepEqual([peer.length, backend.length], [0, 0]);
       });
 
   claim(
@@ -503,59 +508,53 @@ await conformance("data", (claim) => {
       const server = capture();
       const { listen, add } = await bench(t, target, server.serve);
       const peer = await dial(t, listen);
-      const behind = await server.peer();
+      const backend = await server.peer();
       await add("upstream", resetPeer(100));
-      behind.socket.write("idle is no reason");
+      backend.socket.write("idle is no reason");
       await peer.until(() => peer.length === 17);
       const started = performance.now();
       peer.socket.write("x");
-      await behind.until(() => behind.ended);
-      behind.socket.end();
+      await backend.until(() => backend.ended);
+      backend.socket.end();
       await peer.until(() => peer.closed);
       assert.ok(performance.now() - started >= 99);
-      assert.deepEqual([peer.error, behind.error, behind.length], [null, null, 0]);
+      assert.deepEqual([peer.error, backend.error, backend.length], [null, null, 0]);
     },
   );
 
-  claim(
-    "toxicity 0 lets data pass a reset_peer, but the end of the connection is a reset all the same",
-    async (t, target) => {
-      const server = capture();
-      const { listen, add, client } = await bench(t, target, server.serve);
-      await add("downstream", resetPeer(0), 0);
-      const peer = await dial(t, listen);
-      const behind = await server.peer();
-      peer.socket.write("through");
-      await behind.until(() => behind.length === 7);
-      behind.socket.write("and back");
-      await peer.until(() => peer.length === 8);
-      await client.setEnabled("p", false);
-      await Promise.all([peer.until(() => peer.closed), behind.until(() => behind.closed)]);
-      assert.deepEqual([peer.error?.code, behind.error?.code], ["ECONNRESET", "ECONNRESET"]);
-    },
-  );
+  claim("toxicity 0 lets data pass a reset_peer, but the end of the connection is still a reset", async (t, target) => {
+    const server = capture();
+    const { listen, add, client } = await bench(t, target, server.serve);
+    await add("downstream", resetPeer(0), 0);
+    const peer = await dial(t, listen);
+    const backend = await server.peer();
+    peer.socket.write("through");
+    await backend.until(() => backend.length === 7);
+    backend.socket.write("and back");
+    await peer.until(() => peer.length === 8);
+    await client.setEnabled("p", false);
+    await Promise.all([peer.until(() => peer.closed), backend.until(() => backend.closed)]);
+    assert.deepEqual([peer.error?.code, backend.error?.code], ["ECONNRESET", "ECONNRESET"]);
+  });
+
+  claim("updating a latency toxic delays the queued chunks again, so none arrives early", async (t, target) => {
+    const server = capture();
+    const { listen, add, client } = await bench(t, target, server.serve);
+    await add("upstream", slicer(1, 0, 0));
+    await add("upstream", latency(3_600_000));
+    const peer = await dial(t, listen);
+    const backend = await server.peer();
+    const started = performance.now();
+    // Two chunks, of which only the first can be in progress when the update arrives.
+    peer.socket.write("ab");
+    await client.updateToxic("p", { name: "latency_upstream", stream: "upstream", toxicity: 1, ...latency(300) });
+    await backend.until(() => backend.length === 2);
+    assert.equal(backend.received.toString(), "ab");
+    assert.ok(performance.now() - started >= 299);
+  });
 
   claim(
-    "an update of a latency delays what waits behind the first chunk anew: nothing comes early",
-    async (t, target) => {
-      const server = capture();
-      const { listen, add, client } = await bench(t, target, server.serve);
-      await add("upstream", slicer(1, 0, 0));
-      await add("upstream", latency(3_600_000));
-      const peer = await dial(t, listen);
-      const behind = await server.peer();
-      const started = performance.now();
-      // Two chunks; only the first can be in work when the update comes.
-      peer.socket.write("ab");
-      await client.updateToxic("p", { name: "latency_upstream", stream: "upstream", toxicity: 1, ...latency(300) });
-      await behind.until(() => behind.length === 2);
-      assert.equal(behind.received.toString(), "ab");
-      assert.ok(performance.now() - started >= 299);
-    },
-  );
-
-  claim(
-    "toxics of one direction act in order of addition: a limit behind a slicer, data before the end",
+    "toxics of one direction act in order of addition: a limit after a slicer, data before the end",
     async (t, target) => {
       const server = capture();
       const { listen, add } = await bench(t, target, server.serve);
@@ -563,9 +562,9 @@ await conformance("data", (claim) => {
       await add("downstream", limitData(10));
       await add("downstream", latency(50));
       const peer = await dial(t, listen);
-      const behind = await server.peer();
+      const backend = await server.peer();
       const started = performance.now();
-      behind.socket.write("0123456789abcdef");
+      backend.socket.write("0123456789abcdef");
       await peer.until(() => peer.closed);
       assert.equal(peer.received.toString(), "0123456789");
       assert.ok(performance.now() - started >= 49);
@@ -579,13 +578,13 @@ await conformance("data", (claim) => {
     await add("upstream", latency(3_600_000));
     await add("downstream", timeoutToxic(1500));
     const peer = await dial(t, listen);
-    const behind = await server.peer();
+    const backend = await server.peer();
     peer.socket.write("swallowed");
     let lastSentMs = 0;
     for (let i = 0; i < 4; i++) {
       await new Promise((resolve) => setTimeout(resolve, 50));
       lastSentMs = performance.now();
-      behind.socket.write("x");
+      backend.socket.write("x");
     }
     await remove("upstream", "latency");
     await peer.until(() => peer.closed);
@@ -594,7 +593,7 @@ await conformance("data", (claim) => {
   });
 
   claim(
-    "no byte is lost both ways while every toxic that loses none comes and goes under traffic",
+    "no byte is lost in either direction while lossless toxics are added and removed under traffic",
     async (t, target) => {
       const { listen, add, remove } = await bench(t, target, echo);
       const peer = await dial(t, listen);
@@ -621,7 +620,7 @@ await conformance("data", (claim) => {
     },
   );
 
-  claim("one connection works on through every toxic that comes and goes on both directions", async (t, target) => {
+  claim("a connection survives adding and removing each lossless toxic in both directions", async (t, target) => {
     const { listen, add, remove } = await bench(t, target, echo);
     const peer = await dial(t, listen);
     let expected = 0;
@@ -636,7 +635,7 @@ await conformance("data", (claim) => {
     assert.ok(peer.received.every((byte) => byte === 7));
   });
 
-  claim("many stops and starts: the port stays, toxics stay, every time connections work", async (t, target) => {
+  claim("port and toxics survive repeated disabling and enabling", async (t, target) => {
     const { listen, add, client } = await bench(t, target, echo);
     await add("upstream", latency(1));
     for (let i = 0; i < 10; i++) {
@@ -650,7 +649,7 @@ await conformance("data", (claim) => {
     assert.match(await (await fetch(`${client.url}/proxies/p/toxics`)).text(), /latency_upstream/);
   });
 
-  claim("reset takes away what holds connections back, on live ones too", async (t, target) => {
+  claim("reset removes the toxics from open connections too", async (t, target) => {
     const { listen, add, client } = await bench(t, target, echo);
     await add("upstream", bandwidth(0));
     await add("downstream", latency(3_600_000));

@@ -1,4 +1,4 @@
-/** The server as a program: flags, the configuration file, metrics, signals. */
+/** Conformance tests of the server program: flags, the configuration file, metrics and signals. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -29,13 +29,13 @@ async function metrics(url: string): Promise<string> {
   return await answer.text();
 }
 
-/** Without what the real one's library counts about itself. */
+/** Only the toxiproxy_ metrics, without those that Go's Prometheus library adds. */
 async function proxyMetrics(url: string): Promise<readonly string[]> {
   return (await metrics(url)).split("\n").filter((line) => line.includes("toxiproxy_"));
 }
 
 await conformance("program", (claim) => {
-  claim("-version prints the version and nothing runs; an unknown flag is refused", async (_t, target) => {
+  claim("-version prints the version and exits; an unknown flag is rejected", async (_t, target) => {
     const { status, stdout } = run(target, "-version");
     assert.equal(status, 0);
     assert.match(stdout, /^toxiproxy-server version \S+\n$/);
@@ -43,7 +43,7 @@ await conformance("program", (claim) => {
   });
 
   claim(
-    "-config creates the proxies of a file; what is wrong with one is told and the server runs on",
+    "-config creates the proxies of a file; an invalid file is logged and the server keeps running",
     async (t, target) => {
       const proxies = [
         { name: "a", listen: "127.0.0.1:0", upstream: "127.0.0.1:1" },
@@ -66,7 +66,7 @@ await conformance("program", (claim) => {
     },
   );
 
-  claim("LOG_LEVEL decides what is printed, one JSON object a line", async (t, target) => {
+  claim("LOG_LEVEL decides what is printed, as one JSON object per line", async (t, target) => {
     const loud = await startProcess(t, target);
     const quiet = await startProcess(t, target, [], { LOG_LEVEL: "error" });
     for (const { client, output } of [loud, quiet]) {
@@ -79,7 +79,7 @@ await conformance("program", (claim) => {
   });
 
   claim(
-    "SIGTERM ends it in good order",
+    "SIGTERM shuts the server down with exit code 0",
     async (t, target) => {
       const { child } = await startProcess(t, target);
       child.kill("SIGTERM");
@@ -134,7 +134,7 @@ await conformance("program", (claim) => {
     await eventually(async () => has(await metrics(client.url), "sent", 3));
   });
 
-  claim("-runtime-metrics tells about the process, and nothing about proxies", async (t, target) => {
+  claim("-runtime-metrics serves process metrics, but no proxy metrics", async (t, target) => {
     const { client } = await startProcess(t, target, ["-runtime-metrics"]);
     const text = await metrics(client.url);
     for (const name of ["process_cpu_seconds_total", "process_resident_memory_bytes", "process_open_fds"])

@@ -1,4 +1,4 @@
-/** What only our server has: stall, the event log, and chance that repeats with its seed. */
+/** The embedded server's extensions: stalls, the event log, traffic counts and seeded randomness. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
@@ -20,16 +20,16 @@ const toxic = (type: "latency", stream: "upstream" | "downstream", latency: numb
   attributes: { latency, jitter: 0 },
 });
 
-test("a stall stops both ways and holds new connections; resumed, not a byte is missing", { timeout }, async (t) => {
+test("a stall freezes both directions and new connections, and resuming loses no data", { timeout }, async (t) => {
   const client = await startToxiproxy(t);
-  const behind: Peer[] = [];
-  const { address } = await startServer(t, (socket) => behind.push(new Peer(socket)));
+  const backends: Peer[] = [];
+  const { address } = await startServer(t, (socket) => backends.push(new Peer(socket)));
   const [proxy] = await client.populate([proxyTo(address)]);
   assert.ok(proxy);
   await client.addToxic("p", toxic("latency", "upstream", 5));
   const peer = await dial(t, proxy.listen);
   peer.socket.write("first");
-  await eventually(() => behind[0]?.length === 5);
+  await eventually(() => backends[0]?.length === 5);
   await client.stall("p");
   const sent = Buffer.alloc(16 * MIB);
   const prng = new Prng(5);
@@ -38,44 +38,44 @@ test("a stall stops both ways and holds new connections; resumed, not a byte is 
   peer.socket.write(sent, () => {
     written = true;
   });
-  behind[0]?.socket.write("an answer");
-  // A new client is accepted by the kernel; its dial waits.
+  backends[0]?.socket.write("an answer");
+  // The kernel accepts a new client, but the proxy does not dial the upstream yet.
   const late = await dial(t, proxy.listen);
   late.socket.write("late");
-  // A byte that could pass would have done so many times over: the API answers in the same loop.
+  // The API shares the proxy's event loop, so after 50 round trips any forwarded byte would have arrived.
   for (let i = 0; i < 50; i++) await client.proxies();
-  assert.deepEqual([behind.length, behind[0]?.length, peer.length, written], [1, 5, 0, false]);
+  assert.deepEqual([backends.length, backends[0]?.length, peer.length, written], [1, 5, 0, false]);
   assert.equal((await client.events()).events.at(-1)?.kind, "stalled");
   await client.resume("p");
   await peer.until(() => peer.length === 9);
-  await eventually(() => behind[0]?.length === 5 + sent.length && behind[1]?.length === 4);
+  await eventually(() => backends[0]?.length === 5 + sent.length && backends[1]?.length === 4);
   const digest = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
-  assert.equal(digest(behind[0]?.received.subarray(5) ?? sent), digest(sent));
+  assert.equal(digest(backends[0]?.received.subarray(5) ?? sent), digest(sent));
   assert.deepEqual([peer.closed, late.closed], [false, false]);
 });
 
-test("ends wait out a stall too, and what toxics held when it began", { timeout }, async (t) => {
+test("a stall also holds back EOF and the data that toxics had buffered", { timeout }, async (t) => {
   const client = await startToxiproxy(t);
-  const behind: Peer[] = [];
-  const { address } = await startServer(t, (socket) => behind.push(new Peer(socket)));
+  const backends: Peer[] = [];
+  const { address } = await startServer(t, (socket) => backends.push(new Peer(socket)));
   const [proxy] = await client.populate([proxyTo(address)]);
   assert.ok(proxy);
   await client.addToxic("p", toxic("latency", "upstream", 3_600_000));
   const peer = await dial(t, proxy.listen);
   peer.socket.end("held by a toxic");
-  await eventually(() => behind.length === 1);
+  await eventually(() => backends.length === 1);
   await client.stall("p");
-  // Removal lets the toxic's bytes go, but not past the stall.
+  // Removing the toxic flushes its data, but the stall still holds that back.
   await client.removeToxic("p", "latency_upstream");
-  behind[0]?.socket.write("no answer gets through either");
+  backends[0]?.socket.write("no answer gets through either");
   for (let i = 0; i < 20; i++) await client.proxies();
-  assert.deepEqual([behind[0]?.length, behind[0]?.ended, peer.length], [0, false, 0]);
+  assert.deepEqual([backends[0]?.length, backends[0]?.ended, peer.length], [0, false, 0]);
   await client.resume("p");
-  await eventually(() => behind[0]?.ended === true);
-  assert.equal(behind[0]?.received.toString(), "held by a toxic");
+  await eventually(() => backends[0]?.ended === true);
+  assert.equal(backends[0]?.received.toString(), "held by a toxic");
 });
 
-test("a stall ends with reset, outlives disabling, and is of one proxy only", { timeout }, async (t) => {
+test("a stall affects one proxy, survives disabling, and ends with reset", { timeout }, async (t) => {
   const client = await startToxiproxy(t);
   const { address } = await startServer(t, echo);
   const [p, q] = await client.populate([proxyTo(address), { ...proxyTo(address), name: "q" }]);
@@ -96,10 +96,10 @@ test("a stall ends with reset, outlives disabling, and is of one proxy only", { 
   await client.reset();
   await again.until(() => again.length === 1);
   assert.deepEqual(await (await fetch(url)).json(), { stalled: false });
-  await assert.rejects(client.stall("nobody"), { status: 404 });
+  await assert.rejects(client.stall("missing"), { status: 404 });
 });
 
-test("the event log tells what happened, in order, and can be read on from where one was", { timeout }, async (t) => {
+test("the event log lists events in order and can be read incrementally", { timeout }, async (t) => {
   const client = await startToxiproxy(t);
   const { address } = await startServer(t, echo);
   const [proxy] = await client.populate([proxyTo(address)]);
@@ -128,7 +128,7 @@ test("the event log tells what happened, in order, and can be read on from where
   assert.deepEqual(await client.events(more.last), { events: [], last: 6, dropped: 0 });
 });
 
-test("the event log keeps the newest and says how many it no longer has", () => {
+test("the event log keeps the newest events and reports how many were dropped", () => {
   const log = new EventLog(nodeClock);
   for (let i = 0; i < 25_000; i++) log.add({ kind: "stalled", proxy: `${i}` });
   const all = log.since(0);
@@ -141,15 +141,15 @@ test("the event log keeps the newest and says how many it no longer has", () => 
   );
 });
 
-test("the same seed draws the same connections, another seed others", { timeout }, async (t) => {
-  const draws = async (seed: number): Promise<string> => {
+test("the seed determines on which connections a toxic is active", { timeout }, async (t) => {
+  const activations = async (seed: number): Promise<string> => {
     const { client } = await startProcess(t, OURS, ["-seed", String(seed)]);
     const { address } = await startServer(t, echo);
     const [proxy] = await client.populate([proxyTo(address)]);
     assert.ok(proxy);
     await client.addToxic("p", { ...toxic("latency", "upstream", 1), toxicity: 0.5 });
     for (let i = 0; i < 40; i++) {
-      // One after the other: the order of accepts is what the draws follow.
+      // Connect sequentially, because the random decisions follow the order of accepts.
       const peer = await dial(t, proxy.listen);
       peer.socket.write("x");
       await peer.until(() => peer.length === 1);
@@ -157,13 +157,13 @@ test("the same seed draws the same connections, another seed others", { timeout 
     const opened = (await client.events()).events.filter((event) => event.kind === "connection-opened");
     return opened.map((event) => event.active.length).join("");
   };
-  const [first, same, other] = await Promise.all([draws(11), draws(11), draws(12)]);
+  const [first, same, other] = await Promise.all([activations(11), activations(11), activations(12)]);
   assert.equal(first?.length, 40);
   assert.equal(first, same);
   assert.notEqual(first, other);
 });
 
-test("a delay beyond what timers take waits instead of firing at once", { timeout }, async (t) => {
+test("a delay beyond setTimeout's maximum waits instead of firing at once", { timeout }, async (t) => {
   const client = await startToxiproxy(t);
   const { address } = await startServer(t, echo);
   const [proxy] = await client.populate([proxyTo(address)]);
@@ -177,7 +177,7 @@ test("a delay beyond what timers take waits instead of firing at once", { timeou
   await peer.until(() => peer.length === 1);
 });
 
-test("what passed and what was held back is known while connections are open, and after they have ended", {
+test("traffic counts cover both open and closed connections", {
   timeout,
 }, async (t) => {
   const client = await startToxiproxy(t);
@@ -190,7 +190,11 @@ test("what passed and what was held back is known while connections are open, an
   const passed = { receivedBytes: 5, sentBytes: 5 };
   assert.deepEqual(await client.traffic(), { p: { upstream: passed, downstream: passed, open: 1, closed: 0 } });
   await client.addToxic("p", {
-    ...{ name: "cut", type: "timeout", stream: "upstream", toxicity: 1, attributes: { timeout: 0 } },
+    name: "cut",
+    type: "timeout",
+    stream: "upstream",
+    toxicity: 1,
+    attributes: { timeout: 0 },
   });
   peer.socket.write("678");
   await eventually(async () => (await client.traffic())?.["p"]?.upstream.receivedBytes === 8);

@@ -1,4 +1,4 @@
-/** A link under every order of events: what comes out is what went in, whatever toxics came, changed and went meanwhile. */
+/** Links and toxics on a manual clock, including property tests over random sequences of toxic changes. */
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
@@ -11,7 +11,7 @@ import { pieceEnds } from "../../src/toxiproxy/toxics/slicer.ts";
 import fc from "../support/fast-check.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
-/** As much of a socket as a link uses. */
+/** The part of a socket that a link uses. */
 class FakeSocket extends EventEmitter {
   readonly written: Buffer[] = [];
   writableNeedDrain = false;
@@ -96,7 +96,7 @@ function start(seed: number): { link: Link; clock: ManualClock; source: FakeSock
   return { link, clock, source, destination };
 }
 
-test("whatever comes, changes and goes, every byte arrives once, in order, and the end comes last", () => {
+test("under any sequence of toxic changes, every byte arrives once and in order, followed by EOF", () => {
   const property = fc.property(fc.array(step, { maxLength: 60 }), fc.boolean(), fc.nat(), (steps, endsEarly, seed) => {
     const { link, clock, source, destination } = start(seed);
     const toxics: Toxic[] = [];
@@ -139,7 +139,7 @@ test("whatever comes, changes and goes, every byte arrives once, in order, and t
   fc.assert(property, { numRuns: 300 });
 });
 
-test("a latency stage holds at most its queue before the source is paused, and lets go of it again", () => {
+test("a full latency queue pauses the source, and draining it resumes the source", () => {
   const { link, clock, source, destination } = start(1);
   link.add(toxic({ type: "latency", attributes: { latency: 1000 } }));
   for (let i = 0; i < 1024; i++) {
@@ -198,13 +198,13 @@ test("a stalled link whose destination is gone collects nothing", () => {
   source.emit("data", Buffer.alloc(70_000));
   assert.equal(source.isPaused(), true);
   destination.emit("close");
-  assert.equal(source.isPaused(), false, "read on, to see it end");
+  assert.equal(source.isPaused(), false, "the source is read to see its EOF");
   source.emit("data", Buffer.alloc(70_000));
   assert.equal(source.isPaused(), false);
   assert.equal(destination.written.length, 0);
 });
 
-test("a reset_peer that has begun is not called off by update or removal, and drops what comes", () => {
+test("a triggered reset_peer is not cancelled by an update or removal, and drops later data", () => {
   const { link, clock, source, destination } = start(1);
   const reset = toxic({ type: "reset_peer", attributes: { timeout: 100 } });
   link.add(reset);
@@ -240,11 +240,11 @@ test("a slicer's pieces cover the chunk, none above average plus variation, none
   fc.assert(property, { numRuns: 200 });
 });
 
-test("request bodies mean what JSON.parse says, also with something behind them, and cut short they are refused", () => {
+test("the decoder agrees with JSON.parse, ignores trailing text and rejects truncated input", () => {
   const plain = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(plain);
     if (typeof value !== "object" || value === null) return value;
-    // A number keeps the text it was written as.
+    // The decoder wraps numbers to keep their source text.
     if (Object.getPrototypeOf(value) !== Object.prototype) return Number((value as { text: string }).text);
     return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, plain(inner)]));
   };

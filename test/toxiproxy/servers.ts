@@ -1,6 +1,6 @@
 /**
- * The two servers that must not be told apart: ours and the real one. The real one is `TOXIPROXY_SERVER`, or `toxiproxy-server`
- * on the PATH, or is built once by the machine's Go toolchain into the user's cache directory.
+ * Runs conformance tests against the embedded server and Shopify's. The latter is `TOXIPROXY_SERVER`, or
+ * `toxiproxy-server` on the PATH, or is built once with the local Go toolchain into the user's cache directory.
  */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -16,22 +16,22 @@ import { endsWithUs } from "../support/resources.ts";
 import { startToxiproxy } from "./support.ts";
 
 const MODULE = "github.com/Shopify/toxiproxy/v2";
-const BUILD_LIMIT_MS = 180_000;
-const START_LIMIT_MS = 20_000;
-const TEST_LIMIT_MS = 120_000;
+const BUILD_TIMEOUT_MS = 180_000;
+const START_TIMEOUT_MS = 20_000;
+const TEST_TIMEOUT_MS = 120_000;
 const MAIN: string = fileURLToPath(new URL("../../src/toxiproxy/main.js", import.meta.url));
 
 export interface Target {
   readonly name: "ours" | "real";
-  /** Of the 2.x line whose behaviour it has. */
+  /** The minor version of Toxiproxy 2 whose behaviour the server has. */
   readonly minor: number;
-  /** Program and first arguments, to which the flags of section 1 are added. */
+  /** The program and its leading arguments, to which server flags are appended. */
   readonly command: readonly string[];
-  /** A server of the test's own, without proxies. */
+  /** Starts a fresh server for one test. */
   start(t: TestContext): Promise<ToxiproxyClient>;
 }
 
-/** The newest release whose behaviour is known here. By name: not every module index lists it, so "latest" can be an old one. */
+/** The newest release that the tests cover. It is pinned because some module proxies resolve "latest" to an old one. */
 const NEWEST_MINOR = 12;
 const RELEASE = `v2.${NEWEST_MINOR}.0`;
 
@@ -42,7 +42,7 @@ export const OURS: Target = {
   start: startToxiproxy,
 };
 
-/** The real server, or why there is none. */
+/** Shopify's server, or the reason why it is unavailable. */
 export async function findReal(): Promise<Target | string> {
   const binary = await realBinary();
   if (!binary.startsWith("/")) return binary;
@@ -71,13 +71,13 @@ async function realBinary(): Promise<string> {
   return await buildOnce(folder, built);
 }
 
-/** Several test files may come here at once: one builds, the others wait for it. */
+/** Several test files may call this concurrently: one builds, and the others wait. */
 async function buildOnce(folder: string, built: string): Promise<string> {
   const lock = join(folder, "building");
   try {
     closeSync(openSync(lock, "wx"));
   } catch {
-    while (existsSync(lock) && Date.now() - statSync(lock).mtimeMs < BUILD_LIMIT_MS) await sleep(100);
+    while (existsSync(lock) && Date.now() - statSync(lock).mtimeMs < BUILD_TIMEOUT_MS) await sleep(100);
     return existsSync(built) ? built : "another process could not build the real server";
   }
   const scratch = join(folder, `build-${process.pid}`);
@@ -86,14 +86,14 @@ async function buildOnce(folder: string, built: string): Promise<string> {
     const go = spawn("go", ["install", `${MODULE}/cmd/server@${RELEASE}`], {
       env: environment,
       stdio: ["ignore", "ignore", "pipe"],
-      timeout: BUILD_LIMIT_MS,
+      timeout: BUILD_TIMEOUT_MS,
     });
-    let said = "";
+    let printed = "";
     go.stderr.on("data", (bytes: Buffer) => {
-      said = (said + bytes.toString()).slice(-2000);
+      printed = (printed + bytes.toString()).slice(-2000);
     });
     const [code] = (await once(go, "exit")) as [number | null];
-    if (code !== 0) return `go install ${MODULE}/cmd/server@${RELEASE} failed: ${said.trim().split("\n").at(-1)}`;
+    if (code !== 0) return `go install ${MODULE}/cmd/server@${RELEASE} failed: ${printed.trim().split("\n").at(-1)}`;
     renameSync(join(scratch, "server"), built);
     return built;
   } finally {
@@ -102,13 +102,13 @@ async function buildOnce(folder: string, built: string): Promise<string> {
   }
 }
 
-/** Go notes in each binary from which version of which module it was built; a build from a checkout has none. */
+/** Reads the module version that Go embeds in the binary. A build from a checkout has none and counts as the newest. */
 function minorOf(binary: string): number {
   const found = /\bmod\tgithub\.com\/Shopify\/toxiproxy\/v2\tv2\.(\d+)\./.exec(readFileSync(binary, "latin1"));
   return found === null ? NEWEST_MINOR : Number(found[1]);
 }
 
-/** Ends what was started for it. */
+/** Registers cleanup functions, like a test context. */
 export interface Owner {
   after(end: () => unknown): void;
 }
@@ -116,11 +116,11 @@ export interface Owner {
 export interface ServerProcess {
   readonly child: ChildProcess;
   readonly client: ToxiproxyClient;
-  /** What it printed so far. */
+  /** The most recent output of the process. */
   readonly output: () => string;
 }
 
-/** One as a process of its own, which answers; ended by its owner. */
+/** Starts a server process and waits until it responds. The owner's cleanup kills it. */
 export async function startProcess(
   t: Owner,
   target: Target,
@@ -135,24 +135,24 @@ export async function startProcess(
   });
   endsWithUs(child);
   t.after(() => child.kill("SIGKILL"));
-  let said = "";
+  let printed = "";
   for (const stream of [child.stdout, child.stderr])
     stream?.on("data", (bytes: Buffer) => {
-      said = (said + bytes.toString()).slice(-100_000);
+      printed = (printed + bytes.toString()).slice(-100_000);
     });
   const client = new ToxiproxyClient(`http://127.0.0.1:${port}`);
-  await answering(client, child, () => said);
-  return { child, client, output: () => said };
+  await waitUntilReady(client, child, () => printed);
+  return { child, client, output: () => printed };
 }
 
-async function answering(client: ToxiproxyClient, child: ChildProcess, output: () => string): Promise<void> {
-  const deadline = Date.now() + START_LIMIT_MS;
+async function waitUntilReady(client: ToxiproxyClient, child: ChildProcess, output: () => string): Promise<void> {
+  const deadline = Date.now() + START_TIMEOUT_MS;
   for (;;) {
     try {
       await fetch(`${client.url}/version`).then((answer) => answer.text());
       return;
     } catch {
-      if (child.exitCode !== null || Date.now() > deadline) throw new Error(`the server does not answer: ${output()}`);
+      if (child.exitCode !== null || Date.now() > deadline) throw new Error(`the server does not respond: ${output()}`);
       await sleep(10);
     }
   }
@@ -160,7 +160,7 @@ async function answering(client: ToxiproxyClient, child: ChildProcess, output: (
 
 export type Claim = (t: TestContext, target: Target) => Promise<void>;
 
-/** One title, tested on ours and on the real one; `sinceMinor`: older versions of the real server behaved otherwise. */
+/** Registers each claim as a test of both servers. A claim is skipped for versions older than its `sinceMinor`. */
 export async function conformance(
   name: string,
   claims: (claim: (title: string, body: Claim, sinceMinor?: number) => void) => void,
@@ -174,8 +174,8 @@ export async function conformance(
         const skip =
           typeof target === "string"
             ? target
-            : target.minor < sinceMinor && `2.${target.minor} is older than 2.${sinceMinor}, which brought this`;
-        test(what, { skip, timeout: TEST_LIMIT_MS }, (t) => body(t, target as Target));
+            : target.minor < sinceMinor && `2.${target.minor} is older than 2.${sinceMinor}, which introduced this`;
+        test(what, { skip, timeout: TEST_TIMEOUT_MS }, (t) => body(t, target as Target));
       });
     });
   }

@@ -1,3 +1,4 @@
+/** Fixtures for proxy tests: an in-process Toxiproxy, TCP servers and recording clients. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import type { TestContext } from "node:test";
@@ -8,7 +9,7 @@ import { EventLog } from "../../src/toxiproxy/events.ts";
 import { Metrics } from "../../src/toxiproxy/metrics.ts";
 import { Proxies } from "../../src/toxiproxy/proxies.ts";
 
-/** A Toxiproxy inside the test's process. */
+/** Starts the embedded Toxiproxy in the test's process. */
 export async function startToxiproxy(t: TestContext): Promise<ToxiproxyClient> {
   const events = new EventLog(nodeClock);
   const metrics = new Metrics({ proxy: false, runtime: false });
@@ -47,7 +48,7 @@ export async function startServer(
 
 export const echo = (socket: Socket): void => void socket.pipe(socket);
 
-/** A client connection that remembers everything it received. */
+/** A socket that records everything it receives. */
 export class Peer {
   readonly socket: Socket;
   readonly #parts: Buffer[] = [];
@@ -85,7 +86,7 @@ export class Peer {
     return this.#length;
   }
 
-  /** Waits, without a limit of its own: the test's time-out is the limit. */
+  /** Waits for a condition on this socket. Only the test's timeout bounds the wait. */
   async until(condition: (peer: Peer) => boolean): Promise<void> {
     while (!condition(this)) {
       await new Promise<void>((resolve) => {
@@ -104,7 +105,7 @@ export async function dial(t: TestContext, address: string): Promise<Peer> {
   return peer;
 }
 
-/** Polls a condition that no event announces. */
+/** Polls a condition that has no event to wait for. */
 export async function eventually(condition: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 5));
 }

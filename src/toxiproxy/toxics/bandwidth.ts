@@ -1,3 +1,4 @@
+/** The `bandwidth` toxic. */
 import type { Timer } from "../../env/clock.ts";
 import {
   type Attributes,
@@ -9,14 +10,14 @@ import {
   type ToxicKind,
 } from "./stage.ts";
 
-/** Little is held back here: what the line cannot take waits in the kernel's buffers and at the sender. */
+/** A small buffer, so that excess data backs up into the kernel's buffers and the sender. */
 const QUEUE_MAX_BYTES: number = 64 * 1024;
-/** A chunk that takes longer than this leaves in pieces this long. */
+/** A chunk that would take longer than this to send is split into pieces of this duration. */
 const PIECE_MS = 100;
 
 /**
- * A line of `rate` KB/s (1 KB = 1000 bytes) for each direction of each connection. Rate 0 stalls it for ever but keeps the
- * data; taking the toxic away delivers what was held.
+ * Limits each connection to `rate` KB/s (1 KB = 1000 bytes). Rate 0 blocks indefinitely without losing data: removing
+ * the toxic delivers what was buffered.
  */
 export const BANDWIDTH: ToxicKind = {
   type: "bandwidth",
@@ -26,11 +27,11 @@ export const BANDWIDTH: ToxicKind = {
 
 class BandwidthStage implements Stage {
   readonly #port: StagePort;
-  /** KB/s, and so also bytes per millisecond. */
+  /** In KB/s, which equals bytes per millisecond. */
   readonly #rate: number;
   readonly #queue: Chunk[] = [];
   #heldBytes = 0;
-  /** When the line has carried all it was given so far: counted from the last such time, so that late timers are made up for. */
+  /** When the data scheduled so far will have been sent. */
   #freeAtMs = Number.NEGATIVE_INFINITY;
   #ended = false;
   #timer: Timer | null = null;

@@ -1,3 +1,4 @@
+/** The registry of toxic types. */
 import { BANDWIDTH } from "./bandwidth.ts";
 import { LATENCY } from "./latency.ts";
 import { LIMIT_DATA } from "./limit-data.ts";
@@ -8,7 +9,7 @@ import { SLOW_CLOSE } from "./slow-close.ts";
 import type { ToxicKind } from "./stage.ts";
 import { TIMEOUT } from "./timeout.ts";
 
-/** Every type of toxic the API accepts. */
+/** Every toxic type that the API accepts, by name. */
 export const TOXIC_KINDS: ReadonlyMap<string, ToxicKind> = new Map(
   [NOOP, LATENCY, BANDWIDTH, SLOW_CLOSE, TIMEOUT, RESET_PEER, SLICER, LIMIT_DATA].map((kind) => [kind.type, kind]),
 );

@@ -1,3 +1,4 @@
+/** The `latency` toxic. */
 import type { Timer } from "../../env/clock.ts";
 import {
   type Attributes,
@@ -9,12 +10,12 @@ import {
   type ToxicKind,
 } from "./stage.ts";
 
-/** With chunks of at most 32 KiB: 32 MiB in flight on one direction, so that delay alone does not cap the bandwidth. */
+/** With 32 KiB chunks this allows 32 MiB in flight per direction, so that latency alone does not limit throughput. */
 const QUEUE_MAX_CHUNKS = 1024;
 
 /**
- * Each chunk leaves at its read time plus `latency` ms, varied uniformly by up to `jitter` ms but never out of order. Chunks
- * travel side by side: the delay shifts the stream, it does not stretch it.
+ * Delays each chunk by `latency` ms plus or minus up to `jitter` ms, without reordering. Chunks are delayed
+ * concurrently, so the delays of consecutive chunks do not add up.
  */
 export const LATENCY: ToxicKind = {
   type: "latency",
@@ -48,7 +49,7 @@ class LatencyStage implements Stage {
   }
 
   receive(chunk: Chunk): void {
-    this.#lastDueMs = Math.max(this.#lastDueMs, chunk.readAtMs + this.#drawDelayMs());
+    this.#lastDueMs = Math.max(this.#lastDueMs, chunk.readAtMs + this.#randomDelayMs());
     this.#queue.push({ chunk, dueMs: this.#lastDueMs });
     this.#release();
   }
@@ -67,19 +68,19 @@ class LatencyStage implements Stage {
     return interrupted === undefined ? NOTHING_HELD : { interrupted, waiting };
   }
 
-  #drawDelayMs(): number {
+  #randomDelayMs(): number {
     if (this.#jitterMs <= 0) return this.#latencyMs;
     return this.#latencyMs - this.#jitterMs + Math.floor(this.#port.prng.float() * 2 * this.#jitterMs);
   }
 
-  /** Passes on what is due; one timer waits for the head of the queue. */
+  /** Forwards the chunks that are due, and sets one timer for the next. */
   #release(): void {
     if (this.#timer !== null) return;
     const nowMs = this.#port.clock.monotonicMs();
     let next = this.#queue[this.#head];
     while (next !== undefined && next.dueMs <= nowMs) {
       this.#head++;
-      // The time it was due is its new read time, so that two latencies in a row add up.
+      // Use the due time as the new read time, so that chained latency toxics add up.
       this.#port.forward({ bytes: next.chunk.bytes, readAtMs: next.dueMs });
       next = this.#queue[this.#head];
     }

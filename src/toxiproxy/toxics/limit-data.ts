@@ -1,3 +1,4 @@
+/** The `limit_data` toxic. */
 import {
   type Attributes,
   type Chunk,
@@ -8,7 +9,7 @@ import {
   type ToxicKind,
 } from "./stage.ts";
 
-/** Passes `bytes` bytes of each connection and then ends it; the count lasts over updates. 0 ends it on the first data. */
+/** Closes a connection after `bytes` bytes; with 0, at the first data. The count survives updates of the toxic. */
 export const LIMIT_DATA: ToxicKind = {
   type: "limit_data",
   attributeNames: ["bytes"],

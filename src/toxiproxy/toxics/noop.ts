@@ -1,6 +1,7 @@
+/** The `noop` toxic. */
 import { type Chunk, type Held, NOTHING_HELD, type Stage, type StagePort, type ToxicKind } from "./stage.ts";
 
-/** Lets everything pass: also what a toxic is on the connections its toxicity spares. */
+/** Forwards everything. It also stands in for a toxic on connections where that is inactive. */
 export const NOOP: ToxicKind = {
   type: "noop",
   attributeNames: [],

@@ -1,3 +1,4 @@
+/** The `reset_peer` toxic. */
 import type { Timer } from "../../env/clock.ts";
 import {
   type Attributes,
@@ -10,8 +11,8 @@ import {
 } from "./stage.ts";
 
 /**
- * The first data, or the end, is dropped and ends the connection `timeout` ms later: with a reset where the toxic was there when
- * the connection opened, else like any other end. An idle connection stays. Once begun, it cannot be called off.
+ * Drops all data, and closes the connection `timeout` ms after the first data or EOF; an idle connection stays open.
+ * The close is a TCP reset if the toxic existed when the connection was opened. Once triggered, it cannot be cancelled.
  */
 export const RESET_PEER: ToxicKind = {
   type: "reset_peer",
@@ -31,7 +32,7 @@ class ResetPeerStage implements Stage {
     this.#timeoutMs = attributes["timeout"] ?? 0;
   }
 
-  get doomed(): boolean {
+  get isClosing(): boolean {
     return this.#timer !== null;
   }
 

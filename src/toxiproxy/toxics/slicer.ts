@@ -1,13 +1,14 @@
+/** The `slicer` toxic. */
 import type { Prng } from "../../base/prng.ts";
 import type { Timer } from "../../env/clock.ts";
 import type { Attributes, Chunk, Held, Stage, StagePort, ToxicKind } from "./stage.ts";
 
-/** A timer late by no more than this is made up for: timers are coarser than the delays asked for. */
+/** Timer lateness up to this is compensated, because timers are coarser than the microsecond delays. */
 const CATCH_UP_MS = 2;
 
 /**
- * Cuts each chunk into pieces of about `average_size` bytes, give or take `size_variation`, and waits `delay` microseconds after
- * each. Where the two leave no size at all (the real server would cut for ever) pieces have one byte.
+ * Splits each chunk into pieces of `average_size` plus or minus `size_variation` bytes, and waits `delay` microseconds
+ * after each. If that size is not positive, pieces are one byte (Shopify's server would recurse forever).
  */
 export const SLICER: ToxicKind = {
   type: "slicer",
@@ -22,10 +23,11 @@ class SlicerStage implements Stage {
   readonly #delayMs: number;
   readonly #waiting: Chunk[] = [];
   #current: Chunk | null = null;
-  /** Of the current chunk: what has left, and where the other pieces end, the next one last. */
+  /** Number of bytes of the current chunk that were sent. */
   #sentBytes = 0;
+  /** The end offsets of the current chunk's remaining pieces, in descending order. */
   #ends: number[] = [];
-  /** When the next piece may leave. */
+  /** The earliest time at which the next piece may be sent. */
   #nextAtMs = Number.NEGATIVE_INFINITY;
   #ended = false;
   #timer: Timer | null = null;
@@ -37,7 +39,7 @@ class SlicerStage implements Stage {
     this.#delayMs = Math.max(0, attributes["delay"] ?? 0) / 1000;
   }
 
-  /** One chunk is worked on; others wait at the source. */
+  /** The stage handles one chunk at a time, and pauses the source meanwhile. */
   get full(): boolean {
     return this.#current !== null || this.#waiting.length > 0;
   }
@@ -85,7 +87,7 @@ class SlicerStage implements Stage {
     });
   }
 
-  /** False: there is no more. */
+  /** Starts on the next chunk; returns false if there is none. */
   #begin(): boolean {
     const chunk = this.#waiting.shift();
     if (chunk === undefined) return false;
@@ -105,7 +107,10 @@ class SlicerStage implements Stage {
   }
 }
 
-/** Halves again and again, the middle moved at random, until every piece is small enough. Ends of the pieces, ascending. */
+/**
+ * Splits recursively near the middle, with a random offset, until every piece is small enough. Returns the pieces' end
+ * offsets, ascending.
+ */
 export function pieceEnds(length: number, averageBytes: number, variationBytes: number, prng: Prng): number[] {
   const maxBytes = Math.max(1, averageBytes + variationBytes);
   const ends: number[] = [];
@@ -115,7 +120,7 @@ export function pieceEnds(length: number, averageBytes: number, variationBytes: 
       return;
     }
     const moved = variationBytes > 0 ? Math.floor(prng.float() * 2 * variationBytes) - variationBytes : 0;
-    // A variation above the average could reach beyond the piece.
+    // Clamp, because a variation above the average could move the split outside the piece.
     const middle = Math.min(end - 1, Math.max(start + 1, start + Math.floor((end - start) / 2) + moved));
     cut(start, middle);
     cut(middle, end);

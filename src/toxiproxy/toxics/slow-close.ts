@@ -1,3 +1,4 @@
+/** The `slow_close` toxic. */
 import type { Timer } from "../../env/clock.ts";
 import {
   type Attributes,
@@ -9,7 +10,7 @@ import {
   type ToxicKind,
 } from "./stage.ts";
 
-/** Data passes; only the end of the stream is held back, by `delay` ms. */
+/** Forwards data immediately, and delays EOF by `delay` ms. */
 export const SLOW_CLOSE: ToxicKind = {
   type: "slow_close",
   attributeNames: ["delay"],

@@ -1,59 +1,60 @@
+/** The interfaces that a toxic implements. */
 import type { Prng } from "../../base/prng.ts";
 import type { Clock } from "../../env/clock.ts";
 
-/** A piece of the byte stream and the (possibly already delayed) time at which it was read, in the clock's milliseconds. */
+/** A piece of the byte stream. `readAtMs` is the monotonic time at which it was read, plus any latency added so far. */
 export interface Chunk {
   readonly bytes: Uint8Array;
   readonly readAtMs: number;
 }
 
-/** What a stage held when it was stopped, in order. */
+/** The data that a stage had buffered when it was stopped. */
 export interface Held {
-  /** The chunk in work: it leaves at once, whatever follows. */
+  /** The chunk being processed, which is forwarded immediately. */
   readonly interrupted: Chunk | null;
-  /** Chunks not yet begun: whoever follows gets them as if they came only now. */
+  /** The chunks behind it, which the replacement stage receives as new input. */
   readonly waiting: readonly Chunk[];
 }
 
 export const NOTHING_HELD: Held = { interrupted: null, waiting: [] };
 
 /**
- * One toxic at work on one direction of one connection: a FIFO of chunks with the end of the stream behind them. It knows no
- * sockets: what it lets pass goes to its port.
+ * A running instance of a toxic on one direction of one connection: a FIFO of chunks followed by EOF. It has no access
+ * to sockets, and sends its output to its port.
  */
 export interface Stage {
   receive(chunk: Chunk): void;
-  /** The stream ended; nothing more is received. */
+  /** Signals EOF. `receive` is not called afterwards. */
   end(): void;
-  /** Stops its timers and hands back what it holds; nothing but another `stop` follows. */
+  /** Cancels the stage's timers and returns its buffered data. Only `stop` may be called afterwards. */
   stop(): Held;
   /** True while the source should stop reading. */
   readonly full: boolean;
-  /** True once it is bound to end the stream: an update or removal no longer touches it. */
-  readonly doomed?: boolean;
+  /** True once the stage is committed to closing the stream. Updates and removal no longer affect it. */
+  readonly isClosing?: boolean;
 }
 
-/** Where a stage's output goes and what it may use. */
+/** A stage's output and dependencies. */
 export interface StagePort {
   readonly clock: Clock;
   readonly prng: Prng;
-  /** Belongs to the toxic's place in one link: lasts over updates and new draws, goes with the toxic. */
+  /** Per-link state that survives restarts of the stage, until the toxic is removed. */
   readonly memory: { passedBytes: number };
   forward(chunk: Chunk): void;
-  /** Ends the stream for everything behind this stage; what it receives afterwards is dropped. A second call does nothing. */
+  /** Sends EOF onwards, and drops any later input. Further calls do nothing. */
   end(): void;
 }
 
 export type Attributes = Readonly<Record<string, number>>;
 
-/** One type of toxic: the API knows it by `type`, a link by `start`. */
+/** A toxic type. `type` is its name in the API, and `start` creates a stage for one link. */
 export interface ToxicKind {
   readonly type: string;
-  /** All are integers and default to 0. */
+  /** All attributes are integers and default to 0. */
   readonly attributeNames: readonly string[];
-  /** Taking the toxic away ends every connection it was on, whatever its toxicity. */
+  /** Removing the toxic closes all its connections, regardless of toxicity. */
   readonly closesOnRemoval?: boolean;
-  /** A connection that opens with it on either direction is reset instead of closed, whatever its toxicity. */
+  /** Connections opened while the toxic exists in either direction end with a TCP reset, regardless of toxicity. */
   readonly resetsConnection?: boolean;
   start(port: StagePort, attributes: Attributes): Stage;
 }

@@ -1,3 +1,4 @@
+/** The `timeout` toxic. */
 import type { Timer } from "../../env/clock.ts";
 import {
   type Attributes,
@@ -10,8 +11,8 @@ import {
 } from "./stage.ts";
 
 /**
- * Drops all data. With `timeout` > 0 the connection ends after that many ms without data; 0 swallows for ever. Ending on removal
- * makes a clean heal: a stream with a hole in it must not go on.
+ * Drops all data, and closes the connection after `timeout` ms without data (0: never). Removing the toxic closes its
+ * connections too, because a stream with missing bytes must not continue.
  */
 export const TIMEOUT: ToxicKind = {
   type: "timeout",
