@@ -14,7 +14,10 @@ interface CommandEntry {
   load(): Promise<(program: Command, exit: (code: number) => void) => void>;
 }
 
-/** In the order of the help text. Only the module of the command that is called is loaded: all of them take half a second. */
+/**
+ * In the order of the help text. Only the module of the command that is called is loaded: all of them take half a
+ * second.
+ */
 const COMMANDS: readonly CommandEntry[] = [
   {
     form: "run [options] [plan]",
@@ -88,7 +91,7 @@ const COMMANDS: readonly CommandEntry[] = [
   },
   {
     form: "sim [options]",
-    about: "simulate whole clusters under faults, each from one seed; judge every answer and what must always hold",
+    about: "run deterministic simulations of a cluster under faults, checking invariants and responses",
     load: async () => (await import("./sim/sim.ts")).addSim,
   },
   {
@@ -98,12 +101,12 @@ const COMMANDS: readonly CommandEntry[] = [
   },
   {
     form: "doctor [options]",
-    about: "say what this machine can do: the exit code is 0 when it can run the quickstart",
+    about: "check this machine's requirements and optional tools; exits with 0 if the quickstart can run",
     load: async () => (await import("./doctor/doctor.ts")).addDoctor,
   },
   {
     form: "inspect [options] <data-dir>",
-    about: "print the log and the snapshots in a member's data directory; changes nothing",
+    about: "print the WAL records and snapshots in an etcd-ts data directory (read-only)",
     load: async () => (await import("./inspect/inspect.ts")).addInspect,
   },
   {
