@@ -217,14 +217,10 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   "src/harness/model": [],
   "src/harness/stats": ["src/base"],
   "src/harness/host": ["src/base", "src/env", "src/env/node", "src/harness/model"],
-  "src/harness/plan": [
-    "src/harness/host",
-    "src/base",
-    "src/harness/model",
-    "src/harness/metrics",
-    "src/mutants/names.ts",
-  ],
+  "src/harness/plan": ["src/harness/host", "src/base", "src/harness/model", "src/harness/metrics"],
   "src/harness/cluster": [
+    "src/harness/plan",
+    "src/mutants/names.ts",
     "src/harness/host",
     "src/base",
     "src/env",
@@ -274,7 +270,13 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/harness/metrics",
   ],
   // The stages of a run: everything that a plan can ask for meets here.
-  "src/harness/registry.ts": ["src/harness/cluster", "src/harness/faults", "src/harness/load", "src/harness/checks"],
+  "src/harness/registry.ts": [
+    "src/harness/model",
+    "src/harness/cluster",
+    "src/harness/faults",
+    "src/harness/load",
+    "src/harness/checks",
+  ],
   "src/harness/plugins": [
     "src/base",
     "src/harness/model",
@@ -465,6 +467,11 @@ const BANS: readonly Ban[] = [
     pattern: /\bsetTimeout\(|\bsetInterval\(/,
     where: /^src\/(base|proto|grpc|client|sim|mutants|etcd\/(?!main\.ts)|harness\/checks)/,
     instead: "env's Clock.after",
+  },
+  {
+    pattern: /(?:\bkind [!=]==|\bcase) "(?:ts|etcd|mutant|endpoints)"|[tT]arget\??\.kind [!=]==|\bdataFormat [!=]== "/,
+    where: /^src\/(?:commands|index|harness\/(?!cluster\/targets\/))/,
+    instead: "the target's capabilities, or isExternal",
   },
   { pattern: /\bMath\.random\(/, where: /^src\//, instead: "a seeded Prng handed in" },
   {

@@ -1,8 +1,9 @@
 /** `faultline bench read-modes`: its options and its output. */
+
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { headlineOf } from "../harness/model/outcome.ts";
 import { MEMBERS_MAX } from "../harness/model/plan.ts";
-import { parseTarget } from "../harness/plan/target.ts";
+import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { BUILT_IN } from "../harness/registry.ts";
 import { plain, table } from "../harness/report/markdown.ts";
 import { benchmarkReadModes } from "../harness/series/read-modes/benchmark.ts";
@@ -50,6 +51,7 @@ export function addBench(program: Command, exit: (code: number) => void): void {
 
 async function readModes(options: ReadModesOptions): Promise<number> {
   const { targets, members, delays: delaysMs, budget, out } = options;
+  for (const target of targets) readLaunchedTarget(target, BUILT_IN.targets, "faultline: --targets");
   const question = withinBudget({ targets, members, delaysMs }, budget);
   const command = commandLine(options);
   const runCommand = (folder: string): string => commandText(["run", folder]);
@@ -97,13 +99,7 @@ function list<Item>(flag: string, about: string, read: (text: string) => readonl
 }
 
 function readTargets(text: string): readonly string[] {
-  const targets = text.split(",");
-  for (const target of targets) {
-    const { kind } = parseTarget(target) ?? {};
-    if (kind === undefined || kind === "endpoints")
-      throw new InvalidArgumentError(`"${target}" is no store to launch; write ts, etcd, etcd=BINARY or etcd@3.7.3.`);
-  }
-  return [...new Set(targets)];
+  return [...new Set(text.split(","))];
 }
 
 function readSizes(text: string): readonly number[] {

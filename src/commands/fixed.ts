@@ -1,14 +1,15 @@
 /** `faultline fixed`: its options and its output. */
+
 import { type Command, InvalidArgumentError } from "commander";
+import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { EXIT } from "../harness/model/exit.ts";
-import type { Target } from "../harness/model/plan.ts";
-import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { readLaunchedTarget } from "../harness/plan/target.ts";
+import { BUILT_IN } from "../harness/registry.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/series/series.ts";
 import { type FixedAnswer, verifyFix } from "../harness/series/trials/fixed.ts";
 import { recordedFailures, TrialRunner } from "../harness/series/trials/runner.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
-import { checkLaunched } from "./shared/option-values.ts";
 import { print } from "./shared/print.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
@@ -31,8 +32,8 @@ export function addFixed(program: Command, exit: (code: number) => void): void {
   program
     .command("fixed")
     .argument("<plan>", "a plan that breaks a promise of the old build, or the folder of such a run")
-    .requiredOption("--old <target>", `the build that has the bug: ${TARGET_FORMS}`, checkLaunched)
-    .requiredOption("--new <target>", "the build that should not", checkLaunched)
+    .requiredOption("--old <target>", `the build that has the bug: ${TARGET_FORMS}`)
+    .requiredOption("--new <target>", "the build that should not")
     .option("--was <k/n>", "it failed in k of n runs elsewhere: here it has to fail only once", parseRate)
     .option("--out <dir>", "where the folders of runs that fail go", "reports")
     .option("--json", "print the answer as JSON")
@@ -40,7 +41,8 @@ export function addFixed(program: Command, exit: (code: number) => void): void {
 }
 
 async function fixed(argument: string, options: FixedCommandOptions): Promise<number> {
-  const targets = { old: parseTarget(options.old) as Target, new: parseTarget(options.new) as Target };
+  const read = (flag: "old" | "new") => readLaunchedTarget(options[flag], BUILT_IN.targets, `faultline: --${flag}`);
+  const targets = { old: read("old"), new: read("new") };
   const { plan, registry } = await loadPlanFile(argument, { target: targets.old, seed: null });
   const known = { failure: recordedFailures(argument)?.[0] ?? null, was: options.was ?? null };
   return await withSeriesContext("this run is the last", async (context) => {

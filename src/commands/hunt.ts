@@ -1,16 +1,17 @@
 /** `faultline hunt`: its options and its output. */
+
 import { join } from "node:path";
 import type { Command } from "commander";
 import { shellWord } from "../base/shell-word.ts";
+import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
-import type { LaunchedTarget } from "../harness/model/plan.ts";
-import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { BUILT_IN } from "../harness/registry.ts";
 import type { Kind } from "../harness/series/hunt/hunt.ts";
 import { huntTarget, PLAN_NAME_PREFIX } from "../harness/series/hunt/hunt-target.ts";
 import { outcomeOfHunt } from "../harness/series/hunt/outcome.ts";
 import { SHRUNK_FILE } from "../harness/series/shrink/shrink-run.ts";
-import { checkLaunched, drawSeed, parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
+import { drawSeed, parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
@@ -30,7 +31,7 @@ const PLANS_MAX = 1_000_000;
 /** `faultline hunt`: drawn plans, until something breaks or the time is over. */
 export function addHunt(program: Command, exit: (code: number) => void): void {
   addOutputOptions(program.command("hunt"))
-    .option("--target <target>", TARGET_FORMS, checkLaunched, "ts")
+    .option("--target <target>", TARGET_FORMS, "ts")
     .option("--budget <time>", "how long, shrinking included: 30m, 3h", parseBudget, 3_600_000)
     .option("--plans <n>", "at most so many plans", (text: string) => parseCount(text, PLANS_MAX, "plans"))
     .option("--seed <n>", "the first plan's; each next one has one more", parseSeed)
@@ -40,7 +41,7 @@ export function addHunt(program: Command, exit: (code: number) => void): void {
 }
 
 async function huntFor(options: HuntCommandOptions): Promise<number> {
-  const target = parseTarget(options.target) as LaunchedTarget;
+  const target = readLaunchedTarget(options.target, BUILT_IN.targets, "faultline: --target");
   const seed = options.seed ?? drawSeed();
   const request = { target, targetText: options.target, seed, budgetMs: options.budget, plansMax: options.plans };
   return await withSeriesContext("this run is the last", async (context) => {

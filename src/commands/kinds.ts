@@ -6,8 +6,8 @@ import { print } from "./shared/print.ts";
 
 export function addKinds(program: Command): void {
   addPluginOption(program.command("kinds")).action(async (options: PluginOptions) => {
-    const { faults, workloads, checks } = await registryOf(options);
-    const sections = Object.entries({ faults, workloads, checks }).map(
+    const { targets, faults, workloads, checks } = await registryOf(options);
+    const sections = Object.entries({ targets, faults, workloads, checks }).map(
       ([title, kinds]) => `${title}\n${planLines(kinds)}`,
     );
     await print([...sections, "`faultline schema plan` prints their settings."].join("\n\n"));

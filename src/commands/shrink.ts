@@ -1,14 +1,16 @@
 /** `faultline shrink`: its options and its output. */
+
 import type { Command } from "commander";
+import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { EXIT } from "../harness/model/exit.ts";
-import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
+import { isExternal } from "../harness/model/plan.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/series/series.ts";
 import { shrinkRun } from "../harness/series/shrink/shrink-run.ts";
 import { TrialRunner } from "../harness/series/trials/runner.ts";
 import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
-import { checkLaunched, parseCount } from "./shared/option-values.ts";
+import { parseCount } from "./shared/option-values.ts";
 import { print } from "./shared/print.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
@@ -27,7 +29,7 @@ export function addShrink(program: Command, exit: (code: number) => void): void 
   program
     .command("shrink")
     .argument("<run>", "the folder of a run that broke a promise or crashed a member, or a plan that does")
-    .option("--target <target>", `${TARGET_FORMS}: wins over the plan's`, checkLaunched)
+    .option("--target <target>", `${TARGET_FORMS}: wins over the plan's`)
     .option("--promise <name>", "which failure, where there are several: linearizable, watch (Ordered), crash")
     .option("--runs <n>", "at most so many runs", (text: string) => parseCount(text, RUNS_MAX, "runs"), 200)
     .option("--out <dir>", "where the folders of runs that fail go", "reports")
@@ -36,9 +38,8 @@ export function addShrink(program: Command, exit: (code: number) => void): void 
 }
 
 async function shrink(run: string, options: ShrinkCommandOptions): Promise<number> {
-  const target = options.target === undefined ? null : parseTarget(options.target);
-  const { plan, registry } = await loadPlanFile(run, { target, seed: null });
-  if (plan.target.kind === "endpoints")
+  const { plan, registry } = await loadPlanFile(run, { target: options.target, seed: null });
+  if (isExternal(plan.target))
     throw new CommandError("shrink starts a new cluster for each run: name a --target that faultline can launch");
   return await withSeriesContext("this run is the last", async (context) => {
     const { progress, interruption } = context;

@@ -2,11 +2,12 @@
 
 import type { Command } from "commander";
 import { displayName } from "../env/node/text-files.ts";
+import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
 import type { Plan } from "../harness/model/plan.ts";
+import { isExternal } from "../harness/model/plan.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
-import { parseTarget, TARGET_FORMS } from "../harness/plan/target.ts";
 import { readPlanText } from "../harness/plan/text.ts";
 import { refuseTargets } from "../harness/run/extra-targets.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
@@ -15,7 +16,6 @@ import { comparedPhase } from "../harness/series/compare/load.ts";
 import { LISTS } from "../harness/series/suite/schema.ts";
 import { accessOf } from "./run/endpoints.ts";
 import { CommandError } from "./shared/exit.ts";
-import { checkTarget } from "./shared/option-values.ts";
 import { addPluginOptions, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
 import { loadSuite } from "./suite/file.ts";
@@ -48,7 +48,7 @@ const SUITE_KEYS = ["budget", "targets", ...LISTS];
 export function addValidate(program: Command): void {
   addPluginOptions(program.command("validate"))
     .argument("<file>", "a plan or a suite: a file, - for standard input, or the name of one that ships")
-    .option("--target <target>", `${TARGET_FORMS}: overrides the file's`, checkTarget)
+    .option("--target <target>", `${TARGET_FORMS}: overrides the file's`)
     .option("--thresholds <file>", "check these thresholds against its metrics, too")
     .option("--json", "print the result as JSON")
     .action(async (argument: string, options: Options) => {
@@ -75,7 +75,7 @@ export async function validate(argument: string, options: Options): Promise<Vali
 
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
   const { target, thresholds, trust } = options;
-  const overrides = { target: target === undefined ? null : parseTarget(target), seed: 0, thresholdFile: thresholds };
+  const overrides = { target, seed: 0, thresholdFile: thresholds };
   const { plan, registry } = await loadPlanFile(file, {
     ...overrides,
     registry: await registryOf(options),
@@ -83,7 +83,7 @@ async function validatePlan(file: string, text: string, options: Options): Promi
     text,
   });
   // Nothing is sent, so endpoints on other machines need no consent here.
-  if (plan.target.kind === "endpoints") accessOf({ plan, registry }, { yes: true });
+  if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true });
   else refuseTargets(plan, registry, plan.target);
   return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [])] };
 }

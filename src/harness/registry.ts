@@ -1,12 +1,17 @@
-/** The registry: every kind of fault, workload and check that a plan can name, built in or added by a plugin. */
+/** The registry: every kind of target, fault, workload and check that a plan can name, built in or added by a plugin. */
+
 import { CHECK_KINDS } from "./checks/catalogue.ts";
 import type { CheckKind } from "./checks/kind.ts";
+import { TARGET_KINDS } from "./cluster/targets/catalogue.ts";
+import type { TargetKind } from "./cluster/targets/target.ts";
 import { FAULT_KINDS } from "./faults/catalogue.ts";
 import type { FaultKind } from "./faults/fault.ts";
 import { WORKLOAD_KINDS } from "./load/catalogue.ts";
 import type { WorkloadKind } from "./load/kind.ts";
+import type { Target } from "./model/plan.ts";
 
 export interface Registry {
+  readonly targets: readonly TargetKind<Target>[];
   readonly faults: readonly FaultKind[];
   readonly workloads: readonly WorkloadKind[];
   readonly checks: readonly CheckKind[];
@@ -16,6 +21,7 @@ export interface Registry {
 
 /** The registry without plugins. */
 export const BUILT_IN: Registry = {
+  targets: TARGET_KINDS,
   faults: FAULT_KINDS,
   workloads: WORKLOAD_KINDS,
   checks: CHECK_KINDS,

@@ -4,17 +4,18 @@
  * `--only shapes,watch,keys,pauses,micro` runs parts, `--json` prints figures for programs.
  * Of the shapes, `--members 3` and `--cell put --cell txn` run some; `--profile DIR` leaves CPU profiles of our members there.
  */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Bench } from "tinybench";
-import { type Program, programLabel } from "../../src/harness/cluster/targets/command-line.ts";
+import { findGoEtcd } from "../../src/harness/cluster/targets/go-etcd.ts";
 import { cacheFolder } from "../../src/harness/cluster/targets/go-etcd-build.ts";
-import { findProgram } from "../../src/harness/cluster/targets/resolve.ts";
 import { measureFanout } from "./store/fanout.ts";
 import { type Figure, figuresJson, figuresTable, meets } from "./store/figures.ts";
 import { measureMillion } from "./store/million.ts";
 import { measurePauses } from "./store/pauses.ts";
+import type { BenchServer } from "./store/servers.ts";
 import { measureShapes } from "./store/shapes.ts";
 import { addTasks } from "./tasks/store.ts";
 
@@ -49,14 +50,14 @@ const say = (text: string): void => {
 };
 
 /** Null: there is none to compare with. A smoke run builds nothing. */
-async function findEtcd(version: string): Promise<Program | null> {
+async function findEtcd(version: string): Promise<BenchServer | null> {
   if (version === "none") return null;
   if (smoke && !existsSync(join(cacheFolder(process.env), version, "etcd"))) {
     say(`etcd ${version} is not built on this machine: nothing to compare with`);
     return null;
   }
-  const target = { kind: "etcd", source: { kind: "version", version } } as const;
-  return await findProgram(target, { environment: process.env, say, signal: new AbortController().signal });
+  const context = { environment: process.env, say, signal: new AbortController().signal };
+  return { kind: "etcd", ...(await findGoEtcd({ kind: "version", version }, context)) };
 }
 
 async function measureMicro(): Promise<readonly Figure[]> {
@@ -71,7 +72,7 @@ async function measureMicro(): Promise<readonly Figure[]> {
 }
 
 async function main(): Promise<void> {
-  const ours: Program = { kind: "ts" };
+  const ours: BenchServer = { kind: "ts" };
   const theirs = await findEtcd(flags.etcd);
   const common = { ours, theirs, rounds, say };
   const figures: Figure[] = [];
@@ -87,7 +88,7 @@ async function main(): Promise<void> {
     figures.push(...(await measureMillion({ ...common, keys, settleMs: smoke ? 200 : 5000 })));
   if (parts.includes("pauses"))
     figures.push(...(await measurePauses({ ...common, keys, durationMs: 5 * durationMs, where: flags.where })));
-  const label = theirs === null ? "nothing beside it" : programLabel(theirs);
+  const label = theirs?.kind === "etcd" ? `etcd ${theirs.version} (${theirs.compiler})` : "nothing beside it";
   if (flags.json)
     console.log(
       JSON.stringify(

@@ -10,7 +10,6 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Interrupt } from "../../src/commands/shared/interrupt.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
-import { parseTarget } from "../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
 import { Series } from "../../src/harness/series/series.ts";
@@ -27,7 +26,7 @@ const { values } = parseArgs({
 });
 
 const trials = values.smoke ? 2 : Number(values.trials);
-const { plan } = await loadPlanFile("trial", { target: parseTarget(values.target), seed: 1 });
+const { plan } = await loadPlanFile("trial", { target: values.target, seed: 1 });
 const reportsDir = mkdtempSync(join(tmpdir(), "faultline-trials-"));
 const progress = new Progress();
 const interrupt = new Interrupt(() => progress.say("the trials that run are the last"));

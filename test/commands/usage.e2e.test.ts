@@ -30,7 +30,7 @@ test("an unknown flag, command or seed is one clear line and exit code 64", asyn
     [["bench", "read-modes", "--delays", "5ms"], /^faultline: .*--delays.*whole numbers of milliseconds from 0 to 100/],
     [
       ["bench", "read-modes", "--targets", "ts,endpoints=a"],
-      /^faultline: .*--targets.*"endpoints=a" is no store to launch/,
+      /^faultline: .*--targets.*"endpoints=a" is an external cluster/,
     ],
     [
       ["run", place.plan, "--repeat", "1.5"],
@@ -48,10 +48,7 @@ test("an unknown flag, command or seed is one clear line and exit code 64", asyn
       /^faultline: .*--runs.*a number of runs is a whole number from 1 to 10000/,
     ],
     [["shrink", place.plan, "--target", "mutant:skipsync"], /^faultline: .*there is no mutant "skipsync"; the nearest/],
-    [
-      ["fixed", place.plan, "--old", "ts", "--new", "endpoints=a"],
-      /^faultline: .*--new.*each run starts a new cluster/,
-    ],
+    [["fixed", place.plan, "--old", "ts", "--new", "endpoints=a"], /^faultline: .*--new.*is an external cluster/],
     [["schema", "verdict"], /^faultline: unknown schema "verdict"; expected one of: plan, suite/],
   ] as const) {
     const { code, stdout, stderr } = await faultline(...args);

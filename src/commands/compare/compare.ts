@@ -3,9 +3,11 @@
 import { join } from "node:path";
 import type { Command } from "commander";
 import { parseDurationMs } from "../../base/duration.ts";
+import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../harness/model/outcome.ts";
-import { parseTarget, TARGET_FORMS, targetMistake } from "../../harness/plan/target.ts";
+import { readLaunchedTarget } from "../../harness/plan/target.ts";
+import { BUILT_IN } from "../../harness/registry.ts";
 import { codeBlock } from "../../harness/report/markdown.ts";
 import { calibrate } from "../../harness/series/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../../harness/series/compare/compare.ts";
@@ -127,11 +129,7 @@ function durationOf({ duration }: Options): number | undefined {
 }
 
 function askedTarget(text: string): AskedTarget {
-  const target = parseTarget(text);
-  if (target === null) throw new CommandError(`faultline compare: ${targetMistake(text)}`);
-  if (target.kind === "endpoints")
-    throw new CommandError("faultline compare: each run has a new cluster, so these endpoints cannot be compared");
-  return { text, target };
+  return { text, target: readLaunchedTarget(text, BUILT_IN.targets, "faultline compare") };
 }
 
 function argumentsOf(options: Options): readonly string[] {

@@ -2,9 +2,10 @@ import { isIPv4 } from "node:net";
 import type { Credentials } from "../../client/credentials.ts";
 import { readCaFile, readPemFile } from "../../env/node/pem.ts";
 import { tlsStreams } from "../../env/node/streams-tls.ts";
+import { parseEndpoints } from "../../harness/cluster/targets/endpoints.ts";
 import { CAPABILITIES } from "../../harness/model/capabilities.ts";
 import type { Target } from "../../harness/model/plan.ts";
-import { parseTarget } from "../../harness/plan/target.ts";
+import { isExternal } from "../../harness/model/plan.ts";
 import type { Access } from "../../harness/run/launch.ts";
 import type { LoadedPlan } from "../../harness/run/plan-file.ts";
 import { partsRequiring } from "../../harness/run/requirements.ts";
@@ -26,8 +27,9 @@ export interface AccessOptions {
 }
 
 /** The target that `--target` names. With a TLS option, an endpoint without a scheme is https. Throws `CommandError`. */
-export function targetOf(text: string, { cacert, cert, key }: AccessOptions): Target {
-  const target = parseTarget(text, (cacert ?? cert ?? key) === undefined ? "http" : "https");
+export function targetOf(text: string, { cacert, cert, key }: AccessOptions): Target | string {
+  if ((cacert ?? cert ?? key) === undefined || parseEndpoints(text, "http") === null) return text;
+  const target = parseEndpoints(text, "https");
   if (target !== null) return target;
   throw new CommandError("--cacert, --cert and --key are for https endpoints: write https://HOST:PORT");
 }
@@ -43,7 +45,7 @@ export function accessOf(
 ): Access {
   const { target } = plan;
   const given = (["cacert", "cert", "key", "user", "yes"] as const).filter((name) => options[name] !== undefined);
-  if (target.kind !== "endpoints") {
+  if (!isExternal(target)) {
     if (given.length === 0) return { tls: {} };
     throw new CommandError(`--${given[0]} is for a target of endpoints: --target endpoints=HOST:PORT,...`);
   }

@@ -1,19 +1,19 @@
 import type { Command } from "commander";
 import { STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { amendVerdict } from "../../harness/checks/verdict.ts";
+import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { metricsOf } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
 import { interruptEvidence } from "../../harness/model/outcome.ts";
 import type { ProxyChoice, Runtime } from "../../harness/model/plan.ts";
 import { RUN_SUBJECT } from "../../harness/model/verdict.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
-import { TARGET_FORMS } from "../../harness/plan/target.ts";
 import { detailedOutcome, metricsMarkdown } from "../../harness/report/run-result.ts";
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
 import { type RunResult, runPlan } from "../../harness/run/run.ts";
 import { repeatRuns } from "../../harness/series/repeat.ts";
 import { Interrupt } from "../shared/interrupt.ts";
-import { addTo, checkTarget, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
+import { addTo, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
 import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
@@ -46,8 +46,8 @@ const REPEAT_MAX = 1000;
 export function addRun(program: Command, exit: (code: number) => void): void {
   addPluginOptions(addOutputOptions(addScaleOptions(program.command("run"))))
     .argument("[plan]", "a file, - for standard input, a run's folder, or the name of a plan that ships: quickstart")
-    .option("--target <target>", `${TARGET_FORMS}: wins over the plan's`, checkTarget)
-    .option("--upgrade-to <target>", "the build that the plan's upgrade leads to: wins over the plan's", checkTarget)
+    .option("--target <target>", `${TARGET_FORMS}: wins over the plan's`)
+    .option("--upgrade-to <target>", "the build that the plan's upgrade leads to: wins over the plan's")
     .addOption(runtimeOption())
     .addOption(proxyOption())
     .option("--seed <n>", "repeat a run: wins over the plan's seed", parseSeed)

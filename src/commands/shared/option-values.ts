@@ -1,20 +1,8 @@
 import { randomInt } from "node:crypto";
 import { InvalidArgumentError, Option } from "commander";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
-import { parseTarget, targetMistake } from "../../harness/plan/target.ts";
 
 /** Readers of options that several commands have. Each throws `InvalidArgumentError`. */
-
-export function checkTarget(text: string): string {
-  if (parseTarget(text) === null) throw new InvalidArgumentError(`${targetMistake(text)}.`);
-  return text;
-}
-
-/** For commands that start a new cluster for each of many runs. */
-export function checkLaunched(text: string): string {
-  if (parseTarget(checkTarget(text))?.kind !== "endpoints") return text;
-  throw new InvalidArgumentError("each run starts a new cluster: name a build, not members that run already.");
-}
 
 export function parseSeed(text: string): number {
   const seed = Number(text);

@@ -4,8 +4,9 @@ import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
 import { noSuchSuite, shippedFile } from "../../harness/plan/shipped.ts";
-import { parseTarget } from "../../harness/plan/target.ts";
+import { readTarget } from "../../harness/plan/target.ts";
 import { PlanError } from "../../harness/plan/text.ts";
+import { BUILT_IN } from "../../harness/registry.ts";
 import {
   type LoadedPlan,
   type LoadPlanOptions,
@@ -33,11 +34,14 @@ export interface SuiteAsked extends Pick<LoadPlanOptions, "registry" | "trust"> 
 /** A suite from a file, from standard input ("-"), or by name from those that ship. Rejects with `PlanError`. */
 export async function loadSuite(argument: string, asked: SuiteAsked, known?: string): Promise<Suite> {
   const { target = null, against = null, budget, thresholds, label = null } = asked;
+  const kinds = (asked.registry ?? BUILT_IN).targets;
+  for (const text of target ?? []) readTarget(text, kinds, "faultline: --target");
+  if (against !== null) readTarget(against, kinds, "faultline: --against");
   const file = findSuite(argument);
   if (file === null) throw new PlanError(noSuchSuite(argument));
   const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file), asked);
   const text = known ?? (await readInputFile(file));
-  const parsed = await parseSuite(text, displayName(file), find, { targets: target, against });
+  const parsed = await parseSuite(text, displayName(file), find, { targets: target, against }, kinds);
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label };
   if (thresholds === undefined) return suite;
   const judged = withThresholds(suite, await readThresholdFile(thresholds));
@@ -73,7 +77,7 @@ async function load(argument: string, target: string, wanted: PlanWanted, asked:
   const loaded = await loadPlanFile(argument, {
     registry: asked.registry,
     trust: asked.trust,
-    target: parseTarget(isUpgrade && against !== null ? against : target),
+    target: isUpgrade && against !== null ? against : target,
     upgradeTo: isUpgrade ? target : undefined,
     seed: 0,
     scale: scaleOf(scale),

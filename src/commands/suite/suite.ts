@@ -1,15 +1,15 @@
 /** `faultline suite`. */
 
 import { type Command, InvalidArgumentError } from "commander";
+import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
-import { TARGET_FORMS } from "../../harness/plan/target.ts";
 import { timeMachine } from "../../harness/series/suite/host-probes.ts";
 import { runOnce } from "../../harness/series/suite/run-once.ts";
 import { shareOf, UNSHARDED } from "../../harness/series/suite/shard.ts";
 import { runNight } from "../../harness/series/suite/suite-run.ts";
 import { CommandError } from "../shared/exit.ts";
-import { addTo, checkTarget, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
+import { addTo, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { programText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
@@ -37,14 +37,8 @@ const BUDGET_MAX_MS = 7 * 24 * 3_600_000;
 export function addSuite(program: Command, exit: (code: number) => void): void {
   addOutputOptions(program.command("suite"))
     .argument("[suite]", "a file, or the name of a suite that ships: nightly, release")
-    .option("--target <target>", `${TARGET_FORMS}: instead of the suite's; may be repeated`, (text, before) =>
-      addTo(checkTarget(text), before as readonly string[] | undefined),
-    )
-    .option(
-      "--against <target>",
-      "the build before, which members are upgraded from and speed is compared with",
-      checkTarget,
-    )
+    .option("--target <target>", `${TARGET_FORMS}: instead of the suite's; may be repeated`, addTo)
+    .option("--against <target>", "the build before, which members are upgraded from and speed is compared with")
     .option("--budget <time>", "how long all of it may take: 30m, 8h; wins over the suite's", (text) =>
       parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, "a night takes 10s to 168h"),
     )

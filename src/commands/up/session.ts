@@ -7,6 +7,7 @@ import { watchLeaders } from "../../harness/faults/members/leaders.ts";
 import { RUN_FILES } from "../../harness/history/run-files.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import type { LaunchedTarget, ProxyChoice, Runtime as RuntimeName } from "../../harness/model/plan.ts";
+import type { Registry } from "../../harness/registry.ts";
 import { eventText } from "../../harness/report/event-text.ts";
 import { findRuntime, isEnvironmental, type Runtime } from "../../harness/run/runtime.ts";
 import { onPath } from "../doctor/on-path.ts";
@@ -26,6 +27,7 @@ const DEFAULTS = {
 
 export interface UpOptions {
   readonly members: number;
+  readonly registry: Registry;
   readonly target: LaunchedTarget;
   readonly runtime: RuntimeName;
   readonly proxy: ProxyChoice;

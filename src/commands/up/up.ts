@@ -1,7 +1,9 @@
-import { type Command, InvalidArgumentError } from "commander";
+import type { Command } from "commander";
+import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { EXIT } from "../../harness/model/exit.ts";
-import type { LaunchedTarget, ProxyChoice, Runtime } from "../../harness/model/plan.ts";
-import { parseTarget, TARGET_FORMS, targetMistake } from "../../harness/plan/target.ts";
+import type { ProxyChoice, Runtime } from "../../harness/model/plan.ts";
+import { readLaunchedTarget } from "../../harness/plan/target.ts";
+import { BUILT_IN } from "../../harness/registry.ts";
 import { readMembers } from "../run/scale-options.ts";
 import { CommandError } from "../shared/exit.ts";
 import { Interrupt, stoppedBy } from "../shared/interrupt.ts";
@@ -11,7 +13,7 @@ import { UpSession } from "./session.ts";
 
 interface UpFlags {
   readonly members: number;
-  readonly target?: LaunchedTarget;
+  readonly target: string;
   readonly runtime: Runtime;
   readonly proxy: ProxyChoice;
   readonly out: string;
@@ -23,7 +25,7 @@ export function addUp(program: Command, exit: (code: number) => void): void {
   program
     .command("up")
     .option("--members <n>", "size of the cluster", readMembers, 3)
-    .option("--target <target>", `${TARGET_FORMS} (default: ts)`, readTarget)
+    .option("--target <target>", TARGET_FORMS, "ts")
     .addOption(runtimeOption().default("process"))
     .addOption(proxyOption().default("auto"))
     .option("--out <dir>", "where its folder goes", "reports")
@@ -32,10 +34,11 @@ export function addUp(program: Command, exit: (code: number) => void): void {
 }
 
 /** Being told to stop is how it is meant to end: 0. */
-async function up({ target = { kind: "ts" }, keep, ...flags }: UpFlags): Promise<number> {
+async function up({ keep, ...flags }: UpFlags): Promise<number> {
+  const target = readLaunchedTarget(flags.target, BUILT_IN.targets, "faultline: --target");
   const progress = new Progress();
   const interrupt = new Interrupt((signal) => progress.say(`${signal}: healing and stopping`));
-  const session = new UpSession({ ...flags, target, keep: keep === true, progress, interrupt });
+  const session = new UpSession({ ...flags, registry: BUILT_IN, target, keep: keep === true, progress, interrupt });
   try {
     const insisted = await Promise.race([session.run(), interrupt.again]);
     if (insisted === undefined) return EXIT.pass;
@@ -44,11 +47,4 @@ async function up({ target = { kind: "ts" }, keep, ...flags }: UpFlags): Promise
   } finally {
     interrupt.close();
   }
-}
-
-function readTarget(text: string): LaunchedTarget {
-  const target = parseTarget(text);
-  if (target?.kind === "endpoints") throw new InvalidArgumentError("endpoints run already.");
-  if (target === null) throw new InvalidArgumentError(`${targetMistake(text)}.`);
-  return target;
 }

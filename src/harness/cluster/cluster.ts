@@ -1,6 +1,7 @@
 import type { ProcessExit } from "../host/managed-process.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
+import type { ServerBuild } from "./targets/target.ts";
 
 /** A cluster that could not be brought up; the message has the log of whoever did not come up. */
 export class LaunchError extends Error {
@@ -99,16 +100,6 @@ export interface Cluster {
   killAll(): void;
 }
 
-/** A server as far as that decides whose data it can go on with. */
-export interface ServerBuild {
-  readonly kind: "ts" | "etcd";
-  /** "3.7.3"; absent: not known, or of no account. */
-  readonly version?: string;
-}
-
-/** Flags of members by name: "--quota-backend-bytes". */
-export type MemberFlags = Readonly<Record<string, string | number | boolean>>;
-
 /** What members run, and what else they can be started with. */
 export interface ClusterBuilds {
   /** The plan's own target. */
@@ -117,6 +108,11 @@ export interface ClusterBuilds {
   readonly others: ReadonlyMap<string, ServerBuild>;
   /** Why members cannot have this trouble with their disks here, in one line; null when they can. Absent: not known yet. */
   whyNoDiskFault?(trouble: DiskFaultType): string | null;
+}
+
+/** For a fault's `refuse`: returns why members cannot be added or removed, or null if they can. */
+export function whyNoMembershipChange({ initial }: ClusterBuilds): string | null {
+  return initial.capabilities.includes("membership") ? null : "this target does not support membership changes";
 }
 
 /** The ability `own-cluster`: members that faultline launched, which may be broken. Made by a runtime (launch.ts). */

@@ -1,4 +1,5 @@
 import type { Prng } from "../../base/prng.ts";
+import type { ServerBuild } from "./targets/target.ts";
 
 /** What can be the matter with the disk of a member. */
 export type DiskFaultType = "full" | "slow" | "forgetful" | "power-loss" | "corrupt";
@@ -47,4 +48,12 @@ export interface MemberDisks {
   cutPower(members: readonly string[]): Promise<number | null>;
   /** Damages a file of a member that is down, at a place that `prng` picks. */
   corrupt(member: string, corruption: Corruption, prng: Prng): Promise<CorruptionSite>;
+}
+
+/** Returns why the server itself rules this disk fault out, whatever the runtime; null if it does not. */
+export function whyUnsupported({ capabilities }: ServerBuild, fault: DiskFaultType): string | null {
+  if (!capabilities.includes("disk-faults")) return "this target does not support disk faults";
+  if (capabilities.includes("disk-hooks")) return null;
+  if (fault === "forgetful") return "only this package's etcd-ts can drop unsynced writes: use the power-loss fault";
+  return fault === "slow" && !capabilities.includes("disk-throttling") ? "this target's syncs cannot be delayed" : null;
 }

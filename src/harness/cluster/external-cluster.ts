@@ -12,7 +12,7 @@ import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { Cluster, ClusterMember } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import { MemberProbes } from "./member-probes.ts";
-import { TargetError } from "./targets/command-line.ts";
+import { TargetError } from "./targets/target.ts";
 
 /** Looks at each address, each over a connection of its own: a balancer's members take turns. */
 const LOOKS = 4;

@@ -1,13 +1,13 @@
 import type { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
-import { type Cluster, LaunchError } from "./cluster.ts";
-import { MemberProbe, type MemberStatus } from "./probe.ts";
+import { LaunchError, type LaunchedCluster } from "./cluster.ts";
+import { MemberProbe } from "./probe.ts";
 
 const READY_LIMIT_MS = 30_000;
 
 export interface ReadyOptions {
-  readonly cluster: Pick<Cluster, "members" | "leader" | "onExit">;
+  readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader" | "onExit">;
   readonly prng: Prng;
   readonly signal: AbortSignal | undefined;
   /** "the end of FILE:" and the last lines of what `name`, a member or what stands between them, has said. */
@@ -31,8 +31,10 @@ export async function membersServe({ cluster, prng, signal, lastWords }: ReadyOp
     const answers = await Promise.all(probes.map(async ({ name, probe }) => ({ name, status: await probe.status() })));
     if (ended !== null) throw await failure(ended.name, ended.what);
     unready = (answers.find(({ status }) => status === null || status.leaderId === 0n) ?? answers[0])?.name ?? "";
-    // The cluster's own look, past the proxies, learns which id is whose.
-    return agreeOnLeader(answers.map(({ status }) => status)) && (await cluster.leader()) !== null;
+    const statuses = answers.map(({ status }) => status);
+    if (!cluster.builds.initial.isReady(statuses)) return false;
+    // The cluster's direct probes must also learn which member has which ID before they can name the leader.
+    return !statuses.some((status) => status?.leaderId) || (await cluster.leader()) !== null;
   };
   try {
     if (!(await pollStartup(isReady, signal)))
@@ -40,12 +42,6 @@ export async function membersServe({ cluster, prng, signal, lastWords }: ReadyOp
   } finally {
     for (const { probe } of probes) probe.close();
   }
-}
-
-function agreeOnLeader(statuses: readonly (MemberStatus | null)[]): boolean {
-  const first = statuses[0];
-  if (first === undefined || first === null || first.leaderId === 0n) return false;
-  return statuses.every((status) => status?.leaderId === first.leaderId && status.term === first.term);
 }
 
 /** Retries `request` to a program that is starting. Rejects with the last error on timeout or once `hasExited`. */

@@ -15,8 +15,6 @@ import type { RoundTrips } from "./network/round-trips.ts";
 export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   /** The fault compacts the store without a history record, so a "compacted" error is not a violation. */
   readonly compacts?: true;
-  /** Other targets that the fault starts members with, as plans write them. They are found or built before the run. */
-  programs?(settings: Settings): readonly string[];
   /**
    * Flags that members must be started with. If two faults set the same flag, the smaller value applies. `settings` may
    * be empty when a nemesis chooses them later.

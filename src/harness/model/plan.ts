@@ -70,23 +70,45 @@ export interface Resources {
   readonly dataMegabytes: number | null;
 }
 
-/**
- * `ts` is this package's own server, or that of another one: a checkout that was built, or an installed package, in
- * `directory`.
- */
-export type Target =
-  | { readonly kind: "ts"; readonly directory?: string }
-  /** This package's server, broken on purpose: one of those in mutants/. */
-  | { readonly kind: "mutant"; readonly name: string }
-  | { readonly kind: "etcd"; readonly source: EtcdSource }
-  /**
-   * Members that run already, as URLs with a port, all http or all https: load and checks only, and others may write,
-   * too.
-   */
-  | { readonly kind: "endpoints"; readonly endpoints: readonly string[] };
+/** The store under test, as plan.json records it. Only cluster/targets looks at `kind`, which names a `TargetKind`. */
+export type Target = LaunchedTarget | ExternalTarget;
 
 /** A target that a run launches itself. */
-export type LaunchedTarget = Exclude<Target, { kind: "endpoints" }>;
+export type LaunchedTarget = EtcdTsTarget | MutantTarget | GoEtcdTarget | PluginTarget;
+
+export interface EtcdTsTarget {
+  readonly kind: "ts";
+  /** A built checkout or an installed package of faultline. Default: this package. */
+  readonly directory?: string;
+}
+
+/** This package's server with one of the seeded bugs in src/mutants. */
+export interface MutantTarget {
+  readonly kind: "mutant";
+  readonly name: string;
+}
+
+export interface GoEtcdTarget {
+  readonly kind: "etcd";
+  readonly source: EtcdSource;
+}
+
+/** A plugin's target, written `KIND` or `KIND=ARGUMENT`. */
+export interface PluginTarget {
+  readonly kind: string;
+  readonly argument?: string;
+}
+
+/** A cluster that is already running. It gets load and checks but no faults, and other clients may write to it. */
+export interface ExternalTarget {
+  readonly kind: "endpoints";
+  /** URLs with a port, all http or all https. */
+  readonly endpoints: readonly string[];
+}
+
+export function isExternal(target: Target): target is ExternalTarget {
+  return "endpoints" in target;
+}
 
 /** Which Go etcd. */
 export type EtcdSource =

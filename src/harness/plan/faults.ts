@@ -17,6 +17,8 @@ export interface FaultSpec<Settings = unknown> {
   readonly settings: z.ZodType<Settings>;
   /** The smallest cluster that the fault can be injected into. Default: 1. */
   minMembers?(settings: Settings): number;
+  /** Other targets that the fault starts members with, as plans write them. They are found or built before the run. */
+  programs?(settings: Settings): readonly string[];
 }
 
 /** As a person wrote it: what is left out follows from its phase. */

@@ -1,13 +1,17 @@
 /** Applies a caller's overrides (target, seed, scale, thresholds) to a parsed plan, and validates the result. */
+
 import { readThresholds } from "../metrics/thresholds.ts";
 import type { Plan, ProxyChoice, Runtime, Target } from "../model/plan.ts";
+import { isExternal } from "../model/plan.ts";
 import { type PlanKinds, validatePlan } from "./plan.ts";
 import { type Scale, scaled } from "./scale.ts";
+import { readLaunchedTarget, readTarget } from "./target.ts";
 import { PlanError } from "./text.ts";
 
 /** Settings that override the plan's own. Null or absent keeps the plan's value. */
 export interface PlanOverrides {
-  readonly target?: Target | null | undefined;
+  /** A string is parsed as `--target` writes it, with the kinds that the plan was parsed with. */
+  readonly target?: Target | string | null | undefined;
   readonly runtime?: Runtime | undefined;
   readonly proxy?: ProxyChoice | undefined;
   readonly seed?: number | null | undefined;
@@ -20,12 +24,15 @@ export interface PlanOverrides {
 
 /** Returns the plan with `overrides` applied. `file` is only named in errors. Throws `PlanError`. */
 export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanKinds, file: string): Plan {
-  const target = overrides.target ?? plan.target;
-  const members = target.kind === "endpoints" ? target.endpoints.length : plan.members;
+  const wanted = overrides.target ?? plan.target;
+  const target = typeof wanted === "string" ? readTarget(wanted, kinds.targets, "faultline: --target") : wanted;
+  if (overrides.upgradeTo !== undefined)
+    readLaunchedTarget(overrides.upgradeTo, kinds.targets, "faultline: --upgrade-to");
+  const members = isExternal(target) ? target.endpoints.length : plan.members;
   const runtime = overrides.runtime ?? plan.runtime;
   const proxy = overrides.proxy ?? plan.proxy;
   const limited = Object.values(plan.resources).some((limit) => limit !== null);
-  if (limited && runtime === "process" && target.kind !== "endpoints")
+  if (limited && runtime === "process" && !isExternal(target))
     throw new PlanError(`${file}: resources are container limits; run this plan with --runtime docker`);
   const faults = overrides.upgradeTo === undefined ? plan.faults : upgradingTo(overrides.upgradeTo, plan, file);
   const overridden = { ...plan, faults, target, runtime, proxy, members, seed: overrides.seed ?? plan.seed };
@@ -48,7 +55,7 @@ function upgradingTo(to: string, { faults }: Plan, file: string): Plan["faults"]
 }
 
 function withScale(plan: Plan, scale: Scale, kinds: PlanKinds, file: string): Plan {
-  if (scale.members !== undefined && plan.target.kind === "endpoints")
+  if (scale.members !== undefined && isExternal(plan.target))
     throw new PlanError("--members applies only to clusters that faultline launches, not to endpoints");
   const resized = scaled(plan, scale);
   if (resized === null)

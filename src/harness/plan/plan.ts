@@ -3,14 +3,23 @@ import { z } from "zod";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
-import { DEFAULT_KEYS, MEMBERS_MAX, type Phase, type Plan, RATE_MAX, RECIPIENTS, WATCH_STARTS } from "../model/plan.ts";
+import {
+  DEFAULT_KEYS,
+  isExternal,
+  MEMBERS_MAX,
+  type Phase,
+  type Plan,
+  RATE_MAX,
+  RECIPIENTS,
+  WATCH_STARTS,
+} from "../model/plan.ts";
 import { type CheckSpec, checkMistakes, checksByDefault } from "./checks.ts";
 import { parseAsWanted } from "./coerce.ts";
 import { duration } from "./duration.ts";
 import { type FaultSpec, faultMistakes, faultsSchema, plannedFaults } from "./faults.ts";
 import { mistakesOf } from "./issues.ts";
 import { type PlanFrame, planYaml, wordsOfRecord } from "./record.ts";
-import { parseTarget, targetMistake } from "./target.ts";
+import { parseTarget, type TargetSpecs, targetForms, whyNotLaunched, whyNotTarget } from "./target.ts";
 import { readPlanText, type ValidationError } from "./text.ts";
 import { type WorkloadSpec, workloadErrors, workloadFields } from "./workloads.ts";
 
@@ -30,15 +39,17 @@ const OWN_FLAGS = /^(name|data-dir|wal-dir|config-file|log.*|(listen|advertise|i
 const THRESHOLDS_MAX = 200;
 const THRESHOLD_MAX_LENGTH = 200;
 
-const target = z
-  .string()
-  .default("ts")
-  .transform((text, context) => {
-    const parsed = parseTarget(text);
-    if (parsed !== null) return parsed;
-    context.addIssue({ code: "custom", message: targetMistake(text) });
-    return z.NEVER;
-  });
+const targetSchema = (kinds: TargetSpecs) =>
+  z
+    .string()
+    .default("ts")
+    .describe(`The store under test: ${targetForms(kinds)}.`)
+    .transform((text, context) => {
+      const parsed = parseTarget(text, kinds);
+      if (parsed !== null) return parsed;
+      context.addIssue({ code: "custom", message: whyNotTarget(text, kinds) });
+      return z.NEVER;
+    });
 
 const count = (max: number, min = 1) => z.int().min(min).max(max);
 
@@ -106,10 +117,13 @@ const resourcesSchema = z
 
 const pluginPaths = z.array(z.string().min(1).max(4096)).max(20);
 
-const planFields = {
+const headFields = (targets: TargetSpecs) => ({
   name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "lower-case letters, digits and dashes, at most 40"),
   description: z.string().max(500).default(""),
-  target,
+  target: targetSchema(targets),
+});
+
+const planFields = {
   runtime: z.enum(["process", "docker"]).default("process"),
   proxy: z.enum(["auto", "toxiproxy", "embedded"]).default("auto"),
   members: count(MEMBERS_MAX).default(3),
@@ -188,6 +202,7 @@ const loopFields = {
 
 const planSchema = (kinds: PlanKinds) =>
   z.strictObject({
+    ...headFields(kinds.targets),
     ...planFields,
     ...workloadFields(kinds.workloads),
     ...loopFields,
@@ -201,6 +216,7 @@ const planSchema = (kinds: PlanKinds) =>
 
 /** The catalogues: every kind of thing that a plan can ask for. */
 export interface PlanKinds {
+  readonly targets: TargetSpecs;
   readonly faults: readonly FaultSpec[];
   /** Beside the operations. */
   readonly workloads: readonly WorkloadSpec[];
@@ -229,7 +245,7 @@ export function pluginsNamedIn(text: string, file: string): readonly string[] {
  */
 export function parsePlan(text: string, file: string, drawSeed: () => number, kinds: PlanKinds): Plan {
   const written = readPlanText(text, file);
-  const settings = withoutExtensions(wordsOfRecord(written.value));
+  const settings = withoutExtensions(wordsOfRecord(written.value, kinds.targets));
   const parsed = parseAsWanted(planSchema(kinds), settings, written.source);
   if (!parsed.success) throw written.refusal(mistakesOf(parsed.error.issues, planJsonSchema(kinds)));
   const { seed, faults, checks, plugins: _named, ...rest } = parsed.data;
@@ -253,7 +269,20 @@ export function validatePlan(plan: Plan, kinds: PlanKinds): readonly ValidationE
     ...workloadErrors(plan, kinds.workloads),
     ...checkMistakes(plan, kinds.checks),
     ...faultMistakes(plan, kinds.faults),
+    ...faultTargetErrors(plan, kinds),
   ];
+}
+
+/** Checks the other targets that faults start members with. */
+function faultTargetErrors({ faults }: Plan, kinds: PlanKinds): readonly ValidationError[] {
+  return faults.flatMap(({ fault }, i) => {
+    const texts = kinds.faults.find(({ name }) => name === fault.kind)?.programs?.(fault) ?? [];
+    return texts.flatMap((text) => {
+      const message = whyNotLaunched(text, kinds.targets);
+      const keys = Object.entries(fault).flatMap(([key, value]) => (value === text ? [key] : []));
+      return message === null ? [] : [{ path: ["faults", i, fault.kind, ...keys.slice(0, 1)], message }];
+    });
+  });
 }
 
 /** Keys that begin with x- hold what is used elsewhere by its anchor, as in other tools' YAML. */
@@ -277,7 +306,7 @@ function crossChecks(plan: Plan): ValidationError[] {
     if (phase.name === FINAL_PHASE)
       issues.push({ path: ["phases", i, "name"], message: `"${FINAL_PHASE}" is the name of the reads after the load` });
   });
-  if (plan.target.kind === "endpoints" && Object.keys(plan.flags ?? {}).length > 0)
+  if (isExternal(plan.target) && Object.keys(plan.flags ?? {}).length > 0)
     issues.push({ path: ["flags"], message: "members that run already have been started with theirs" });
   return issues;
 }
@@ -291,5 +320,5 @@ export function planJsonSchema(kinds: PlanKinds): object {
 /** The plan as a person would write it, without what goes without saying: it reads back to the same plan. */
 export function planText(plan: Plan, kinds: PlanKinds, frame?: PlanFrame): string {
   const isUsual = isDeepStrictEqual(plan.checks, checksByDefault(plan, kinds.checks));
-  return planYaml(isUsual ? { ...plan, checks: [] } : plan, planJsonSchema(kinds), frame);
+  return planYaml(isUsual ? { ...plan, checks: [] } : plan, planJsonSchema(kinds), kinds.targets, frame);
 }

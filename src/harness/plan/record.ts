@@ -1,6 +1,7 @@
 import { Document, isCollection, isPair, visit, type YAMLMap, type YAMLSeq } from "yaml";
 import { withNames } from "../model/fault-names.ts";
-import type { Phase, Plan, PlannedFault } from "../model/plan.ts";
+import type { Phase, Plan, PlannedFault, Target } from "../model/plan.ts";
+import { formatTarget, type TargetSpecs } from "./target.ts";
 
 /** Only so much of a JSON schema as tells what a setting is by itself. */
 interface Schema {
@@ -22,19 +23,18 @@ type Fields = Readonly<Record<string, unknown>>;
  * A run records its plan as the program has it (`Plan`), where people write other words. Given such a record, returns those words; anything
  * else is returned as it is. The record need not be whole: whether it makes a plan is the schema's to say.
  */
-export function wordsOfRecord(value: unknown): unknown {
+export function wordsOfRecord(value: unknown, targets: TargetSpecs): unknown {
   if (!isFields(value) || !isFields(value["target"])) return value;
-  return { ...(words(value) as Fields), target: targetText(value["target"]) };
+  return { ...(words(value) as Fields), target: targetText(value["target"], targets) };
 }
 
-function targetText({ kind, directory, name, endpoints, source }: Fields): string {
-  if (Array.isArray(endpoints)) return `endpoints=${endpoints.join(",")}`;
-  if (directory !== undefined) return `ts=${String(directory)}`;
-  if (kind === "mutant") return `mutant:${String(name)}`;
-  if (!isFields(source)) return String(kind);
-  const { version, binary } = source as { readonly version?: unknown; readonly binary?: unknown };
-  if (version !== undefined) return `etcd@${String(version)}`;
-  return binary === "etcd" ? "etcd" : `etcd=${String(binary)}`;
+/** A malformed record stays as it is, for the schema to reject. */
+function targetText(stored: Fields, targets: TargetSpecs): unknown {
+  try {
+    return formatTarget(stored as unknown as Target, targets);
+  } catch {
+    return stored;
+  }
 }
 
 /** `durationMs: 2000` is `duration: 2s`, and `fault: { kind: pause, ... }` is `pause: { ... }`. */
@@ -77,13 +77,18 @@ const OF_A_RUN: PlanFrame = {
 /**
  * The plan as a person would write it, without what goes without saying: it reads back to the same plan. `schema` is the plan's.
  */
-export function planYaml(plan: Plan, schema: object, { comment, seeded }: PlanFrame = OF_A_RUN): string {
+export function planYaml(
+  plan: Plan,
+  schema: object,
+  targets: TargetSpecs,
+  { comment, seeded }: PlanFrame = OF_A_RUN,
+): string {
   const { faults, checks, seed, ...rest } = plan;
   const unnamed = faults.map(({ name: _, ...fault }) => fault);
   const named = withNames(unnamed, plan.phases).some(({ name }, i) => name !== faults[i]?.name);
   const written = (named ? faults : unnamed).map((fault) => untimed(fault, plan.phases));
   const all = { ...rest, faults: written, checks, seed: seeded ? seed : null };
-  const document = new Document(withoutDefaults(wordsOfRecord(all), schema));
+  const document = new Document(withoutDefaults(wordsOfRecord(all, targets), schema));
   visit(document, {
     Map(key, map) {
       if (key !== null) map.flow = !hasCollections(map) || JSON.stringify(map).length <= LINE_MAX;

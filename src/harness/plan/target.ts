@@ -1,77 +1,84 @@
+/** Parses and formats targets as plans and `--target` write them. The kinds themselves are in cluster/targets. */
 import { nearest } from "../../base/nearest.ts";
-import { MUTANT_NAMES } from "../../mutants/names.ts";
-import type { EtcdSource, Target } from "../model/plan.ts";
+import { isExternal, type LaunchedTarget, type PluginTarget, type Target } from "../model/plan.ts";
+import { PlanError } from "./text.ts";
 
-/** What a person may write, for messages. */
-export const TARGET_FORMS = "ts, ts=DIR, mutant:NAME, etcd, etcd=BINARY, etcd@3.7.3 or endpoints=HOST:PORT,...";
-
-/** Becomes a folder's name and a Go module's version: nothing else may get in. */
-const RELEASE = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.\d{1,3})?$/;
-
-const ENDPOINT = /^(?:(https?):\/\/)?([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(?::(\d{1,5}))?\/?$/;
-const DEFAULT_PORT = "2379";
-const PORT_MAX = 65_535;
-const ENDPOINTS_MAX = 7;
-
-const KINDS = ["ts", "etcd", "mutant", "endpoints"];
-const MUTANT = "mutant:";
-const DIRECTORY = "ts=";
-
-/**
- * "ts", "ts=DIR" (another package's), "mutant:NAME" (this one's, broken on purpose), "etcd" (the one on the PATH), "etcd=BINARY" (a
- * path, or a name on the PATH), "etcd@VERSION", or "endpoints=A,B,C" with an address for each member as etcdctl takes them (`scheme`
- * without one, 2379 without a port) as a target; null when it is none of these.
- */
-export function parseTarget(text: string, scheme: "http" | "https" = "http"): Target | null {
-  if (text === "ts") return { kind: "ts" };
-  if (text.startsWith(DIRECTORY))
-    return text === DIRECTORY ? null : { kind: "ts", directory: text.slice(DIRECTORY.length) };
-  if (text.startsWith(MUTANT)) {
-    const name = MUTANT_NAMES.find((each) => each === text.slice(MUTANT.length));
-    return name === undefined ? null : { kind: "mutant", name };
-  }
-  if (text.startsWith("endpoints=")) return parseEndpoints(text.slice("endpoints=".length), scheme);
-  const source = text === "etcd" ? binary("etcd") : parseSource(text);
-  return source === null ? null : { kind: "etcd", source };
+/** What the plan parser knows of a kind of target. By default a target is written `NAME` or `NAME=ARGUMENT`. */
+export interface TargetSpec<Stored extends Target = PluginTarget> {
+  readonly name: string;
+  /** One sentence for docs, the schema and editors. */
+  readonly description: string;
+  /** How it is written, for help and errors, such as "kine=DSN". Default: its name. */
+  readonly forms?: readonly string[];
+  /** Parses a text that starts with the kind's name. Returns null if it is invalid. */
+  parse?(text: string): Stored | null;
+  /** Explains why `parse` rejected a text. Returns null to use the general message. */
+  whyInvalid?(text: string): string | null;
+  /** The inverse of `parse`. */
+  format?(target: Stored): string;
 }
 
-/** Why `parseTarget` takes a text for none, in one line. */
-export function targetMistake(text: string): string {
-  if (!text.startsWith(MUTANT)) {
-    const [kind = ""] = text.split(/[=@:]/, 1);
-    const meant = `${nearest(kind, KINDS) ?? kind}${text.slice(kind.length)}`;
-    const advice = parseTarget(meant) === null ? "" : `; did you mean ${meant}?`;
-    return `"${text}" is not a target; write ${TARGET_FORMS}${advice}`;
-  }
-  const name = text.slice(MUTANT.length);
-  const meant = nearest(name, MUTANT_NAMES);
-  const which = meant === null ? `there are ${MUTANT_NAMES.join(", ")}` : `the nearest name is ${meant}`;
-  return `there is no mutant "${name}"; ${which}`;
+export type TargetSpecs = readonly TargetSpec<Target>[];
+
+/** Returns null if `text` is not a valid target of any of the kinds. */
+export function parseTarget(text: string, kinds: TargetSpecs): Target | null {
+  const kind = kindNamedIn(text, kinds);
+  if (kind === undefined) return null;
+  if (kind.parse !== undefined) return kind.parse(text);
+  if (text === kind.name) return { kind: kind.name };
+  const argument = text.slice(kind.name.length + 1);
+  return text[kind.name.length] === "=" && argument !== "" ? { kind: kind.name, argument } : null;
 }
 
-function parseSource(text: string): EtcdSource | null {
-  const rest = text.slice("etcd=".length);
-  if (rest === "") return null;
-  if (text.startsWith("etcd=")) return binary(rest);
-  return text.startsWith("etcd@") && RELEASE.test(rest) ? { kind: "version", version: rest } : null;
+/** Like `parseTarget`, but throws `PlanError`. `source` names the option or key in the message. */
+export function readTarget(text: string, kinds: TargetSpecs, source: string): Target {
+  const target = parseTarget(text, kinds);
+  if (target === null) throw new PlanError(`${source}: ${whyNotTarget(text, kinds)}`);
+  return target;
 }
 
-function binary(name: string): EtcdSource {
-  return { kind: "binary", binary: name };
+/** Like `readTarget`, for a caller that launches the cluster: it also rejects endpoints. */
+export function readLaunchedTarget(text: string, kinds: TargetSpecs, source: string): LaunchedTarget {
+  const target = readTarget(text, kinds, source);
+  if (isExternal(target)) throw new PlanError(`${source}: ${whyNotLaunched(text, kinds)}`);
+  return target;
 }
 
-/** Each address once, and all of them with the same scheme. */
-function parseEndpoints(text: string, defaultScheme: string): Target | null {
-  const endpoints = text.split(",").map((endpoint) => normalized(endpoint, defaultScheme));
-  const schemes = new Set(endpoints.map((endpoint) => endpoint?.split(":", 1)[0]));
-  if (endpoints.length > ENDPOINTS_MAX || new Set(endpoints).size < endpoints.length || schemes.size > 1) return null;
-  return endpoints.includes(null) ? null : { kind: "endpoints", endpoints: endpoints as string[] };
+/** The target as a user writes it. A target of an unknown kind gets the default form. */
+export function formatTarget(target: Target, kinds: TargetSpecs): string {
+  const { kind, argument } = target as PluginTarget;
+  const formatted = kinds.find(({ name }) => name === kind)?.format?.(target);
+  return formatted ?? (argument === undefined ? kind : `${kind}=${argument}`);
 }
 
-function normalized(text: string, defaultScheme: string): string | null {
-  const match = ENDPOINT.exec(text);
-  if (match === null) return null;
-  const [, scheme = defaultScheme, host, port = DEFAULT_PORT] = match;
-  if (Number(port) < 1 || Number(port) > PORT_MAX) return null;
-  return `${scheme}://${(host as string).toLowerCase()}:${Number(port)}`;
+/** For help and errors: "ts, ts=DIR or etcd". */
+export function targetForms(kinds: TargetSpecs): string {
+  const forms = kinds.flatMap(({ name, forms = [name] }) => forms);
+  return `${forms.slice(0, -1).join(", ")} or ${forms.at(-1)}`;
+}
+
+/** Explains in one line why `parseTarget` returned null. */
+export function whyNotTarget(text: string, kinds: TargetSpecs): string {
+  const specific = kindNamedIn(text, kinds)?.whyInvalid?.(text) ?? null;
+  if (specific !== null) return specific;
+  const name = nameIn(text);
+  const names = kinds.map((kind) => kind.name);
+  const meant = `${nearest(name, names) ?? name}${text.slice(name.length)}`;
+  const advice = parseTarget(meant, kinds) === null ? "" : `; did you mean ${meant}?`;
+  return `"${text}" is not a target; write ${targetForms(kinds)}${advice}`;
+}
+
+/** Explains in one line why `text` is not a target that faultline can launch. Returns null if it is one. */
+export function whyNotLaunched(text: string, kinds: TargetSpecs): string | null {
+  const target = parseTarget(text, kinds);
+  if (target === null) return whyNotTarget(text, kinds);
+  return isExternal(target) ? `"${text}" is an external cluster; expected a target that faultline can launch` : null;
+}
+
+function kindNamedIn(text: string, kinds: TargetSpecs): TargetSpec<Target> | undefined {
+  return kinds.find(({ name }) => name === nameIn(text));
+}
+
+function nameIn(text: string): string {
+  return text.split(/[=@:]/, 1)[0] as string;
 }

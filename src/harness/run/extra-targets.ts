@@ -1,16 +1,18 @@
-import type { ClusterBuilds, MemberFlags, ServerBuild } from "../cluster/cluster.ts";
+import type { ClusterBuilds } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
+import { describeTarget } from "../cluster/targets/resolve.ts";
+import type { MemberFlags } from "../cluster/targets/target.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { mergeDiskNeeds, mergeFlags } from "../faults/members/requirements.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
-import { parseTarget } from "../plan/target.ts";
+import { readLaunchedTarget } from "../plan/target.ts";
 import type { Registry } from "../registry.ts";
 import { RunError } from "./error.ts";
 
 /** Targets that the plan's faults start members with, by what the plan calls them. */
 export function otherTargets({ faults }: Plan, registry: Registry): ReadonlyMap<string, LaunchedTarget> {
   const names = faults.flatMap(({ fault }) => kindOf(fault.kind, registry)?.programs?.(fault) ?? []);
-  return new Map(names.map((name) => [name, parseTarget(name) as LaunchedTarget]));
+  return new Map(names.map((name) => [name, readLaunchedTarget(name, registry.targets, "faults")]));
 }
 
 /** What members are to be started with by the plan's own words, and by what its faults need, which counts where both say something. */
@@ -32,15 +34,10 @@ export function spareCount({ faults }: Plan, registry: Registry): number {
 
 /** `refuseBuilds` by what the targets' names tell, before anything is found or built. */
 export function refuseTargets(plan: Plan, registry: Registry, target: LaunchedTarget): void {
-  const others = new Map([...otherTargets(plan, registry)].map(([name, one]) => [name, buildOf(one)]));
-  refuseBuilds(plan, registry, { initial: buildOf(target), others });
-}
-
-/** As far as the target's own words tell. */
-export function buildOf(target: LaunchedTarget): ServerBuild {
-  if (target.kind !== "etcd") return { kind: "ts" };
-  const { kind, source } = target;
-  return source.kind === "version" ? { kind, version: source.version } : { kind };
+  const others = new Map(
+    [...otherTargets(plan, registry)].map(([name, one]) => [name, describeTarget(one, registry.targets)]),
+  );
+  refuseBuilds(plan, registry, { initial: describeTarget(target, registry.targets), others });
 }
 
 /** Throws `RunError` when a fault could do nothing with these. */

@@ -7,12 +7,13 @@ import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { allMemberNames, type Cluster } from "../cluster/cluster.ts";
 import { connectEndpoints } from "../cluster/external-cluster.ts";
-import { CrashReasons } from "../cluster/process/crash-reason.ts";
-import { memberLogFile } from "../cluster/process/driver.ts";
+import { memberLogFile } from "../cluster/paths.ts";
+import { CrashReasons } from "../cluster/targets/crash-signature.ts";
 import { inspectEnvironment } from "../host/environment.ts";
 import { logTail } from "../host/managed-process.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { Plan } from "../model/plan.ts";
+import { isExternal } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Journal } from "./journal.ts";
 import type { Runtime } from "./runtime.ts";
@@ -55,7 +56,7 @@ export async function launchMembers(
   for (const { name, pid } of cluster.members)
     if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
   cluster.onStart((member, pid) => journal.record({ atNs: journal.nowNs(), kind: "member-started", member, pid }));
-  const reasons = new CrashReasons();
+  const reasons = new CrashReasons((log) => cluster.builds.initial.crashSignature(log));
   cluster.onExit(({ member, code, signal, planned, crashed }) => {
     const atNs = journal.nowNs();
     const log = memberLogFile(folder, member);
@@ -90,7 +91,7 @@ export async function connectMembers(
 ): Promise<SystemUnderTest> {
   const prefix = `${plan.keys.prefix}${run}-${randomBytes(3).toString("hex")}/`;
   const say = (text: string): void => journal.note(text);
-  assert(plan.target.kind === "endpoints", "there is something to connect to");
+  assert(isExternal(plan.target), "there is something to connect to");
   const { endpoints } = plan.target;
   const cluster = await connectEndpoints({ endpoints, ...access, keyPrefix: prefix, prng: prng.fork(), say });
   journal.note(`all keys of this run have the prefix ${prefix}`);

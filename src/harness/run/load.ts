@@ -13,7 +13,7 @@ import type { LoadMember } from "../load/kind.ts";
 import { saturationWarnings } from "../load/saturation.ts";
 import type { CpuReading } from "../metrics/cpu.ts";
 import type { RunEvent } from "../model/events.ts";
-import { type Plan, SNAPSHOT } from "../model/plan.ts";
+import { isExternal, type Plan, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
 import { formatCount, formatRate } from "../report/format.ts";
@@ -152,7 +152,7 @@ function controllerOf(
 
 /** Whether others may write to the store, too. */
 export function sharesStore(plan: Plan): boolean {
-  return plan.target.kind === "endpoints";
+  return isExternal(plan.target);
 }
 
 function showProgress(driver: LoadDriver, progress: Progress): void {

@@ -10,6 +10,7 @@ import { faultlineVersion } from "../host/package.ts";
 import { sweep } from "../host/sweep.ts";
 import { EXIT } from "../model/exit.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
+import { isExternal } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
@@ -89,7 +90,7 @@ class Run {
     const { plan, registry, progress, reportsDir, interruption } = this.#options;
     const journal = this.#journal;
     checkReportsDir(reportsDir);
-    const runtime = plan.target.kind === "endpoints" ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
+    const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
     const run = makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
     this.#folder = join(reportsDir, run);
     const members = `${plan.members} members ${runtime === null ? "that run already" : `of ${runtime.label}`}`;
@@ -220,6 +221,7 @@ class Run {
       const options = {
         ...plan,
         proxy,
+        registry,
         target,
         others,
         flags: memberFlags(plan, registry),

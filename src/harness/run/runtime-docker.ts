@@ -1,12 +1,15 @@
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import { sweepEngine } from "../cluster/docker/cleanup.ts";
-import { whyNoTrouble } from "../cluster/docker/disks.ts";
+import { whyNoDiskFault } from "../cluster/docker/disks.ts";
 import { connectEngine } from "../cluster/docker/engine/engine.ts";
-import { findImages } from "../cluster/docker/images/images.ts";
+import { findMemberImage, findProxyImage } from "../cluster/docker/images/images.ts";
+import type { MemberImage } from "../cluster/docker/images/model.ts";
 import { launchInContainers } from "../cluster/docker/launch.ts";
-import { TargetError } from "../cluster/targets/command-line.ts";
+import { describeTarget } from "../cluster/targets/resolve.ts";
+import { TargetError } from "../cluster/targets/target.ts";
 import { inspectMachine } from "../host/environment.ts";
 import type { LaunchedTarget } from "../model/plan.ts";
+import { formatTarget } from "../plan/target.ts";
 import type { Runtime, RuntimeOptions } from "./runtime.ts";
 
 /** Members as containers of the engine that Docker's own client would take. */
@@ -15,13 +18,18 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
   const dataMegabytes = options.resources.dataMegabytes ?? options.disks?.megabytes ?? null;
   const resources = { ...options.resources, dataMegabytes };
   const others = options.others ?? new Map<string, LaunchedTarget>();
-  if ([target, ...others.values()].some(isOtherServer))
-    throw new TargetError("ts=DIR runs as processes only: leave --runtime docker out");
+  const kinds = options.registry.targets;
+  const imageless = [target, ...others.values()].find((one) => describeTarget(one, kinds).image === undefined);
+  if (imageless !== undefined)
+    throw new TargetError(`${formatTarget(imageless, kinds)} has no container image: run it without --runtime docker`);
   const engine = await connectEngine(environment);
   for (const line of await sweepEngine(engine)) say(`swept up: ${line}`);
-  const imageOptions = { dockerode: engine.dockerode, environment: engine.environment, say, signal };
   const told = options.disks?.injectable === true;
-  const images = await findImages(target, others, options.proxy, { ...imageOptions, told });
+  const imageOptions = { dockerode: engine.dockerode, environment: engine.environment, say, signal, diskHooks: told };
+  const initial = await findMemberImage(target, kinds, imageOptions);
+  const found = new Map<string, MemberImage>();
+  for (const [name, other] of others) found.set(name, await findMemberImage(other, kinds, imageOptions));
+  const images = { ...initial, others: found, proxy: await findProxyImage(options.proxy, imageOptions) };
   const connect = (url: string): ToxiproxyClient => new ToxiproxyClient(url);
   return {
     label: images.label,
@@ -29,7 +37,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
     builds: {
       initial: images,
       others: images.others ?? new Map(),
-      whyNoDiskFault: (trouble) => whyNoTrouble(images, trouble),
+      whyNoDiskFault: (trouble) => whyNoDiskFault(images, trouble),
     },
     launch: async (runDir, seed) => {
       const made = {
@@ -54,8 +62,4 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
       return { cluster, machine, place: `containers (Docker ${engine.version})` };
     },
   };
-}
-
-function isOtherServer(target: LaunchedTarget): boolean {
-  return target.kind === "ts" && target.directory !== undefined;
 }

@@ -1,12 +1,13 @@
 import { join } from "node:path";
-import { type ClusterBuilds, LaunchError, type LaunchedCluster, type MemberFlags } from "../cluster/cluster.ts";
+import { type ClusterBuilds, LaunchError, type LaunchedCluster } from "../cluster/cluster.ts";
 import type { Logins } from "../cluster/credentials.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
-import { whyNoTrouble } from "../cluster/disks/process-disks.ts";
+import { whyNoDiskFault } from "../cluster/disks/process-disks.ts";
 import { ImageError } from "../cluster/docker/images/model.ts";
 import { launchCluster } from "../cluster/process/launch.ts";
-import { type Program, programLabel, TargetError } from "../cluster/targets/command-line.ts";
-import { findProgram, identifyProgram } from "../cluster/targets/resolve.ts";
+import { findProgram } from "../cluster/targets/resolve.ts";
+import type { MemberFlags, Program } from "../cluster/targets/target.ts";
+import { TargetError } from "../cluster/targets/target.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { inspectEnvironment, storageEnvironment } from "../host/environment.ts";
@@ -15,9 +16,11 @@ import { LoadError } from "../load/kind.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
+import type { Registry } from "../registry.ts";
 
 /** What a cluster is to be made of, and how. */
 export interface RuntimeOptions extends Pick<Plan, "runtime" | "proxy" | "members" | "resources" | "logLevel"> {
+  readonly registry: Pick<Registry, "targets">;
   readonly target: LaunchedTarget;
   /** What faults start members with instead, by the target as the plan writes it. */
   readonly others?: ReadonlyMap<string, LaunchedTarget>;
@@ -70,19 +73,21 @@ export function isEnvironmental(error: unknown): error is Error {
 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const { members, spares = 0, logLevel, flags = {}, logins, keep, signal, environment } = options;
-  const target = await findProgram(options.target, options);
+  const context = { environment, say: options.say, signal, diskHooks: options.disks?.injectable === true };
+  const find = (one: LaunchedTarget): Promise<Program> => findProgram(one, options.registry.targets, context);
+  const target = await find(options.target);
   // Whoever cannot do without is refused; a nemesis draws something else.
   const { megabytes, ...needs } = options.disks ?? {};
-  const isSmall = megabytes !== undefined && whyNoTrouble(target, "full") === null;
-  const powerLoss = needs.powerLoss === true && whyNoTrouble(target, "power-loss") === null;
+  const isSmall = megabytes !== undefined && whyNoDiskFault(target, "full") === null;
+  const powerLoss = needs.powerLoss === true && whyNoDiskFault(target, "power-loss") === null;
   const disks = { ...needs, powerLoss, ...(isSmall ? { megabytes } : {}) };
   const others = new Map<string, Program>();
-  for (const [name, other] of options.others ?? []) others.set(name, await findProgram(other, options));
+  for (const [name, other] of options.others ?? []) others.set(name, await find(other));
   const proxy = proxyProgram(options.proxy, environment);
   return {
-    label: programLabel(target),
-    identity: await identifyProgram(target, options),
-    builds: { initial: target, others, whyNoDiskFault: (trouble) => whyNoTrouble(target, trouble) },
+    label: target.label,
+    identity: target.identity,
+    builds: { initial: target, others, whyNoDiskFault: (trouble) => whyNoDiskFault(target, trouble) },
     launch: async (runDir, seed) => {
       const own = powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
       const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...own };

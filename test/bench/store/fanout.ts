@@ -2,18 +2,18 @@
 
 import { assert } from "../../../src/base/assert.ts";
 import type { GrpcConnection } from "../../../src/grpc/connection.ts";
-import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
 import { median } from "../../../src/harness/stats/median.ts";
 import { WatchCreateRequest, WatchRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../src/proto/gen/rpc.ts";
 import type { Figure } from "./figures.ts";
 import { connectAll, load, rawMethod } from "./load.ts";
 import { PREFIX, PREFIX_END, putIn } from "./requests.ts";
+import type { BenchServer } from "./servers.ts";
 import { BenchCluster } from "./servers.ts";
 
 export interface FanoutOptions {
-  readonly ours: Program;
-  readonly theirs: Program | null;
+  readonly ours: BenchServer;
+  readonly theirs: BenchServer | null;
   readonly rounds: number;
   readonly durationMs: number;
   readonly say: (text: string) => void;

@@ -1,16 +1,17 @@
 /** A store with many keys: what filling it costs, what it holds in memory, and how soon it serves again after a stop and after a kill. */
+
 import { setTimeout as delay } from "node:timers/promises";
-import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
 import { RangeRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
 import type { Figure, Target } from "./figures.ts";
 import { call, connectAll, load } from "./load.ts";
 import { fillFrom, PREFIX, PREFIX_END, PUTS_A_TXN } from "./requests.ts";
+import type { BenchServer } from "./servers.ts";
 import { BenchCluster, type BenchMember } from "./servers.ts";
 
 export interface MillionOptions {
-  readonly ours: Program;
-  readonly theirs: Program | null;
+  readonly ours: BenchServer;
+  readonly theirs: BenchServer | null;
   readonly keys: number;
   /** Before memory is looked at: for what the fill has left behind to be written, and for a collector that runs by itself. */
   readonly settleMs: number;
@@ -63,7 +64,7 @@ export async function measureMillion(options: MillionOptions): Promise<readonly 
   ];
 }
 
-async function measure(program: Program, { keys, settleMs, say }: MillionOptions): Promise<Result> {
+async function measure(program: BenchServer, { keys, settleMs, say }: MillionOptions): Promise<Result> {
   const kind = program.kind === "ts" ? "etcd-ts" : "Go etcd";
   const cluster = await BenchCluster.start({ program, members: 1 });
   try {

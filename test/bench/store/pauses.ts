@@ -2,6 +2,7 @@
  * The longest pause of our server's event loop while it does what touches the whole store, and whether its cluster lost its leader over
  * it. Three members, a client that writes at a steady rate meanwhile.
  */
+
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect } from "node:http2";
@@ -9,7 +10,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { messagePrefix } from "../../../src/grpc/output.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
-import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
 import {
   CompactionRequest,
   DefragmentRequest,
@@ -28,10 +28,11 @@ import { call, connectAll, load, rawMethod } from "./load.ts";
 import { fill } from "./million.ts";
 import type { Pauses } from "./pause-meter.ts";
 import { fillFrom, PREFIX, PREFIX_END, putIn } from "./requests.ts";
+import type { BenchServer } from "./servers.ts";
 import { BenchCluster, type BenchMember } from "./servers.ts";
 
 export interface PausesOptions {
-  readonly ours: Program;
+  readonly ours: BenchServer;
   readonly keys: number;
   /** How long each load lasts that has no end of its own. */
   readonly durationMs: number;

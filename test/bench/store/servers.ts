@@ -1,4 +1,5 @@
 /** Clusters to be measured: ours or Go etcd, as processes of their own that talk to each other without anything between them. */
+
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -7,7 +8,7 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { MemberProbes } from "../../../src/harness/cluster/member-probes.ts";
-import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
+import type { GoEtcd } from "../../../src/harness/cluster/targets/go-etcd.ts";
 import { freePorts, type ServerOptions, ServerProcess } from "../../support/etcd-server.ts";
 import { Endings, type Owner } from "../../support/owner.ts";
 import type { Pauses } from "./pause-meter.ts";
@@ -20,8 +21,11 @@ const TICK_SECONDS = 0.01;
 /** Nothing that is measured may run into the default of 2 GiB. */
 const QUOTA_BYTES = 8 * 1024 ** 3;
 
+/** This package's etcd-ts, or a Go etcd to compare it with. */
+export type BenchServer = { readonly kind: "ts" } | ({ readonly kind: "etcd" } & GoEtcd);
+
 export interface ClusterOptions {
-  readonly program: Program;
+  readonly program: BenchServer;
   readonly members: number;
   readonly flags?: readonly string[];
   /** Ours only: measure pauses of the event loop, for `BenchMember.pauses`; perhaps where they are spent, too. */

@@ -1,16 +1,16 @@
 /** CPU and throughput of single requests beside Go etcd's, in the shapes of the design's table. */
 
-import type { Program } from "../../../src/harness/cluster/targets/command-line.ts";
 import { median } from "../../../src/harness/stats/median.ts";
 import type { Figure, Target } from "./figures.ts";
 import { type Calls, connectAll, load } from "./load.ts";
 import { compareAndPut, fillFrom, PUTS_A_TXN, putIn, readMany, readOne } from "./requests.ts";
+import type { BenchServer } from "./servers.ts";
 import { BenchCluster } from "./servers.ts";
 
 export interface ShapesOptions {
-  readonly ours: Program;
+  readonly ours: BenchServer;
   /** Null: nothing to compare with. */
-  readonly theirs: Program | null;
+  readonly theirs: BenchServer | null;
   readonly members: number;
   readonly rounds: number;
   /** Of one measurement. */

@@ -61,7 +61,7 @@ test("what cannot be compared is said in one line, before anything starts", asyn
   for (const [words, line] of [
     [["ts"], /^faultline compare: name two builds/],
     [["ts", "tss"], /^faultline compare: "tss" is not a target; write ts, /],
-    [["ts", "endpoints=127.0.0.1"], /each run has a new cluster/],
+    [["ts", "endpoints=127.0.0.1"], /is an external cluster; expected a target that faultline can launch/],
     [[MISSING, "ts", "--duration", "5m"], /lasts 1s to 1m/],
     [[MISSING, "ts", "--label", "two\nlines"], /a label is one line/],
     [[MISSING, "ts", "--budget", "3m"], /a comparison takes 8m to 24h/],

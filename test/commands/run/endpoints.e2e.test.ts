@@ -15,10 +15,9 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import type { TlsOptions } from "../../../src/env/node/streams-tls.ts";
 import { connectEndpoints } from "../../../src/harness/cluster/external-cluster.ts";
-import { TargetError } from "../../../src/harness/cluster/targets/command-line.ts";
+import { TargetError } from "../../../src/harness/cluster/targets/target.ts";
 import { openHistory } from "../../../src/harness/history/reader.ts";
 import { readEvents, readSamples } from "../../../src/harness/history/run-files.ts";
-import { parseTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkHistory } from "../../../src/harness/run/evaluate.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
@@ -267,7 +266,7 @@ test("what does not go together is one line and exit code 64, before anything is
     ],
   ];
   const access = async (plan: string, endpoints: string | null, options: AccessOptions): Promise<unknown> => {
-    const target = endpoints === null ? null : parseTarget(`endpoints=${endpoints}`);
+    const target = endpoints === null ? null : `endpoints=${endpoints}`;
     return accessOf(await loadPlanFile(plan, { target, seed: 1 }), options);
   };
   for (const [plan, target, options, line] of cases)
@@ -287,7 +286,7 @@ test("what does not go together is one line and exit code 64, before anything is
   assert.deepEqual([code, stdout, stderr.trimEnd().split("\n").length], [64, "", 1], stderr);
   const up = await faultline("up", "--target", "endpoints=127.0.0.1:1");
   assert.equal(up.code, 64);
-  assert.match(up.stderr, /endpoints run already/);
+  assert.match(up.stderr, /is an external cluster; expected a target that faultline can launch/);
   faulty.remove();
 });
 

@@ -1,4 +1,5 @@
 /** Helpers for fault tests: a fake cluster with real proxies, and injection of one fault without a controller. */
+
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { namedPrng } from "../../../src/base/named-prng.ts";
@@ -11,6 +12,7 @@ import { UndoList } from "../../../src/harness/faults/undo.ts";
 import type { Fault } from "../../../src/harness/model/plan.ts";
 import { ToxiproxyClient } from "../../../src/toxiproxy/client.ts";
 import { echo, startServer, startToxiproxy } from "../../toxiproxy/support.ts";
+import { ETCD_TS } from "../cluster/programs.ts";
 
 const MEMBERS = ["n1", "n2", "n3"] as const;
 
@@ -58,7 +60,7 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
     spares: [],
     proxyUrl: toxiproxy.url,
     proxyVersion: "",
-    builds: { initial: { kind: "ts" }, others: new Map() },
+    builds: { initial: ETCD_TS, others: new Map() },
     leader: async () => claims.leader,
     revisions: async () => Object.fromEntries(MEMBERS.map((name) => [name, claims.revision])),
     servesLinearizable: async () => claims.servesLinearizable,

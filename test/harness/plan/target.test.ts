@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
-import { parseTarget } from "../../../src/harness/plan/target.ts";
+import { parseTarget as parseWith } from "../../../src/harness/plan/target.ts";
 import { PlanError } from "../../../src/harness/plan/text.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import fc from "../../support/fast-check.ts";
 
+const parseTarget = (text: string) => parseWith(text, BUILT_IN.targets);
 const binary = (name: string) => ({ kind: "etcd", source: { kind: "binary", binary: name } });
 const release = (version: string) => ({ kind: "etcd", source: { kind: "version", version } });
 
@@ -62,7 +63,7 @@ test("a release's version is a plain folder name, whatever is written", () => {
     fc.property(fc.string({ unit: "binary", maxLength: 12 }), (text) => {
       const target = parseTarget(`etcd@${text}`);
       if (target === null) return;
-      assert.ok(target.kind === "etcd" && target.source.kind === "version");
+      assert.ok(target.kind === "etcd" && "source" in target && target.source.kind === "version");
       assert.match(target.source.version, /^[0-9]+\.[0-9]+\.[0-9]+(-[a-z]+\.[0-9]+)?$/);
     }),
   );

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import type { MemberExit } from "../../../src/harness/cluster/cluster.ts";
-import { memberLogFile } from "../../../src/harness/cluster/process/driver.ts";
+import { memberLogFile } from "../../../src/harness/cluster/paths.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { Journal } from "../../../src/harness/run/journal.ts";
 import { launchMembers } from "../../../src/harness/run/launch.ts";

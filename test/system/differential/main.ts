@@ -5,10 +5,11 @@
  *
  * `etcd` is the one on the PATH; a version is taken from the cache, or built. Exit code 1 when answers differ.
  */
+
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { nodeClock } from "../../../src/env/node/clock.ts";
-import { findProgram } from "../../../src/harness/cluster/targets/resolve.ts";
+import { findGoEtcd } from "../../../src/harness/cluster/targets/go-etcd.ts";
 import { compareServers } from "./compare.ts";
 import { type Kind, WEIGHTS } from "./generate.ts";
 import type { ServerVersion } from "./target.ts";
@@ -30,13 +31,11 @@ const { values } = parseArgs({
 async function versionOf(name: string): Promise<ServerVersion> {
   const source =
     name === "etcd" ? { kind: "binary" as const, binary: name } : { kind: "version" as const, version: name };
-  const program = await findProgram({ kind: "etcd", source } as Parameters<typeof findProgram>[0], {
+  const { binary, version } = await findGoEtcd(source, {
     environment: process.env,
     say: (text) => console.error(text),
     signal: new AbortController().signal,
   });
-  if (program.kind !== "etcd") throw new Error(`${name} is no Go etcd`);
-  const { binary, version } = program;
   return { name: `etcd ${version}`, binary, release: version.startsWith("3.4.") ? "3.4" : "newest" };
 }
 

@@ -1,7 +1,9 @@
 /** Disks of members in containers that are slow, forgetful or full, launched as a run launches them. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LaunchedCluster } from "../../../src/harness/cluster/cluster.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { findContainers } from "../../../src/harness/run/runtime-docker.ts";
 import { clientOf, temporaryDirectory } from "../../harness/cluster/support.ts";
 import { begin } from "../../harness/faults/support.ts";
@@ -13,8 +15,16 @@ test("etcd-ts in a container has every trouble with its disk, and leaves no volu
   let cluster: LaunchedCluster | undefined;
   const runDir = temporaryDirectory(t, () => cluster?.stop());
   const runtime = await findContainers({
-    ...{ runtime: "docker", proxy: "embedded", members: 1, logLevel: "info", target: { kind: "ts" }, keep: false },
-    ...{ environment: process.env, say: (text: string) => t.diagnostic(text), signal: t.signal },
+    runtime: "docker",
+    proxy: "embedded",
+    members: 1,
+    logLevel: "info",
+    registry: BUILT_IN,
+    target: { kind: "ts" },
+    keep: false,
+    environment: process.env,
+    say: (text: string) => t.diagnostic(text),
+    signal: t.signal,
     resources: { cpus: null, memoryMegabytes: null, dataMegabytes: null },
     disks: { injectable: true, megabytes: 24 },
   });

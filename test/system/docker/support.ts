@@ -1,4 +1,5 @@
 /** What the tests in an engine share. Without an engine they skip and say why; in CI they fail. */
+
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -6,9 +7,10 @@ import type { EtcdClient } from "../../../src/client/client.ts";
 import type { DockerCluster } from "../../../src/harness/cluster/docker/driver.ts";
 import { connectEngine, type Engine } from "../../../src/harness/cluster/docker/engine/engine.ts";
 import { askEngine } from "../../../src/harness/cluster/docker/engine/ping.ts";
-import { embeddedProxyImage, memberImage } from "../../../src/harness/cluster/docker/images/images.ts";
+import { embeddedProxyImage, findMemberImage } from "../../../src/harness/cluster/docker/images/images.ts";
 import { LABEL } from "../../../src/harness/cluster/docker/labels.ts";
 import { type DockerLaunchOptions, launchInContainers } from "../../../src/harness/cluster/docker/launch.ts";
+import { TARGET_KINDS } from "../../../src/harness/cluster/targets/catalogue.ts";
 import { ToxiproxyClient } from "../../../src/toxiproxy/client.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 
@@ -44,10 +46,7 @@ export async function launch(
   cluster = await launchInContainers({
     engine,
     images: {
-      member: await memberImage({ kind: "ts" }, imageOptions),
-      kind: "ts",
-      label: "etcd-ts",
-      identity: { version: "0.1.0", commit: null, dirty: false },
+      ...(await findMemberImage({ kind: "ts" }, TARGET_KINDS, imageOptions)),
       proxy: await embeddedProxyImage(imageOptions),
     },
     members: 3,

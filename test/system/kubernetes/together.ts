@@ -6,6 +6,7 @@ import { type AccessOptions, accessOf } from "../../../src/commands/run/endpoint
 import { addRun } from "../../../src/commands/run/run.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
+import { isExternal } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { parseTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -159,12 +160,12 @@ function checkCommand(argv: readonly string[], addresses: readonly string[], job
       .exitOverride()
       .configureOutput(quiet)
       .action((plan: string, options: AccessOptions & { readonly target: string; readonly out: string }) => {
-        const target = parseTarget(options.target);
+        const target = parseTarget(options.target, BUILT_IN.targets);
         accessOf(
           { plan: { ...shippedPlan(plan), ...(target === null ? {} : { target }) }, registry: BUILT_IN },
           options,
         );
-        const endpoints = target?.kind === "endpoints" ? target.endpoints : [];
+        const endpoints = target !== null && isExternal(target) ? target.endpoints : [];
         if (endpoints.join() !== addresses.join()) say(`the Job asks ${endpoints}, not ${addresses}`);
         if (!isMounted(job, options.out)) say(`${options.out} is on no volume`);
       });

@@ -3,7 +3,9 @@ import { join } from "node:path";
 import type { Prng } from "../../../base/prng.ts";
 import { throttle, whyNoThrottle } from "../../host/cgroup-io.ts";
 import type { Corruption, CorruptionSite, DiskFaultType, MemberDisks } from "../disk-faults.ts";
-import { isToldServer, memberDataDir, type Program } from "../targets/command-line.ts";
+import { whyUnsupported } from "../disk-faults.ts";
+import { memberDataDir } from "../paths.ts";
+import type { ServerBuild } from "../targets/target.ts";
 import { corruptFile } from "./corrupt-file.ts";
 import { type SharedFiles, ToldDisks, toldName } from "./disk-control.ts";
 import { fillUp } from "./fill.ts";
@@ -17,7 +19,7 @@ const WRITES_PER_SYNC = 2;
 
 export interface ProcessDisksOptions {
   readonly runDir: string;
-  readonly target: Program;
+  readonly target: ServerBuild;
   /** Null: members write to the machine's own disk. */
   readonly ownDisks: OwnDisks | null;
   readonly pidOf: (member: string) => number | null;
@@ -70,7 +72,7 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
   }
 
   override async slow(member: string, delayMs: number): Promise<void> {
-    if (this.#options.target.kind === "ts") await super.slow(member, delayMs);
+    if (this.#options.target.capabilities.includes("disk-hooks")) await super.slow(member, delayMs);
     else await this.use(member, async (folder) => this.#holdUp(member, folder, delayMs));
   }
 
@@ -107,18 +109,14 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
   }
 }
 
-/** Why members of this program cannot have it as processes on this machine; null: they can. */
-export function whyNoTrouble(program: Program, trouble: DiskFaultType): string | null {
-  if (trouble === "corrupt") return null;
-  if (trouble === "full") return ofMachine(whyNoOwnDisks);
-  if (trouble === "power-loss")
+/** Returns why processes of this build cannot have the disk fault on this machine, or null if they can. */
+export function whyNoDiskFault(build: ServerBuild, fault: DiskFaultType): string | null {
+  const unsupported = whyUnsupported(build, fault);
+  if (unsupported !== null) return unsupported;
+  if (fault === "full") return ofMachine(whyNoOwnDisks);
+  if (fault === "power-loss")
     return ofMachine(whyNoPowerCut) ?? (ofMachine(whyNoOwnDisks) && "this root may not mount file systems");
-  if (program.kind === "ts")
-    return isToldServer(program)
-      ? null
-      : `the etcd-ts of another checkout cannot be told to be ${trouble} with its disk`;
-  if (trouble === "forgetful") return "only this package's etcd-ts has such a disk: take the fault power-loss";
-  return whyNoThrottle();
+  return fault === "slow" && !build.capabilities.includes("disk-hooks") ? whyNoThrottle() : null;
 }
 
 const ANSWERS = new Map<() => string | null, string | null>();

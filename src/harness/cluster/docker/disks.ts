@@ -1,6 +1,7 @@
-import type { ServerBuild } from "../cluster.ts";
 import type { DiskFaultType, MemberDisks } from "../disk-faults.ts";
+import { whyUnsupported } from "../disk-faults.ts";
 import { ToldDisks } from "../disks/disk-control.ts";
+import type { ServerBuild } from "../targets/target.ts";
 import { type Engine, engineTrouble } from "./engine/engine.ts";
 
 /** Where the members' containers and the proxy's have the volume by which members are told how their disks are to behave. */
@@ -80,11 +81,11 @@ export function heldAt(member: string): string {
 const NO_POWER_LOSS = "an engine's volumes cannot be taken from under it: leave --runtime docker out";
 const NO_CORRUPTION = "a stopped container's files are out of reach: leave --runtime docker out";
 
-/** Why members of this build cannot have it as containers; null: they can. */
-export function whyNoTrouble({ kind }: ServerBuild, trouble: DiskFaultType): string | null {
-  if (trouble === "power-loss") return NO_POWER_LOSS;
-  if (trouble === "corrupt") return NO_CORRUPTION;
-  if (trouble === "full" || kind === "ts") return null;
-  const instead = trouble === "forgetful" ? ", and take the fault power-loss" : "";
+/** Returns why containers of this build cannot have the disk fault, or null if they can. */
+export function whyNoDiskFault(build: ServerBuild, fault: DiskFaultType): string | null {
+  if (fault === "power-loss") return NO_POWER_LOSS;
+  if (fault === "corrupt") return NO_CORRUPTION;
+  if (fault === "full" || build.capabilities.includes("disk-hooks")) return whyUnsupported(build, fault);
+  const instead = fault === "forgetful" ? ", and take the fault power-loss" : "";
   return `in containers only etcd-ts can have one: leave --runtime docker out${instead}`;
 }

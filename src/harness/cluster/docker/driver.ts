@@ -13,14 +13,14 @@ import type { Ports } from "../../host/ports.ts";
 import type { Cluster, ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
 import { MemberProbes } from "../member-probes.ts";
-import { memberLogFile, PROXY_NAME } from "../process/driver.ts";
+import { memberDataDir, memberLogFile } from "../paths.ts";
+import { PROXY_NAME } from "../process/driver.ts";
 import { TERMINATE_LIMIT_MS } from "../process/supervisor.ts";
 import type { ProxyControl } from "../proxies.ts";
 import { Seats } from "../roster.ts";
-import { memberDataDir } from "../targets/command-line.ts";
 import { removeCluster } from "./cleanup.ts";
 import { type DeathWatch, watchDeaths } from "./die-events.ts";
-import { DockerDisks, whyNoTrouble } from "./disks.ts";
+import { DockerDisks, whyNoDiskFault } from "./disks.ts";
 import { type Engine, type EngineContainer, engineTrouble, limited } from "./engine/engine.ts";
 import type { ClusterImages, MemberImage } from "./images/model.ts";
 import { LogFile } from "./log-file.ts";
@@ -110,7 +110,7 @@ export class DockerCluster implements LaunchedCluster {
     this.builds = {
       initial: images,
       others: images.others ?? new Map(),
-      whyNoDiskFault: (trouble) => whyNoTrouble(images, trouble),
+      whyNoDiskFault: (trouble) => whyNoDiskFault(images, trouble),
     };
     this.disks = new DockerDisks(options.engine, topology.proxyContainer);
     this.proxyUrl = this.#url(published.proxyApi);

@@ -7,15 +7,15 @@ import { describeLogTail } from "../../host/managed-process.ts";
 import { processStart } from "../../host/pid.ts";
 import { Ports } from "../../host/ports.ts";
 import type { LogLevel, Resources } from "../../model/plan.ts";
-import { LaunchError, type MemberFlags } from "../cluster.ts";
+import { LaunchError } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
 import { TOLD_VARIABLE, toldName } from "../disks/disk-control.ts";
 import { requireLogins } from "../enable-auth.ts";
 import { PROXY_NAME } from "../process/driver.ts";
 import type { ProxyControl } from "../proxies.ts";
 import { firstResponse, membersServe } from "../ready.ts";
-import { etcdFlags, flagWords, logFlags } from "../targets/command-line.ts";
-import { founding, joining } from "../targets/join-flags.ts";
+import { formatFlags } from "../targets/command-line.ts";
+import type { MemberFlags } from "../targets/target.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
 import { heldAt, TOLD_DIR } from "./disks.ts";
 import { DockerCluster, type MemberLife, type PublishedPorts } from "./driver.ts";
@@ -232,7 +232,8 @@ class Launch {
     const { resources, engine, logLevel, flags: more, told } = this.#options;
     const client = this.#published.client.get(name) as number;
     const direct = this.#published.direct.get(name) as number;
-    const flags = etcdFlags({
+    const members = this.#topology.members.filter((each) => peerUrls.includes(peerUrl(each)));
+    const flags = image.flags({
       name,
       token: this.#topology.id,
       // The volume stays: an empty disk is another folder in it.
@@ -240,17 +241,16 @@ class Launch {
       listenPeerUrl: `http://0.0.0.0:${member.peerPort}`,
       listenClientUrl: `http://0.0.0.0:${CLIENT_PORT}`,
       advertiseClientUrl: `http://${engine.address}:${client}`,
-      peerUrls: new Map(this.#topology.members.map((each) => [each.name, peerUrl(each)])),
+      initialCluster: new Map(members.map((each) => [each.name, peerUrl(each)])),
+      initialClusterState: disks === 0 ? "new" : "existing",
+      peerRoutes: [],
+      logLevel,
+      extraFlags: formatFlags(image, more),
     });
     return {
       name: object,
-      image: image.member,
-      command: [
-        ...(image.first ?? []),
-        ...(disks === 0 ? founding : joining)(flags, peerUrls),
-        ...logFlags(image.kind, logLevel),
-        ...flagWords(image, more),
-      ],
+      image: image.reference,
+      command: [...image.args, ...flags],
       labels: labelsOf(this.#owner, name),
       networks: [{ name: object, aliases: memberAliases(member) }],
       ports: new Map([[CLIENT_PORT, direct]]),

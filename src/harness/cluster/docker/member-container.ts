@@ -1,8 +1,8 @@
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import type { MemberExit } from "../cluster.ts";
-import { CrashReasons, foundNoCluster } from "../process/crash-reason.ts";
 import { isCrash, RESTART_DELAY_MS } from "../process/supervisor.ts";
+import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
 import { type EngineContainer, isSettled, limited } from "./engine/engine.ts";
 import type { LogFile } from "./log-file.ts";
 

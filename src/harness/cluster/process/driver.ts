@@ -1,4 +1,4 @@
-import { join } from "node:path";
+import { basename } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../../base/prng.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
@@ -8,32 +8,19 @@ import { isStopped } from "../../host/pid.ts";
 import type { ProcessRegistry } from "../../host/pid-registry.ts";
 import type { Ports } from "../../host/ports.ts";
 import type { LogLevel } from "../../model/plan.ts";
-import type {
-  Cluster,
-  ClusterBuilds,
-  ClusterMember,
-  LaunchedCluster,
-  MemberExit,
-  MemberFlags,
-  SpareMember,
-} from "../cluster.ts";
+import type { Cluster, ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
 import type { DiskNeeds } from "../disk-faults.ts";
 import { TOLD_VARIABLE } from "../disks/disk-control.ts";
 import type { OwnDisks } from "../disks/mounts.ts";
-import { ProcessDisks, toldFile, whyNoTrouble } from "../disks/process-disks.ts";
+import { ProcessDisks, toldFile, whyNoDiskFault } from "../disks/process-disks.ts";
 import { MemberProbes } from "../member-probes.ts";
+import { memberDataDir, memberLogFile } from "../paths.ts";
 import { localUrl, type MemberAddresses, type ProxyControl } from "../proxies.ts";
 import { Seats } from "../roster.ts";
-import {
-  memberDataDir,
-  memberStart,
-  type Program,
-  peerUrlOf,
-  programLabel,
-  toldProgram,
-} from "../targets/command-line.ts";
-import { founding, joining } from "../targets/join-flags.ts";
+import { formatFlags, memberEnvironment } from "../targets/command-line.ts";
+import { dialerEnvironment, peerUrlOf } from "../targets/dialer.ts";
+import type { MemberFlags, Program } from "../targets/target.ts";
 import { Supervisor, TERMINATE_LIMIT_MS } from "./supervisor.ts";
 
 export const PROXY_NAME = "toxiproxy";
@@ -103,7 +90,7 @@ export class ProcessCluster implements LaunchedCluster {
     this.proxyVersion = options.proxyVersion;
     this.builds = {
       ...{ initial: options.target, others: options.others ?? new Map() },
-      whyNoDiskFault: (trouble) => whyNoTrouble(options.target, trouble),
+      whyNoDiskFault: (trouble) => whyNoDiskFault(options.target, trouble),
     };
     const pidOf = (member: string): number | null => this.#member(member).supervisor.process?.pid ?? null;
     this.disks = new ProcessDisks({ ...options, pidOf, kill: (member) => this.kill(member) });
@@ -210,7 +197,7 @@ export class ProcessCluster implements LaunchedCluster {
     const program = target === null ? this.#options.target : this.#options.others?.get(target);
     if (program === undefined) throw new Error(`the cluster was launched without ${target}`);
     this.#changed.set(member, program);
-    return programLabel(program);
+    return program.label;
   }
 
   async prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void> {
@@ -284,25 +271,32 @@ export class ProcessCluster implements LaunchedCluster {
   }
 
   #start(member: MemberAddresses): ManagedProcess {
-    const { target, addresses, runDir, registry, logLevel, flags, disks, ownDisks } = this.#options;
+    const { target, addresses, runDir, registry, logLevel = "info", flags = {}, disks, ownDisks } = this.#options;
     const { name } = member;
     const program = this.#changed.get(name) ?? target;
-    const { command, environment } = memberStart(
-      disks?.injectable === true ? toldProgram(program) : program,
-      member,
-      addresses,
-      runDir,
-      logLevel,
-      flags,
-    );
     const joined = this.#joining.get(name);
-    const founders = this.#seats.founders.map((each) => peerUrlOf(target, each));
+    const peers = addresses.map((each) => ({ name: each.name, peerUrl: peerUrlOf(target, each) }));
+    const current = joined ?? this.#seats.founders.map((each) => peerUrlOf(target, each));
+    const args = program.flags({
+      name,
+      token: basename(runDir),
+      dataDir: memberDataDir(runDir, name),
+      listenPeerUrl: localUrl(member.peerPort),
+      listenClientUrl: localUrl(member.clientPort),
+      advertiseClientUrl: localUrl(member.proxiedClientPort),
+      initialCluster: new Map(peers.filter(({ peerUrl }) => current.includes(peerUrl)).map((p) => [p.name, p.peerUrl])),
+      initialClusterState: joined === undefined ? "new" : "existing",
+      peerRoutes: peers
+        .filter((peer) => peer.name !== name)
+        .map((peer) => ({ ...peer, proxyUrl: localUrl(member.dialPorts.get(peer.name) as number) })),
+      logLevel,
+      extraFlags: formatFlags(program, flags),
+    });
+    const environment =
+      target.peerDialing === "socks5" ? dialerEnvironment(memberEnvironment(), member.socksPort) : memberEnvironment();
     return ManagedProcess.start({
       name,
-      command: [
-        ...(ownDisks?.enter ?? []),
-        ...(joined === undefined ? founding(command, founders) : joining(command, joined)),
-      ],
+      command: [...(ownDisks?.enter ?? []), ...program.command, ...args],
       environment: {
         ...environment,
         ...(disks?.injectable === true ? { [TOLD_VARIABLE]: toldFile(runDir, name) } : {}),
@@ -325,8 +319,4 @@ export class ProcessCluster implements LaunchedCluster {
 
 function endpointsOf({ name, proxiedClientPort, clientPort }: MemberAddresses): Omit<SpareMember, "peerUrl"> {
   return { name, clientEndpoint: localUrl(proxiedClientPort), directClientEndpoint: localUrl(clientPort) };
-}
-
-export function memberLogFile(runDir: string, name: string): string {
-  return join(runDir, "logs", `${name}.log`);
 }

@@ -4,16 +4,17 @@ import { describeLogTail, logTail, ManagedProcess } from "../../host/managed-pro
 import { ProcessRegistry } from "../../host/pid-registry.ts";
 import { Ports } from "../../host/ports.ts";
 import type { LogLevel } from "../../model/plan.ts";
-import { LaunchError, type LaunchedCluster, type MemberFlags } from "../cluster.ts";
+import { LaunchError, type LaunchedCluster } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
 import type { DiskNeeds } from "../disk-faults.ts";
 import { OwnDisks } from "../disks/mounts.ts";
 import { requireLogins } from "../enable-auth.ts";
+import { memberDataDir, memberLogFile } from "../paths.ts";
 import { createProxies, localUrl, type MemberAddresses, type ProxyProgram, reserveAddresses } from "../proxies.ts";
 import { firstResponse, membersServe } from "../ready.ts";
-import { memberDataDir, needsDialer, type Program } from "../targets/command-line.ts";
 import { dialerAnswers, startDialer } from "../targets/dialer.ts";
-import { memberLogFile, PROXY_NAME, ProcessCluster } from "./driver.ts";
+import type { MemberFlags, Program } from "../targets/target.ts";
+import { PROXY_NAME, ProcessCluster } from "./driver.ts";
 
 const PROXY_GRACE_MS = 1000;
 
@@ -66,10 +67,10 @@ export async function launchCluster(options: LaunchOptions): Promise<LaunchedClu
     const control = options.proxy.connect(proxyUrl);
     const version = await answer(proxy, "the proxy", () => control.version(), options.signal);
     // The second hop costs time that the report's reader should know of.
-    const way = needsDialer(options.target) ? ", to peers by way of SOCKS5" : "";
+    const way = options.target.peerDialing === "socks5" ? ", to peers by way of SOCKS5" : "";
     const proxyVersion = `${options.proxy.name} ${options.proxy.version ?? version}${way}`;
     await createProxies(addresses, ports, control);
-    if (needsDialer(options.target)) {
+    if (options.target.peerDialing === "socks5") {
       for (const { socksPort } of addresses) await ports.release(socksPort);
       const dialer = startDialer(addresses, (name) => memberLogFile(runDir, name), registry);
       between.push(dialer);

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { ManagedProcess, ProcessExit } from "../../host/managed-process.ts";
 import type { MemberExit } from "../cluster.ts";
-import { CrashReasons, foundNoCluster } from "./crash-reason.ts";
+import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
 
 export interface SupervisorOptions {
   readonly member: string;

@@ -3,6 +3,8 @@ import { fileURLToPath } from "node:url";
 import { ManagedProcess } from "../../host/managed-process.ts";
 import type { ProcessRegistry } from "../../host/pid-registry.ts";
 import type { MemberAddresses } from "../proxies.ts";
+import { localUrl } from "../proxies.ts";
+import type { ServerBuild } from "./target.ts";
 
 /**
  * How a server that cannot be told other addresses for its peers (Go etcd; ours has --peer-dial-override) gets through the proxies
@@ -23,6 +25,11 @@ const DIALER_NAME = "peer-dialer";
  */
 export function peerAuthority({ socksPort }: MemberAddresses): string {
   return `0.0.0.0:${socksPort}`;
+}
+
+/** The peer URL that a process advertises. It is not a proxy's address, so member IDs do not depend on the proxies. */
+export function peerUrlOf({ peerDialing }: ServerBuild, member: MemberAddresses): string {
+  return peerDialing === "socks5" ? `http://${peerAuthority(member)}` : localUrl(member.peerPort);
 }
 
 /** One route for each member. */

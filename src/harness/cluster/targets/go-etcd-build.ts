@@ -3,7 +3,7 @@ import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { runCommand } from "../../host/exec.ts";
-import { TargetError } from "./command-line.ts";
+import { TargetError } from "./target.ts";
 
 const MODULE = "go.etcd.io/etcd/server/v3";
 /** Older releases are no Go module of their own. */

@@ -6,7 +6,6 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isMember } from "../../cluster/cluster.ts";
 import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disk-faults.ts";
-import { crashSignature } from "../../cluster/process/crash-reason.ts";
 import { isCrash } from "../../cluster/process/supervisor.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
@@ -85,7 +84,7 @@ function allowRefusal(member: string, { cluster, recordRefusal: refused }: Fault
   cluster.allowCrash(member, true);
   cluster.onExit((exit) => {
     if (exit.member === member && exit.planned && isCrash(exit))
-      refused(member, crashSignature(readLogEnd(cluster.logFile(member))));
+      refused(member, cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(member))));
   });
 }
 

@@ -4,7 +4,7 @@ import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
 import { allMemberNames, initialMemberNames, isMember } from "../../cluster/cluster.ts";
-import { CATCHUP_ENTRIES_FLAG, canKeepFewEntries } from "../../cluster/targets/command-line.ts";
+import { CATCHUP_ENTRIES_FLAG } from "../../cluster/targets/command-line.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -80,7 +80,7 @@ async function forceSnapshot(
   const hadSnapshot = async (): Promise<boolean> =>
     ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
   let untilMs: number | undefined;
-  const kept = canKeepFewEntries(cluster.builds.initial) ? SNAPSHOT_COUNT : KEPT_ENTRIES;
+  const kept = cluster.builds.initial.capabilities.includes("catch-up-entries") ? SNAPSHOT_COUNT : KEPT_ENTRIES;
   // Members compact their logs only up to what their backends have persisted. That index is not exposed and can lag far
   // behind fast writes, so retry with twice as many entries until a snapshot is needed.
   for (let behind = kept + 2 * SNAPSHOT_COUNT; ; behind *= 2) {

@@ -1,6 +1,8 @@
 /** The fault `grow`: adds members to the cluster and removes them again. */
+
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
+import { whyNoMembershipChange } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { Membership } from "../members/membership.ts";
@@ -31,6 +33,7 @@ export const GROW: FaultKind<Grow> = {
   description: "Adds members with empty disks one by one, and removes them, still running, when the fault ends.",
   settings,
   minMembers: () => 1,
+  refuse: (_, builds) => whyNoMembershipChange(builds),
   spares: ({ by = BY }) => by,
   async inject({ by, learner }, context) {
     const { cluster, interrupted, metric } = context;

@@ -1,6 +1,7 @@
 /** The fault `replace-member`: removes a member and adds a new one with the same name and an empty disk. */
+
 import { z } from "zod";
-import { initialMemberNames } from "../../cluster/cluster.ts";
+import { initialMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
 import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember, shuffled } from "../members/choose.ts";
@@ -26,6 +27,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   description: "Removes a member from the cluster and adds another in its place, with an empty disk.",
   settings,
   minMembers: () => 3,
+  refuse: (_, builds) => whyNoMembershipChange(builds),
   async inject({ member: choice, learner }, context) {
     const { cluster, prng, interrupted, metric } = context;
     const names = initialMemberNames(cluster);

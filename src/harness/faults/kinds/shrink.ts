@@ -1,7 +1,8 @@
 /** The fault `shrink`: removes members from the cluster and adds new ones afterwards. */
+
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { initialMemberNames } from "../../cluster/cluster.ts";
+import { initialMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
@@ -23,6 +24,7 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
       .optional(),
   }),
   minMembers: ({ to = 2 }) => to + 1,
+  refuse: (_, builds) => whyNoMembershipChange(builds),
   async inject({ to: wanted }, context) {
     const { cluster, prng, metric } = context;
     const all = initialMemberNames(cluster);

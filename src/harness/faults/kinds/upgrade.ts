@@ -1,8 +1,9 @@
 /** The fault `upgrade`: a rolling upgrade or downgrade to another build. */
+
 import { z } from "zod";
-import { initialMemberNames, type ServerBuild } from "../../cluster/cluster.ts";
+import { initialMemberNames } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
-import { parseTarget } from "../../plan/target.ts";
+import type { ServerBuild } from "../../cluster/targets/target.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { enableDowngrade } from "../members/downgrade.ts";
@@ -16,17 +17,11 @@ interface Upgrade {
 }
 
 const settings: z.ZodType<Upgrade> = z.strictObject({
-  to: z
-    .string()
-    .refine((text) => {
-      const target = parseTarget(text);
-      return target !== null && target.kind !== "endpoints";
-    }, "must be a target that faultline can launch: ts, ts=DIR, etcd, etcd=BINARY or etcd@3.7.3")
-    .meta({
-      title: "a target",
-      examples: ["ts"],
-      description: "The build to upgrade to, written like `target`: `etcd@3.7.3`.",
-    }),
+  to: z.string().meta({
+    title: "a target",
+    examples: ["ts"],
+    description: "The build to upgrade to, written like `target`: `etcd@3.7.3`.",
+  }),
   back: z
     .boolean()
     .default(false)

@@ -1,5 +1,5 @@
 /** Which upgrades and downgrades between two builds are possible. */
-import type { ServerBuild } from "../../cluster/cluster.ts";
+import type { ServerBuild } from "../../cluster/targets/target.ts";
 
 /** The first minor version of etcd 3 that supports the Downgrade API. */
 const DOWNGRADES_FROM = 6;
@@ -10,9 +10,9 @@ const DOWNGRADES_FROM = 6;
  * and the version moves by one minor at a time, downwards only if members can migrate their storage.
  */
 export function whyNoUpgrade(from: ServerBuild, to: ServerBuild, back: boolean): string | null {
-  if (from.kind !== to.kind)
-    return "Go etcd and etcd-ts have different data formats, so members cannot switch between them";
-  if (from.kind === "ts" || from.version === undefined || to.version === undefined) return null;
+  if (from.dataFormat !== to.dataFormat)
+    return `${from.dataFormat} and ${to.dataFormat} have different data formats: members cannot switch from one to the other`;
+  if (from.version === undefined || to.version === undefined) return null;
   const [before, after] = [minorOf(from.version), minorOf(to.version)];
   if (Math.abs(after - before) > 1)
     return `etcd moves by one minor version at a time, so not from ${from.version} to ${to.version}`;

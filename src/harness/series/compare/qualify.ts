@@ -35,7 +35,7 @@ export async function findBuild(
   const { plan, environment, reportsDir, progress, interruption } = options;
   const say = (text: string): void => progress.say(text);
   const made = { ...plan, target: asked.target, flags: memberFlags(plan, options.registry), keep: false };
-  const wanted = { ...made, environment, say, signal: interruption.signal };
+  const wanted = { ...made, registry: options.registry, environment, say, signal: interruption.signal };
   return { ...asked, runtime: await findRuntime(wanted, reportsDir) };
 }
 

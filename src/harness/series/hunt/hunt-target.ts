@@ -1,13 +1,16 @@
 /** Runs a hunt on real clusters of one target. */
+
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { Prng } from "../../../base/prng.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
-import { whyNoTrouble } from "../../cluster/disks/process-disks.ts";
+import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { findProgram } from "../../cluster/targets/resolve.ts";
+import type { KnownIssue } from "../../cluster/targets/target.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import { parsePlan } from "../../plan/plan.ts";
+import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { isEnvironmental } from "../../run/runtime.ts";
 import { Series, type SeriesContext } from "../series.ts";
@@ -37,7 +40,7 @@ export interface HuntRequest {
 export async function huntTarget(request: HuntRequest, options: TrialOptions, context: SeriesContext): Promise<Hunted> {
   const { target, targetText, seed, budgetMs, plansMax = Infinity } = request;
   const { registry } = options;
-  const avoided = await avoidedOn(target, context);
+  const avoided = await avoidedOn(target, registry, context);
   context.progress.say(`drawn plans on ${targetText}, from seed ${seed}`);
   const series = new Series(context, { budgetMs, firstSeed: seed });
   const trials = new TrialRunner(series, options);
@@ -66,29 +69,26 @@ export async function huntTarget(request: HuntRequest, options: TrialOptions, co
 }
 
 /** The bugs that the target is known to have, and that would be found all the time. */
-async function avoidedOn(target: LaunchedTarget, context: SeriesContext): Promise<Avoided> {
+async function avoidedOn(target: LaunchedTarget, registry: Registry, context: SeriesContext): Promise<Avoided> {
   const { progress, interruption, environment } = context;
   const options = { environment, say: (text: string) => progress.say(text), signal: interruption.signal };
-  const program = await findProgram(target, options).catch((error: unknown) => {
+  const program = await findProgram(target, registry.targets, options).catch((error: unknown) => {
     if (interruption.by !== null) throw new RunError("interrupted before the first run", interruption.by);
     throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
   });
   const builds = {
     initial: program,
     others: new Map(),
-    whyNoDiskFault: (trouble: DiskFaultType) => whyNoTrouble(program, trouble),
+    whyNoDiskFault: (trouble: DiskFaultType) => whyNoDiskFault(program, trouble),
   };
-  if (program.kind !== "etcd") return { progress: false, starts: false, locks: false, operations: [], builds };
-  const [, minor = 0, patch = 0] = program.version.split(".").map(Number);
-  /** `fixedIn`: the patch release of each minor one that needed it; before the first of them nothing was fixed. */
-  const has = (fixedIn: Readonly<Record<number, number>>): boolean => minor < 4 || patch < (fixedIn[minor] ?? 0);
+  const has = (issue: KnownIssue): boolean => program.knownIssues.includes(issue);
+  const ifHas = <Name extends string>(issue: KnownIssue, name: Name): Name[] => (has(issue) ? [name] : []);
   return {
-    progress: has({ 4: 31, 5: 13 }),
-    starts: has({ 4: 38, 5: 22, 6: 2 }),
-    locks: minor < 5,
-    // Only the look back is fixed, in 3.7.0.
-    operations: minor < 7 ? ["look-back", "rewrite"] : ["rewrite"],
-    faults: ["grow", "corrupt"],
+    progress: has("progress-overtakes-events"),
+    starts: has("watch-start-revision"),
+    locks: has("lock-without-lease"),
+    operations: [...ifHas("compacted-read-in-txn", "look-back"), ...ifHas("compaction-loses-rewrite", "rewrite")],
+    faults: [...ifHas("removed-member-panics", "grow"), ...ifHas("no-checksums", "corrupt")],
     builds,
   };
 }

@@ -1,3 +1,5 @@
+import { TARGET_KINDS } from "../../cluster/targets/catalogue.ts";
+import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { withFigures } from "./metrics.ts";
 import { type EntrySettings, LISTS, readSettings, type SuiteSettings } from "./schema.ts";
@@ -23,9 +25,12 @@ export async function parseSuite(
   file: string,
   find: PlanFinder,
   overrides: SuiteOverrides,
+  targetKinds: TargetSpecs = TARGET_KINDS,
 ): Promise<Suite> {
   const written = readPlanText(text, file, "suite");
   const data = readSettings(written);
+  const invalid = targetErrors(data, targetKinds);
+  if (invalid.length > 0) throw written.refusal(invalid);
   const against = overrides.against ?? data.against ?? null;
   const missing: ValidationError[] = [];
   const entries: SuitePlan[] = [];
@@ -56,6 +61,22 @@ export async function parseSuite(
   ];
   if (mistakes.length > 0) throw written.refusal(mistakes);
   return asked.suite;
+}
+
+function targetErrors(data: SuiteSettings, kinds: TargetSpecs): readonly ValidationError[] {
+  const check = (text: string | undefined, ...path: ValidationError["path"]): readonly ValidationError[] =>
+    text === undefined || parseTarget(text, kinds) !== null ? [] : [{ path, message: whyNotTarget(text, kinds) }];
+  const checkAll = (texts: readonly string[] | undefined, ...path: ValidationError["path"]) =>
+    (texts ?? []).flatMap((text, i) => check(text, ...path, "targets", i));
+  return [
+    ...checkAll(data.targets),
+    ...check(data.against, "against"),
+    ...check(data.reference, "reference"),
+    ...check(data.mustFail?.target, "mustFail", "target"),
+    ...LISTS.flatMap((part) => data[part].flatMap(({ targets }, i) => checkAll(targets, part, i))),
+    ...data.known.flatMap(({ target }, i) => check(target, "known", i, "target")),
+    ...data.accepted.flatMap(({ target }, i) => check(target, "accepted", i, "target")),
+  ];
 }
 
 interface EntryFound {

@@ -5,7 +5,6 @@ import { parseAsWanted } from "../../plan/coerce.ts";
 import { duration } from "../../plan/duration.ts";
 import { mistakesOf } from "../../plan/issues.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
-import { parseTarget, targetMistake } from "../../plan/target.ts";
 import type { PlanText } from "../../plan/text.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../compare/schedule.ts";
 import type { KnownFailure, Part } from "./suite.ts";
@@ -59,9 +58,8 @@ const NIGHTS_MAX = 10_000;
 const UNIT_BYTES = { KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12 } as const;
 const SIZE = /^\s*(\d+(?:\.\d+)?)\s*(KB|MB|GB|TB)\s*$/i;
 
-const target = z.string().refine((text) => parseTarget(text) !== null, {
-  error: ({ input }) => targetMistake(String(input)),
-});
+/** Checked by `targetErrors`, because plugins add kinds of target. */
+const target = z.string();
 const targets = z.array(target).min(1).max(TARGETS_MAX);
 const thresholds = z.array(z.string().max(200)).max(THRESHOLDS_MAX).default([]);
 const figures = z.array(z.string().max(200)).max(FIGURES_MAX, `at most ${FIGURES_MAX} figures`).default([]);

@@ -1,4 +1,5 @@
 /** The runtime with Go etcd: the same claims as for ours (launch.test.ts), above all that a cut member is really cut. */
+
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -6,11 +7,12 @@ import { type TestContext, test } from "node:test";
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { peerProxy } from "../../../../src/harness/cluster/proxies.ts";
-import type { Program } from "../../../../src/harness/cluster/targets/command-line.ts";
+import { TARGET_KINDS } from "../../../../src/harness/cluster/targets/catalogue.ts";
 import { memberEnvironment } from "../../../../src/harness/cluster/targets/command-line.ts";
 import { dialerEnvironment } from "../../../../src/harness/cluster/targets/dialer.ts";
 import { cacheFolder } from "../../../../src/harness/cluster/targets/go-etcd-build.ts";
 import { findProgram } from "../../../../src/harness/cluster/targets/resolve.ts";
+import type { Program } from "../../../../src/harness/cluster/targets/target.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { processStart } from "../../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../../src/harness/host/pid-registry.ts";
@@ -32,7 +34,9 @@ const TARGETS: readonly { readonly title: string; readonly binary: string; reado
 
 async function find(binary: string): Promise<Program | null> {
   const options = { environment: process.env, say: () => undefined, signal: new AbortController().signal };
-  return await findProgram({ kind: "etcd", source: { kind: "binary", binary } }, options).catch(() => null);
+  return await findProgram({ kind: "etcd", source: { kind: "binary", binary } }, TARGET_KINDS, options).catch(
+    () => null,
+  );
 }
 
 async function launch(t: TestContext, target: Program): Promise<{ cluster: LaunchedCluster; runDir: string }> {

@@ -15,13 +15,14 @@ import { processStart } from "../../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../../src/harness/host/pid-registry.ts";
 import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
 import { begin } from "../../faults/support.ts";
+import { ETCD_TS } from "../programs.ts";
 import { clientOf, eventually, temporaryDirectory } from "../support.ts";
 
 const timeout = 90_000;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 function optionsIn(runDir: string): LaunchOptions {
-  return { members: 3, runDir, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false };
+  return { members: 3, runDir, target: ETCD_TS, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false };
 }
 
 async function launch(t: TestContext): Promise<{ cluster: LaunchedCluster; runDir: string }> {

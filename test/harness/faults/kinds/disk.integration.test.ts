@@ -1,4 +1,5 @@
 /** Tests full, slow and lossy disks on a real member, which must keep every acknowledged write. */
+
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,10 +8,11 @@ import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { whyNoOwnDisks } from "../../../../src/harness/cluster/disks/mounts.ts";
-import { whyNoTrouble } from "../../../../src/harness/cluster/disks/process-disks.ts";
+import { whyNoDiskFault } from "../../../../src/harness/cluster/disks/process-disks.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { buildOf, ETCD_TS_WITH_DISK_HOOKS } from "../../cluster/programs.ts";
 import { clientOf, eventually } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
@@ -23,7 +25,13 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 let cluster: LaunchedCluster;
 
 before(async () => {
-  const options = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  const options = {
+    members: 1,
+    target: ETCD_TS_WITH_DISK_HOOKS,
+    proxy: EMBEDDED_TOXIPROXY,
+    seed: 1,
+    keepData: false,
+  } as const;
   const disks = { injectable: true, ...(whyNotFull === null ? { megabytes: 24 } : {}) };
   cluster = await launchCluster({ ...options, runDir: join(folder, "run-1"), disks });
 });
@@ -100,13 +108,13 @@ test("a lossy disk loses no acknowledged write", { timeout }, async (t) => {
 
 test("a disk fault that the target does not support is refused before the run, with the reason", () => {
   const kind = FAULT_KINDS.find(({ name }) => name === "disk");
-  const etcd = { kind: "etcd", binary: "etcd", version: "3.7.3", compiler: "go" } as const;
-  const other = { kind: "ts", build: { script: ["elsewhere/main.js"], label: "another" } } as const;
-  const refusal = (own: typeof etcd | typeof other, is: string): string =>
+  const etcd = buildOf("etcd@3.7.3");
+  const other = buildOf("ts=elsewhere");
+  const refusal = (own: typeof etcd, is: string): string =>
     kind?.refuse?.(
       { is, member: "leader" },
-      { initial: own, others: new Map(), whyNoDiskFault: (each) => whyNoTrouble(own, each) },
+      { initial: own, others: new Map(), whyNoDiskFault: (each) => whyNoDiskFault(own, each) },
     ) ?? "none";
   assert.match(refusal(etcd, "forgetful"), /^no forgetful disk: .*only this package's etcd-ts/);
-  assert.match(refusal(other, "slow"), /^no slow disk: the etcd-ts of another checkout/);
+  assert.match(refusal(other, "slow"), /^no slow disk: this target's syncs cannot be delayed/);
 });

@@ -9,6 +9,7 @@ import type { LaunchedCluster, MemberExit } from "../../../../src/harness/cluste
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { keepDown } from "../../../../src/harness/faults/members/down.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { ETCD_TS } from "../../cluster/programs.ts";
 import { clientOf, eventually } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
@@ -20,7 +21,7 @@ const unplanned: MemberExit[] = [];
 let cluster: LaunchedCluster;
 
 before(async () => {
-  const options = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  const options = { members: 1, target: ETCD_TS, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
   // Without the strict check, membership changes need no 5 s pause between them.
   const flags = { "--strict-reconfig-check": false };
   cluster = await launchCluster({ ...options, spares: 2, flags, runDir: join(folder, "run-1") });

@@ -1,4 +1,5 @@
 /** Tests where the fault `latency` places its toxics, and how round trips verify it. */
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -9,6 +10,7 @@ import { roundTripMs } from "../../../../src/harness/faults/network/round-trips.
 import type { Fault } from "../../../../src/harness/model/plan.ts";
 import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
 import { findReal } from "../../../toxiproxy/servers.ts";
+import { ETCD_TS } from "../../cluster/programs.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { begin, fakeCluster, type InjectedFault } from "../support.ts";
 
@@ -75,7 +77,7 @@ async function launch(t: TestContext, members: number, proxy = EMBEDDED_TOXIPROX
     temporaryDirectory(t, () => cluster?.stop()),
     "run",
   );
-  const target = { kind: "ts" } as const;
+  const target = ETCD_TS;
   cluster = await launchCluster({ members, runDir, target, proxy, seed: 1, keepData: false });
   return cluster;
 }

@@ -1,4 +1,5 @@
 /** Tests the fault `power-loss` with a real member on an ext4 image. */
+
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -6,20 +7,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { cutPower } from "../../../../src/harness/cluster/disks/power-cut.ts";
-import { whyNoTrouble } from "../../../../src/harness/cluster/disks/process-disks.ts";
+import { whyNoDiskFault } from "../../../../src/harness/cluster/disks/process-disks.ts";
 import type { ProcessCluster } from "../../../../src/harness/cluster/process/driver.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { ETCD_TS } from "../../cluster/programs.ts";
 import { clientOf, eventually } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 180_000;
 const LONG_TIMEOUT = { timeoutMs: timeout };
-const target = { kind: "ts" } as const;
+const target = ETCD_TS;
 const key = Buffer.from("kept");
 
-describe("a power loss", { timeout, skip: whyNoTrouble(target, "power-loss") ?? false }, () => {
+describe("a power loss", { timeout, skip: whyNoDiskFault(target, "power-loss") ?? false }, () => {
   let runDir: string;
   let cluster: ProcessCluster;
   const onDisk = <T>(work: (folder: string) => T) => cluster.disks.use("n1", async (folder) => work(folder));

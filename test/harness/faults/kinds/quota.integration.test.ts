@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { MemberFlags } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import type { MemberFlags } from "../../../../src/harness/cluster/targets/target.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { memberFlags } from "../../../../src/harness/run/extra-targets.ts";
+import { ETCD_TS } from "../../cluster/programs.ts";
 import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
@@ -41,7 +42,7 @@ test("a store is filled until writes are rejected, and accepts writes after heal
 }, async (t) => {
   let end = async (): Promise<void> => undefined;
   const runDir = temporaryDirectory(t, () => end());
-  const made = { members: 1, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  const made = { members: 1, target: ETCD_TS, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
   const cluster = await launchCluster({ ...made, runDir, flags: flagsFor({ quota: { megabytes: 4 } }) });
   end = () => cluster.stop();
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");

@@ -3,20 +3,22 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { LaunchedCluster, ServerBuild } from "../../../../src/harness/cluster/cluster.ts";
+import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
-import type { Program } from "../../../../src/harness/cluster/targets/command-line.ts";
+import { describeTarget } from "../../../../src/harness/cluster/targets/resolve.ts";
+import type { Program, ServerBuild } from "../../../../src/harness/cluster/targets/target.ts";
 import { downgradeVersion, whyNoUpgrade } from "../../../../src/harness/faults/members/upgrades.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { buildOf, otherTargets, refuseBuilds } from "../../../../src/harness/run/extra-targets.ts";
+import { otherTargets, refuseBuilds } from "../../../../src/harness/run/extra-targets.ts";
+import { buildOf, ETCD_TS } from "../../cluster/programs.ts";
 import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const etcd = (version: string): ServerBuild => ({ kind: "etcd", version });
+const etcd = (version: string): ServerBuild => buildOf(`etcd@${version}`);
 
 test("Go etcd moves by one minor version, and downgrades only from 3.6 on", () => {
   const allowed = (from: string, to: string, back: boolean): boolean =>
@@ -28,8 +30,8 @@ test("Go etcd moves by one minor version, and downgrades only from 3.6 on", () =
   assert.equal(allowed("3.7.3", "3.6.17", true), true);
   assert.equal(allowed("3.5.9", "3.5.30", true), true);
   assert.match(whyNoUpgrade(etcd("3.5.9"), etcd("3.7.3"), false) ?? "", /one minor version at a time/);
-  assert.match(whyNoUpgrade({ kind: "ts" }, etcd("3.7.3"), false) ?? "", /cannot switch between them/);
-  assert.equal(whyNoUpgrade({ kind: "ts" }, { kind: "ts" }, true), null);
+  assert.match(whyNoUpgrade(ETCD_TS, etcd("3.7.3"), false) ?? "", /^etcd-ts and Go etcd have different data formats/);
+  assert.equal(whyNoUpgrade(ETCD_TS, ETCD_TS, true), null);
 });
 
 test("the Downgrade API is needed only for an older minor version", () => {
@@ -51,8 +53,11 @@ checks: [converged]
 `;
   const plan = parsePlan(text, "up.yaml", () => 7, BUILT_IN);
   const others = otherTargets(plan, BUILT_IN);
-  const builds = new Map([...others].map(([name, target]) => [name, buildOf(target)]));
-  assert.deepEqual(builds, new Map([["etcd@3.7.3", etcd("3.7.3")]]));
+  const builds = new Map([...others].map(([name, target]) => [name, describeTarget(target, BUILT_IN.targets)]));
+  assert.deepEqual(
+    [...builds].map(([name, { dataFormat, version }]) => [name, dataFormat, version]),
+    [["etcd@3.7.3", "Go etcd", "3.7.3"]],
+  );
   const refused = (own: ServerBuild): void => refuseBuilds(plan, BUILT_IN, { initial: own, others: builds });
   assert.throws(() => refused(etcd("3.5.9")), /^RunError: fault upgrade-etcd-3-7-3: etcd moves by one minor version/);
   refused(etcd("3.6.17"));
@@ -64,7 +69,7 @@ async function launch(t: TestContext, others: ReadonlyMap<string, Program>): Pro
     temporaryDirectory(t, () => cluster?.stop()),
     "run-1",
   );
-  const options = { members: 3, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  const options = { members: 3, target: ETCD_TS, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
   cluster = await launchCluster({ ...options, runDir, others });
   return cluster;
 }
@@ -72,7 +77,7 @@ async function launch(t: TestContext, others: ReadonlyMap<string, Program>): Pro
 test("an upgrade restarts one member at a time and loses no data", {
   timeout,
 }, async (t) => {
-  const cluster = await launch(t, new Map([["other", { kind: "ts" }]]));
+  const cluster = await launch(t, new Map([["other", ETCD_TS]]));
   const client = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   await client.kv.put({ key: bytes("k"), value: bytes("v") });
   const pids = cluster.members.map(({ pid }) => pid);
@@ -93,7 +98,7 @@ test("an upgrade restarts one member at a time and loses no data", {
 });
 
 test("an upgrade fails if a member reports an unexpected version", { timeout }, async (t) => {
-  const program = { kind: "ts", version: "9.9.9" } as const;
+  const program = { ...ETCD_TS, version: "9.9.9" };
   const cluster = await launch(t, new Map([["other", program]]));
   const { effect, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
   const { sustain } = await effect;

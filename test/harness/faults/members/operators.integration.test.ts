@@ -1,4 +1,5 @@
 /** Tests the maintenance faults on real members: each does its work, reports a metric, and loses no data. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,6 +14,7 @@ import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import type { Fault } from "../../../../src/harness/model/plan.ts";
 import { startServer } from "../../../toxiproxy/support.ts";
+import { ETCD_TS } from "../../cluster/programs.ts";
 import { eventually } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
@@ -32,7 +34,7 @@ const clientOf = (members: LaunchedCluster["members"]) =>
   });
 
 before(async () => {
-  const options = { members: 3, target: { kind: "ts" }, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
+  const options = { members: 3, target: ETCD_TS, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false } as const;
   // Short logs, so that a stopped member soon needs a snapshot.
   const flags = { "--snapshot-count": 300, "--snapshot-catchup-entries": 300 };
   cluster = await launchCluster({ ...options, flags, runDir: join(folder, "run-1") });

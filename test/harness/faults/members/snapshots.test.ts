@@ -1,13 +1,15 @@
 /** Tests the detection of snapshot transfers in member logs, and the flags that provoke them. */
+
 import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ClusterMember } from "../../../../src/harness/cluster/cluster.ts";
-import { CATCHUP_ENTRIES_FLAG, flagWords } from "../../../../src/harness/cluster/targets/command-line.ts";
+import { CATCHUP_ENTRIES_FLAG, formatFlags } from "../../../../src/harness/cluster/targets/command-line.ts";
 import { watchSnapshots } from "../../../../src/harness/faults/members/snapshots.ts";
 import { Triggers } from "../../../../src/harness/faults/triggers.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { buildOf, ETCD_TS } from "../../cluster/programs.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
 
 /** The first two lines announce a transfer (etcd 3.4; later releases and etcd-ts). The other three must not match. */
@@ -55,7 +57,7 @@ test("a snapshot transfer in a member's log is recorded, and fires the snapshot 
 test("--snapshot-catchup-entries is passed only to builds that support it", () => {
   const flags = { "--snapshot-count": 3, [CATCHUP_ENTRIES_FLAG]: 4 };
   const few = ["--snapshot-count=3", "--snapshot-catchup-entries=4"];
-  assert.deepEqual(flagWords({ kind: "ts" }, flags), few);
-  assert.deepEqual(flagWords({ kind: "etcd", version: "3.6.0" }, flags), few);
-  assert.deepEqual(flagWords({ kind: "etcd", version: "3.5.13" }, flags), few.slice(0, 1));
+  assert.deepEqual(formatFlags(ETCD_TS, flags), few);
+  assert.deepEqual(formatFlags(buildOf("etcd@3.6.0"), flags), few);
+  assert.deepEqual(formatFlags(buildOf("etcd@3.5.13"), flags), few.slice(0, 1));
 });

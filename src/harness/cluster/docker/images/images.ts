@@ -1,12 +1,13 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, delimiter, join, resolve } from "node:path";
+import { assert } from "../../../../base/assert.ts";
 import { CommandFailure, runCommand } from "../../../host/exec.ts";
-import type { LaunchedTarget, ProxyChoice } from "../../../model/plan.ts";
-import { HEALTHY, type Program, programLabel } from "../../targets/command-line.ts";
-import { findProgram, identifyProgram } from "../../targets/resolve.ts";
+import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
+import { describeFound, describeTarget } from "../../targets/resolve.ts";
+import type { TargetKind } from "../../targets/target.ts";
 import { BUILT, packageRoot } from "../package-root.ts";
 import { buildImage, builtImage, inspectImage, pullImage } from "./build.ts";
-import { type ClusterImages, ImageError, type ImageOptions, type MemberImage, type ProxyImage } from "./model.ts";
+import { ImageError, type ImageOptions, type MemberImage, type ProxyImage } from "./model.ts";
 import type { TarFile } from "./tar.ts";
 
 const BASE_IMAGE = "node:20-bookworm-slim";
@@ -24,47 +25,36 @@ const ETCD_ROOT = "/opt/etcd";
 type Base = { readonly reference: string; readonly id: string };
 
 /**
- * Finds, pulls or builds what a cluster is made of; `others`: what members can be started with instead. `proxy`: as in a plan; "auto" takes
- * Shopify's where it can be had. Rejects with TargetError, ImageError, or the signal's reason.
+ * Finds, pulls or builds the image of a target that has one. Rejects with `TargetError`, `ImageError` or the signal's
+ * reason.
  */
-export async function findImages(
+export async function findMemberImage(
   target: LaunchedTarget,
-  others: ReadonlyMap<string, LaunchedTarget>,
-  proxy: ProxyChoice,
+  kinds: readonly TargetKind<Target>[],
   options: ImageOptions,
-): Promise<ClusterImages> {
-  const own = await findMember(target, options);
-  const found = new Map<string, MemberImage>();
-  for (const [name, other] of others) found.set(name, await findMember(other, options));
-  return { ...own, others: found, proxy: await findProxy(proxy, options) };
+): Promise<MemberImage> {
+  const found = await describeTarget(target, kinds).image?.(options, {
+    fromBinary: (binary, version) => binaryImage(binary, version, options),
+    fromRelease: (version) => releaseImage(version, options),
+    fromStage: (stage) => serverImage(stage, options),
+  });
+  assert(found !== undefined, "targets without an image have been refused", { target: target.kind });
+  const { image: reference, args = [] } = found;
+  if (!(await ensurePulled(reference, options)))
+    throw new ImageError(`${reference} is not in the Docker engine and cannot be pulled`);
+  return { ...describeFound(target, kinds, found), reference, args };
 }
 
-/** A release of etcd is taken from its own image where that can be had; else its program is put into one. */
-async function findMember(target: LaunchedTarget, options: ImageOptions): Promise<MemberImage> {
-  if (target.kind === "etcd" && target.source.kind === "version") {
-    const { version } = target.source;
-    const official = await releaseImage(version, options);
-    const identity = { version, commit: null, dirty: false };
-    if (official !== null)
-      return { kind: "etcd", version, label: `etcd ${version} (its own image)`, identity, member: official };
-  }
-  const program = await findProgram(target, options);
-  const identity = await identifyProgram(program, options);
-  if (target.kind === "mutant" || (target.kind === "ts" && options.told === true)) {
-    const member = await serverImage("etcd-ts-mutant", options);
-    return {
-      ...program,
-      label: programLabel(program),
-      identity,
-      member,
-      first: [target.kind === "mutant" ? target.name : HEALTHY],
-    };
-  }
-  return { ...program, label: programLabel(program), identity, member: await memberImage(program, options) };
+/** Pulls the image unless the engine has it. Resolves with whether the engine has it now. */
+async function ensurePulled(reference: string, options: ImageOptions): Promise<boolean> {
+  if ((await inspectImage(reference, options)) !== null) return true;
+  const failure = await pullImage(reference, options);
+  if (failure !== null) options.say(`${reference} cannot be pulled: ${failure}`);
+  return (await inspectImage(reference, options)) !== null;
 }
 
 /** `auto`: no fault needs what only the embedded one has (`stall`, chances drawn from the seed). */
-async function findProxy(choice: ProxyChoice, options: ImageOptions): Promise<ProxyImage> {
+export async function findProxyImage(choice: ProxyChoice, options: ImageOptions): Promise<ProxyImage> {
   const shopify = choice === "embedded" ? null : await shopifyProxyImage(options);
   if (shopify !== null) return shopify;
   if (choice === "toxiproxy")
@@ -120,16 +110,14 @@ async function makeLocalBase(wanted: string, refused: string, options: ImageOpti
  * An image of the target: its entry point takes etcd's flags, its user 1000 may write in /data. Built once for each content; within
  * milliseconds afterwards. Rejects with ImageError, or the signal's reason.
  */
-export async function memberImage(program: Program, options: ImageOptions): Promise<string> {
-  if (program.kind === "ts") return await serverImage("etcd-ts", options);
-  const files = await etcdFiles(program.binary, options);
+export async function binaryImage(binary: string, version: string, options: ImageOptions): Promise<string> {
+  const files = await etcdFiles(binary, options);
   const base = await ensureBase(options);
-  const { kind, dockerfile } = { kind: "etcd", dockerfile: "Dockerfile" };
-  return await buildImage({ kind, version: program.version, files, dockerfile, target: null, base }, options);
+  return await buildImage({ kind: "etcd", version, files, dockerfile: "Dockerfile", target: null, base }, options);
 }
 
 /**
- * An image as `memberImage` makes it, of etcd's own image of that version, where the engine has it or can pull it; null otherwise, and
+ * An image as `binaryImage` makes it, of etcd's own image of that version, where the engine has it or can pull it; null otherwise, and
  * where one was built of a program already.
  */
 export async function releaseImage(version: string, options: ImageOptions): Promise<string | null> {
@@ -148,7 +136,7 @@ export async function releaseImage(version: string, options: ImageOptions): Prom
   return await buildImage({ kind, version, files, dockerfile: "Dockerfile", target: null, base }, options);
 }
 
-/** The embedded Toxiproxy of this package. Rejects as `memberImage`. */
+/** The embedded Toxiproxy of this package. Rejects as `binaryImage`. */
 export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyImage> {
   return {
     image: await serverImage("toxiproxy", options),
@@ -160,15 +148,11 @@ export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyIm
 /** Shopify's own Toxiproxy, where the engine has it or can pull it; null otherwise. It draws its chances without our seed. */
 export async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage | null> {
   const image = setting(options.environment["FAULTLINE_TOXIPROXY_IMAGE"], TOXIPROXY_IMAGE);
-  if ((await inspectImage(image, options)) === null) {
-    const refused = await pullImage(image, options);
-    if (refused !== null) options.say(`${image} cannot be pulled: ${refused}`);
-    if ((await inspectImage(image, options)) === null) return null;
-  }
+  if (!(await ensurePulled(image, options))) return null;
   return { image, name: "toxiproxy", command: (port) => ["-host=0.0.0.0", `-port=${port}`] };
 }
 
-async function serverImage(target: "etcd-ts" | "etcd-ts-mutant" | "toxiproxy", options: ImageOptions): Promise<string> {
+async function serverImage(target: string, options: ImageOptions): Promise<string> {
   const root = packageRoot();
   const dockerfile = readFileSync(join(root, DOCKERFILE), "utf8");
   const files = contextFiles(dockerfile, root, BUILT);

@@ -1,16 +1,10 @@
 import type Dockerode from "dockerode";
-import type { BuildIdentity } from "../../../model/build.ts";
-import type { ServerBuild } from "../../cluster.ts";
+import type { BuildName, ResolveContext, ServerBuild } from "../../targets/target.ts";
 
-export interface ImageOptions {
+export interface ImageOptions extends ResolveContext {
   readonly dockerode: Dockerode;
   /** With DOCKER_HOST as that of the same engine, for Docker's own client. FAULTLINE_BASE_IMAGE, FAULTLINE_ETCD_IMAGE and FAULTLINE_TOXIPROXY_IMAGE name other images than the usual ones. */
   readonly environment: NodeJS.ProcessEnv;
-  /** Told before something that takes long. */
-  readonly say: (text: string) => void;
-  readonly signal: AbortSignal;
-  /** etcd-ts is to be one that can be told how its disk behaves. */
-  readonly told?: boolean;
 }
 
 /** Of a Toxiproxy, either kind. */
@@ -27,15 +21,11 @@ export class ImageError extends Error {
   override readonly name = "ImageError";
 }
 
-/** A target's program in an image. */
-export interface MemberImage extends ServerBuild {
-  /** Its entry point takes etcd's flags and may write in DATA_DIR. */
-  readonly member: string;
-  /** What its entry point wants before them. */
-  readonly first?: readonly string[];
-  /** For people. */
-  readonly label: string;
-  readonly identity: BuildIdentity;
+/** A target that is ready to start as a container. */
+export interface MemberImage extends ServerBuild, BuildName {
+  readonly reference: string;
+  /** Leading arguments for the entry point, before the member's flags. */
+  readonly args: readonly string[];
 }
 
 /** What the cluster's containers are made of: images that are in the engine. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CrashReasons, crashSignature } from "../../../../src/harness/cluster/process/crash-reason.ts";
+import { CrashReasons, crashSignature } from "../../../../src/harness/cluster/targets/crash-signature.ts";
 import { temporaryDirectory } from "../support.ts";
 
 const info = (msg: string): string => JSON.stringify({ level: "info", ts: "2026-12-24T02:55:27.9Z", msg });

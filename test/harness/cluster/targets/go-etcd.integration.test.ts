@@ -1,11 +1,15 @@
 /** Finding and building Go etcd, with a `go` and an `etcd` that are shell scripts. */
+
 import assert from "node:assert/strict";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { type Program, programLabel, TargetError } from "../../../../src/harness/cluster/targets/command-line.ts";
+import { TARGET_KINDS } from "../../../../src/harness/cluster/targets/catalogue.ts";
+import { findGoEtcd, type GoEtcd } from "../../../../src/harness/cluster/targets/go-etcd.ts";
 import { cacheFolder } from "../../../../src/harness/cluster/targets/go-etcd-build.ts";
-import { type FindOptions, findProgram } from "../../../../src/harness/cluster/targets/resolve.ts";
+import { findProgram } from "../../../../src/harness/cluster/targets/resolve.ts";
+import type { ResolveContext } from "../../../../src/harness/cluster/targets/target.ts";
+import { TargetError } from "../../../../src/harness/cluster/targets/target.ts";
 import type { EtcdSource } from "../../../../src/harness/model/plan.ts";
 import { eventually, temporaryDirectory } from "../support.ts";
 
@@ -54,20 +58,23 @@ class Machine {
     return existsSync(path) ? readFileSync(path, "utf8").trimEnd().split("\n") : [];
   }
 
-  find(source: EtcdSource): Promise<Program> {
-    const options: FindOptions = {
-      environment: this.environment,
-      say: (text) => this.said.push(text),
-      signal: this.abort.signal,
-    };
-    return findProgram({ kind: "etcd", source }, options);
+  get context(): ResolveContext {
+    return { environment: this.environment, say: (text) => this.said.push(text), signal: this.abort.signal };
   }
 
-  release(version: string): Promise<Program> {
+  find(source: EtcdSource): Promise<GoEtcd> {
+    return findGoEtcd(source, this.context);
+  }
+
+  async label(binary: string): Promise<string> {
+    return (await findProgram({ kind: "etcd", source: { kind: "binary", binary } }, TARGET_KINDS, this.context)).label;
+  }
+
+  release(version: string): Promise<GoEtcd> {
     return this.find({ kind: "version", version });
   }
 
-  binary(binary: string): Promise<Program> {
+  binary(binary: string): Promise<GoEtcd> {
     return this.find({ kind: "binary", binary });
   }
 }
@@ -84,9 +91,9 @@ test("a binary is asked for its version; a path counts from here, a name is look
   const machine = new Machine(t);
   const path = machine.script("etcd-x", "echo etcd Version: 3.5.9; echo Git SHA: abc; echo Go Version: go1.20.1");
   const program = await machine.binary(path);
-  assert.deepEqual(program, { kind: "etcd", binary: path, version: "3.5.9", compiler: "go1.20.1" });
-  assert.equal(programLabel(program), "etcd 3.5.9 (go1.20.1)");
-  assert.equal(programLabel(await machine.binary("etcd-x")), "etcd 3.5.9 (go1.20.1)");
+  assert.deepEqual(program, { binary: path, version: "3.5.9", compiler: "go1.20.1" });
+  assert.equal(await machine.label(path), "etcd 3.5.9 (go1.20.1)");
+  assert.equal(await machine.label("etcd-x"), "etcd 3.5.9 (go1.20.1)");
   await assert.rejects(machine.binary("./etcd-x"), fails(/etcd-x is not a program that can be run; name another/));
 });
 
@@ -105,7 +112,7 @@ test("a release is built once, from its module, and then taken from the cache", 
   machine.go();
   const program = await machine.release("3.7.3");
   const binary = join(machine.cache, "3.7.3", "etcd");
-  assert.deepEqual(program, { kind: "etcd", binary, version: "3.7.3", compiler: "go1.99" });
+  assert.deepEqual(program, { binary, version: "3.7.3", compiler: "go1.99" });
   assert.match(readFileSync(join(machine.cache, "3.7.3", "main.go"), "utf8"), /etcdmain\.Main\(os\.Args\)/);
   assert.equal(machine.calls()[1], "get go.etcd.io/etcd/server/v3@v3.7.3");
   assert.equal(machine.said.length, 1);
@@ -113,7 +120,7 @@ test("a release is built once, from its module, and then taken from the cache", 
   assert.deepEqual(await machine.release("3.7.3"), program);
   assert.equal(machine.calls().length, calls, "nothing is built the second time");
   assert.equal(machine.said.length, 1);
-  assert.equal((await machine.release("3.6.0")).kind, "etcd");
+  assert.equal((await machine.release("3.6.0")).version, "3.6.0");
   assert.deepEqual(readdirSync(machine.cache).sort(), ["3.6.0", "3.7.3"], "nothing else is left");
 });
 
@@ -130,7 +137,6 @@ test("the one on the PATH is taken when it is the release asked for", { timeout 
   const machine = new Machine(t);
   machine.script("etcd", "echo etcd Version: 3.4.23; echo Go Version: go1.19");
   assert.deepEqual(await machine.release("3.4.23"), {
-    kind: "etcd",
     binary: "etcd",
     version: "3.4.23",
     compiler: "go1.19",
@@ -152,10 +158,7 @@ test("a cache that cannot be written is no bug of ours", { timeout }, async (t) 
   const machine = new Machine(t);
   machine.go();
   machine.environment["XDG_CACHE_HOME"] = join(machine.bin, "go");
-  await assert.rejects(
-    machine.release("3.7.3"),
-    fails(/^ENOTDIR.*; set XDG_CACHE_HOME to a folder that can be written$/),
-  );
+  await assert.rejects(machine.release("3.7.3"), fails(/^ENOTDIR.*; set XDG_CACHE_HOME to a writable folder$/));
 });
 
 test("an abort ends the build with all it has started, and leaves nothing", { timeout }, async (t) => {

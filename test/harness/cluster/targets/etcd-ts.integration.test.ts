@@ -1,11 +1,14 @@
 /** Finding another etcd-ts than this package's own, among folders that hold all kinds of things. */
+
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { type Program, programLabel, TargetError } from "../../../../src/harness/cluster/targets/command-line.ts";
-import { findProgram, identifyProgram } from "../../../../src/harness/cluster/targets/resolve.ts";
+import { TARGET_KINDS } from "../../../../src/harness/cluster/targets/catalogue.ts";
+import { findProgram } from "../../../../src/harness/cluster/targets/resolve.ts";
+import type { Program } from "../../../../src/harness/cluster/targets/target.ts";
+import { TargetError } from "../../../../src/harness/cluster/targets/target.ts";
 import { temporaryDirectory } from "../support.ts";
 
 const timeout = 30_000;
@@ -13,7 +16,7 @@ const timeout = 30_000;
 const options = { environment: process.env, say: () => undefined, signal: new AbortController().signal };
 
 function find(directory: string): Promise<Program> {
-  return findProgram({ kind: "ts", directory }, options);
+  return findProgram({ kind: "ts", directory }, TARGET_KINDS, options);
 }
 
 function write(folder: string, files: Readonly<Record<string, string>>): string {
@@ -28,12 +31,12 @@ const about = JSON.stringify({ name: "faultline", version: "9.8.7", type: "modul
 const MAIN = "dist/src/etcd/main.js";
 
 test("this checkout is a build like any other, and says its version", { timeout }, async () => {
-  assert.match(programLabel(await find(".")), /^etcd-ts \d+\.\d+\.\d+( \([0-9a-f]+(-dirty)?\))?$/);
+  assert.match((await find(".")).label, /^etcd-ts \d+\.\d+\.\d+( \([0-9a-f]+(-dirty)?\))?$/);
 });
 
 test("a package that was built without a stamp has a version and no commit", { timeout }, async (t) => {
   const folder = write(temporaryDirectory(t), { "package.json": about, [MAIN]: "" });
-  assert.equal(programLabel(await find(folder)), "etcd-ts 9.8.7");
+  assert.equal((await find(folder)).label, "etcd-ts 9.8.7");
 });
 
 test("a checkout, the package built from it and one built from its archive name the commit", { timeout }, async (t) => {
@@ -48,7 +51,7 @@ test("a checkout, the package built from it and one built from its archive name 
   git("add", "-f", ".");
   git("commit", "-q", "--no-gpg-sign", "-m", "first");
   const clean = { version: "9.8.7", commit: git("rev-parse", "HEAD").toString().trim(), dirty: false };
-  const identify = async (folder: string) => await identifyProgram(await find(folder), options);
+  const identify = async (folder: string) => (await find(folder)).identity;
   assert.deepEqual(await identify(checkout), clean);
 
   execFileSync("tar", ["-x", "-C", archive], { input: git("archive", "HEAD") });
@@ -62,15 +65,15 @@ test("a checkout, the package built from it and one built from its archive name 
   const installed = write(join(checkout, "node_modules", "faultline"), { "package.json": about });
   cpSync(join(checkout, "dist"), join(installed, "dist"), { recursive: true });
   assert.deepEqual(await identify(installed), { ...clean, dirty: true });
-  assert.equal(programLabel(await find(installed)), `etcd-ts 9.8.7 (${clean.commit.slice(0, 7)}-dirty)`);
+  assert.equal((await find(installed)).label, `etcd-ts 9.8.7 (${clean.commit.slice(0, 7)}-dirty)`);
 });
 
 test("Go etcd's Git SHA is its commit, unless it was built without one", { timeout }, async (t) => {
   const commitOf = async (sha: string): Promise<string | null> => {
     const binary = join(temporaryDirectory(t), "etcd");
     writeFileSync(binary, `#!/bin/sh\necho 'etcd Version: 3.6.4\nGit SHA: ${sha}'\n`, { mode: 0o755 });
-    const program = await findProgram({ kind: "etcd", source: { kind: "binary", binary } }, options);
-    return (await identifyProgram(program, options)).commit;
+    const program = await findProgram({ kind: "etcd", source: { kind: "binary", binary } }, TARGET_KINDS, options);
+    return program.identity.commit;
   };
   assert.equal(await commitOf("5400cdc"), "5400cdc");
   assert.equal(await commitOf("5400cdc-FAILPOINTS"), "5400cdc");

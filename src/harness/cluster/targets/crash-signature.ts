@@ -15,10 +15,15 @@ const GO_FRAME = /^(?:[\w.-]+\/)*([\w-]+\.\S+?)(?:\([^()]*\))?$/;
 /** A member writes to the same log after each restart, so this keeps where the lines of its latest process begin. */
 export class CrashReasons {
   readonly #fromByte = new Map<string, number>();
+  readonly #signatureOf: (log: string) => string | null;
+
+  constructor(signatureOf: (log: string) => string | null = crashSignature) {
+    this.#signatureOf = signatureOf;
+  }
 
   /** To be called whenever a member's process has ended. Null: it did not crash, or its log is not there or does not say. */
   ended(logFile: string, crashed: boolean): string | null {
-    const reason = crashed ? crashSignature(readLogEnd(logFile, this.#fromByte.get(logFile))) : null;
+    const reason = crashed ? this.#signatureOf(readLogEnd(logFile, this.#fromByte.get(logFile))) : null;
     this.#fromByte.set(logFile, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
     return reason;
   }

@@ -1,0 +1,18 @@
+/** Targets as values, for tests that launch a cluster without a plan. */
+import { TARGET_KINDS } from "../../../src/harness/cluster/targets/catalogue.ts";
+import { etcdTsCommand, HEALTHY } from "../../../src/harness/cluster/targets/etcd-ts.ts";
+import { describeFound, describeTarget } from "../../../src/harness/cluster/targets/resolve.ts";
+import type { Program, ServerBuild } from "../../../src/harness/cluster/targets/target.ts";
+import { readLaunchedTarget } from "../../../src/harness/plan/target.ts";
+
+export const ETCD_TS: Program = {
+  ...describeFound({ kind: "ts" }, TARGET_KINDS, { label: "etcd-ts" }),
+  command: etcdTsCommand(null),
+};
+
+export const ETCD_TS_WITH_DISK_HOOKS: Program = { ...ETCD_TS, command: etcdTsCommand(HEALTHY) };
+
+/** Describes a built-in target, written as in a plan. */
+export function buildOf(text: string): ServerBuild {
+  return describeTarget(readLaunchedTarget(text, TARGET_KINDS, "test"), TARGET_KINDS);
+}
