@@ -1,3 +1,4 @@
+/** Test doubles for the caller of a gRPC method and for its authorization. */
 import type { Authorizer } from "../../src/etcd/api/backend-interfaces.ts";
 import { ANONYMOUS } from "../../src/etcd/model.ts";
 import type { AuthCall } from "../../src/etcd/service/auth.ts";

@@ -1,10 +1,11 @@
+/** A minimal driver for headless Chromium, for tests of the HTML reports. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 
-/** The browser that tests drive, or null where none is installed. */
+/** Returns the path of the Chromium binary, or null if none is installed. */
 export function chromiumPath(): string | null {
   return ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find((path) => existsSync(path)) ?? null;
 }
@@ -18,9 +19,12 @@ interface Reply {
   readonly sessionId?: string;
 }
 
-/** One page in headless Chromium, spoken to over the DevTools protocol's pipe. `close` ends the browser and removes its profile. */
+/**
+ * One page in headless Chromium, driven over the DevTools protocol's pipe. `close` kills the browser and removes its
+ * profile.
+ */
 export class Page {
-  /** Everything the page complained about: console errors, exceptions, refused loads. */
+  /** Console errors and warnings, uncaught exceptions, and attempts to load anything from the network. */
   readonly complaints: string[] = [];
   readonly #browser: ChildProcess;
   readonly #profile: string;
@@ -53,7 +57,7 @@ export class Page {
     this.#output.on("data", (text: string) => this.#read(text));
   }
 
-  /** Opens a file or URL and returns when it has loaded. */
+  /** Opens a URL and waits until it has loaded. */
   async open(
     url: string,
     size: { readonly width: number; readonly height: number; readonly dark: boolean },
@@ -73,10 +77,10 @@ export class Page {
     await this.until("document.readyState === 'complete' && location.href !== 'about:blank'");
   }
 
-  /** The value of an expression, promises awaited. */
+  /** Evaluates an expression in the page and returns its value, awaiting it if it is a promise. */
   async evaluate(expression: string): Promise<unknown> {
-    const answer = await this.#call("Runtime.evaluate", { expression, awaitPromise: true, returnByValue: true });
-    return (answer["result"] as { value?: unknown }).value;
+    const reply = await this.#call("Runtime.evaluate", { expression, awaitPromise: true, returnByValue: true });
+    return (reply["result"] as { value?: unknown }).value;
   }
 
   async until(condition: string): Promise<void> {
@@ -88,7 +92,7 @@ export class Page {
     await this.#call("Input.dispatchMouseEvent", { type: "mouseMoved", x, y });
   }
 
-  /** A picture of the whole page, or of what the window shows of it. */
+  /** Takes a screenshot of the whole page or of the viewport. */
   async screenshot(of: "page" | "window" = "page", format: "png" | "webp" = "png"): Promise<Buffer> {
     const shot = await this.#call("Page.captureScreenshot", { format, captureBeyondViewport: of === "page" });
     return Buffer.from(shot["data"] as string, "base64");
@@ -96,7 +100,7 @@ export class Page {
 
   async close(): Promise<void> {
     const exited = new Promise((resolve) => this.#browser.once("exit", resolve));
-    // The browser is many processes in one group, and each holds the pipes.
+    // Kill the whole process group: Chromium's child processes hold the pipes too.
     process.kill(-(this.#browser.pid as number), "SIGKILL");
     await exited;
     this.#input.destroy();
@@ -137,7 +141,7 @@ export class Page {
       this.complaints.push(JSON.stringify(reply.params));
     if (reply.method === "Network.requestWillBeSent") {
       const url = (reply.params?.["request"] as { url?: string } | undefined)?.url ?? "";
-      if (!/^(file|data|about):/.test(url)) this.complaints.push(`asked the network for ${url}`);
+      if (!/^(file|data|about):/.test(url)) this.complaints.push(`network request for ${url}`);
     }
   }
 }

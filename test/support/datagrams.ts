@@ -1,4 +1,4 @@
-/** A Unix datagram socket that somebody else has bound: Node has none. */
+/** Receives a datagram on a Unix socket through a Python child process, because Node has no Unix datagram sockets. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { isInstalled } from "./etcd-server.ts";
@@ -14,11 +14,11 @@ os.write(1, b"bound")
 os.write(1, receiver.recv(4096))
 `;
 
-/** False, or why a test that needs it is skipped. */
+/** The skip reason for tests that need a Unix datagram socket, or false if they can run. */
 export const WITHOUT_DATAGRAMS: string | false =
   process.platform === "linux" && isInstalled("python3") ? false : "needs Linux and python3";
 
-/** Resolves when it is bound; `received` comes to the first datagram's text. */
+/** Resolves once the socket is bound. `received` resolves to the text of the first datagram. */
 export async function receiveDatagram(owner: Owner, path: string): Promise<{ readonly received: Promise<string> }> {
   const child: ChildProcess = spawn("python3", ["-c", RECEIVER, path], { stdio: ["ignore", "pipe", "inherit"] });
   endsWithUs(child);

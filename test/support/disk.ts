@@ -1,6 +1,6 @@
 /**
- * A Disk in memory that can crash: of each file's writes since its last sync any subset survives, in any pieces of a sector,
- * and of each directory's new, renamed and removed names any subset of those since its last sync. Calls can be made to fail.
+ * An in-memory Disk that simulates crashes. A crash keeps an arbitrary subset of each file's unsynced sectors and of
+ * each directory's unsynced creations, renames and removals. Tests can also make individual calls fail.
  */
 import type { Disk, DiskFile, OpenOptions } from "../../src/env/disk.ts";
 
@@ -19,7 +19,7 @@ interface StoredFile {
 interface Directory {
   readonly kind: "directory";
   durable: Map<string, StoredFile | Directory>;
-  /** Each one call; null: the name is gone. */
+  /** Unsynced changes, one map per call, so that a rename is atomic. A null value removes the name. */
   unsynced: ReadonlyMap<string, StoredFile | Directory | null>[];
 }
 
@@ -32,10 +32,13 @@ export type DiskCall = "write" | "sync" | "truncate" | "open" | "syncDirectory" 
 
 export class MemoryDisk implements Disk {
   readonly #root: Directory;
-  /** Called before each call; throws to make it fail. `write`: what is about to be written. */
+  /**
+   * Hook that runs before each call and may throw to make it fail. `write` is the pending write, or null for other
+   * calls.
+   */
   before: (call: DiskCall, name: string, write: PendingWrite | null) => void | Promise<void> = () => {};
   free: number = Number.POSITIVE_INFINITY;
-  /** Every call in order: "write wal/1 at 0 (50)". */
+  /** A log of all calls in order, such as "write wal/1 at 0 (50)". */
   readonly calls: string[] = [];
 
   constructor(root: Directory = newDirectory()) {
@@ -70,7 +73,7 @@ export class MemoryDisk implements Disk {
   async rename(from: string, to: string): Promise<void> {
     await this.#call("rename", `${from} ${to}`);
     const [source, target] = [this.#place(from), this.#place(to)];
-    if (source.parent !== target.parent) throw new Error("a rename stays within one directory here");
+    if (source.parent !== target.parent) throw new Error("MemoryDisk cannot rename across directories");
     const moved = this.#find(from) ?? missing(from);
     const change: [string, StoredFile | Directory | null][] = [
       [source.base, null],
@@ -98,13 +101,13 @@ export class MemoryDisk implements Disk {
     return this.free;
   }
 
-  /** What a reader sees: with everything written, synced or not. */
+  /** Returns a file's contents as a reader sees them, including unsynced writes. */
   contents(name: string): Uint8Array {
     const { durable, unsynced } = this.#file(name);
     return unsynced.reduce(apply, durable);
   }
 
-  /** Puts a file in place, synced, and makes its directories. */
+  /** Creates a file and its parent directories, all already synced. */
   put(name: string, bytes: Uint8Array): void {
     const parts = name.split("/");
     const base = parts.pop() as string;
@@ -118,12 +121,15 @@ export class MemoryDisk implements Disk {
     setDurably(directory, base, { kind: "file", durable: bytes.slice(), unsynced: [] });
   }
 
-  /** Every file's path, sorted. */
+  /** Returns the paths of all files, sorted. */
   names(): readonly string[] {
     return pathsIn(this.#root, "").sort();
   }
 
-  /** What a power cut leaves: `keeps` is asked for each unsynced change of names, each truncation and each written sector. */
+  /**
+   * Returns the disk as it would be after a power loss. `keeps` decides for each unsynced directory change, truncation
+   * and written sector whether it survives.
+   */
   crash(keeps: () => boolean): MemoryDisk {
     return new MemoryDisk(crashed(this.#root, keeps));
   }
@@ -232,7 +238,7 @@ function apply(before: Uint8Array, change: Change): Uint8Array {
   return after;
 }
 
-/** A write as the disk may tear it: at sector boundaries. */
+/** Splits a write at sector boundaries, which is where a crash may tear it. */
 function sectors(change: Change): readonly Change[] {
   if (change.kind === "truncate") return [change];
   const pieces: Change[] = [];

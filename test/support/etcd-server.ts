@@ -1,4 +1,4 @@
-/** Servers as processes of their own, ours or Go etcd, each with a data directory that is removed in the end. */
+/** Runs etcd-ts or Go etcd as a child process, with a temporary data directory that is removed after the test. */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync } from "node:fs";
@@ -18,7 +18,7 @@ const MAIN = fileURLToPath(new URL("../../src/etcd/main.js", import.meta.url));
 const READY_TIMEOUT_MS = 30_000;
 const LOG_KEPT_BYTES = 64 * 1024;
 
-/** Null when the server can run here, else why not. */
+/** Returns why this kind of server cannot run on this machine, or null if it can. */
 export function whyNot(kind: ServerKind): string | null {
   if (kind === "etcd-ts") return null;
   return isInstalled("etcd") ? null : "Go etcd is not installed (Debian package etcd-server)";
@@ -32,34 +32,36 @@ export interface ServerOptions {
   readonly kind?: ServerKind;
   readonly name?: string;
   readonly clientPort: number;
-  /** Where it really listens; default: any port. */
+  /**
+   * The port on which the member listens for peers, which may differ from the advertised one. Default: any free port.
+   */
   readonly peerPort?: number;
-  /** As --initial-cluster; default: this member alone. Null: the flag is not given. */
+  /** The value of --initial-cluster, or null to omit the flag. Default: a cluster of this member alone. */
   readonly cluster?: string | null;
   readonly advertisePeerUrl?: string;
   readonly advertiseClientUrl?: string;
   readonly flags?: readonly string[];
-  /** Of Go etcd; default: the one on the PATH. */
+  /** Path of the Go etcd binary. Default: `etcd` on the PATH. */
   readonly binary?: string;
-  /** Speaks TLS with clients and members; `flags` have the files. */
+  /** Uses https URLs for clients and peers. The certificate files must be passed in `flags`. */
   readonly secure?: boolean;
-  /** Without TLS, for whoever looks after it; default: where clients are. */
+  /** A separate plain-HTTP port for health checks and metrics. Default: they use the client port. */
   readonly metricsPort?: number;
-  /** Where the data directory is made; default: the system's folder for temporary files. */
+  /** The parent of the data directory. Default: the system's temporary directory. */
   readonly folder?: string;
   readonly environment?: Readonly<Record<string, string>>;
-  /** Of ours: Node's own arguments besides the usual ones. */
+  /** Extra Node arguments (etcd-ts only). */
   readonly nodeArgs?: readonly string[];
 }
 
-/** One member; may be killed and started again on the same data. */
+/** One member's process. It can be killed and restarted on the same data directory. */
 export class ServerProcess {
   readonly clientUrl: string;
   readonly #metricsUrl: string | null;
   readonly #options: ServerOptions;
   readonly #directory: string;
   #child: ChildProcess | null = null;
-  /** Its process is over, and all that it said is in the log. */
+  /** Resolves once the process has exited and all of its stderr is in the log. */
   #closed: Promise<unknown> = Promise.resolve();
   #log = "";
 
@@ -83,31 +85,34 @@ export class ServerProcess {
     return join(this.#directory, "data");
   }
 
-  /** What it said last, for failures. */
+  /** The last 64 KiB of the server's stderr, for failure messages. */
   get log(): string {
     return this.#log;
   }
 
-  /** How its process ended without being asked to; null: it runs, or was ended here. */
+  /**
+   * The signal or exit code if the process exited unexpectedly. Null while it runs, and after `kill` or `exited` has
+   * returned.
+   */
   get ending(): string | null {
     const { exitCode = null, signalCode = null } = this.#child ?? {};
     return exitCode === null ? signalCode : `exit code ${exitCode}`;
   }
 
-  /** As long as it runs. */
+  /** The child process. Throws if the server is not running. */
   protected get process(): ChildProcess {
     assert.ok(this.#child !== null, "the server is running");
     return this.#child;
   }
 
-  /** `more`: flags of this start alone. */
-  start(more: readonly string[] = []): void {
+  /** Starts the process. `extraFlags` apply to this start only. */
+  start(extraFlags: readonly string[] = []): void {
     assert.equal(this.#child, null, "the server is not running");
     const { kind, binary = "etcd", nodeArgs } = this.#options;
     const [command, ...first] =
       kind === "etcd" ? [binary] : [process.execPath, ...MEMBER_NODE_OPTIONS, ...(nodeArgs ?? []), MAIN];
-    const child = spawn(command as string, [...first, ...this.#flags(), ...more], {
-      // What Node's arguments load is talked to by messages.
+    const child = spawn(command as string, [...first, ...this.#flags(), ...extraFlags], {
+      // Modules preloaded through `nodeArgs` talk to the test over IPC.
       stdio: ["ignore", "ignore", "pipe", ...(nodeArgs === undefined ? [] : ["ipc" as const])],
       env: { ...memberEnvironment(), ...this.#options.environment },
     });
@@ -119,7 +124,7 @@ export class ServerProcess {
     });
   }
 
-  /** Waits for the process's end; the exit code, or null when a signal ended it. */
+  /** Sends the signal and waits for the process to exit. Returns the exit code, or null if a signal killed it. */
   kill(signal: NodeJS.Signals): Promise<number | null> {
     const child = this.#child;
     if (child === null) return Promise.resolve(null);
@@ -135,19 +140,19 @@ export class ServerProcess {
     return child.exitCode;
   }
 
-  /** Serves clients: a linearizable read succeeds. */
-  async ready(limitMs: number = READY_TIMEOUT_MS): Promise<void> {
+  /** Waits until /health returns 200, which means that a linearizable read succeeds. */
+  async ready(timeoutMs: number = READY_TIMEOUT_MS): Promise<void> {
     await eventually(
       async () => {
-        assert.equal(this.ending, null, `the server ended early:\n${this.#log}`);
+        assert.equal(this.ending, null, `the server exited early:\n${this.#log}`);
         return (await this.health("/health")) === 200;
       },
       () => `${this.clientUrl} is healthy; its log:\n${this.#log}`,
-      limitMs,
+      timeoutMs,
     );
   }
 
-  /** The HTTP status of a path; 0 when there is no answer. */
+  /** Returns the HTTP status of a GET of `path`, or 0 if the request fails. */
   async health(path: string): Promise<number> {
     try {
       const response = await fetch((this.#metricsUrl ?? this.clientUrl) + path, { signal: AbortSignal.timeout(2000) });
@@ -177,7 +182,10 @@ export class ServerProcess {
   }
 }
 
-/** Ports to listen on, all different; until the test ends none that a test beside it, or an outgoing connection, would take. */
+/**
+ * Returns distinct free ports. Until the test ends, neither a concurrent test nor an outgoing connection will take
+ * them.
+ */
 export async function freePorts(owner: Owner, count: number): Promise<readonly number[]> {
   const ports = new Ports();
   owner.after(() => ports.close());
@@ -187,21 +195,21 @@ export async function freePorts(owner: Owner, count: number): Promise<readonly n
   return free;
 }
 
-/** Asks again until the condition holds; fails after half a minute, or after `limitMs`. */
+/** Polls until the condition holds. Fails the test after `timeoutMs` (default: 30 s). */
 export async function eventually(
   condition: () => Promise<boolean> | boolean,
   what: string | (() => string),
-  limitMs: number = READY_TIMEOUT_MS,
+  timeoutMs: number = READY_TIMEOUT_MS,
 ): Promise<void> {
-  const untilMs = nodeClock.monotonicMs() + limitMs;
+  const deadlineMs = nodeClock.monotonicMs() + timeoutMs;
   while (!(await condition())) {
-    if (nodeClock.monotonicMs() >= untilMs)
-      assert.fail(`waited too long for: ${typeof what === "string" ? what : what()}`);
+    if (nodeClock.monotonicMs() >= deadlineMs)
+      assert.fail(`timed out waiting for: ${typeof what === "string" ? what : what()}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
 
-/** A folder of the workplace beside the repository, when it is there. */
+/** Returns the path of an optional data folder in ../shared, next to the repository, or null if it does not exist. */
 export function sharedFolder(name: string): string | null {
   const folder = join(process.cwd(), "..", "shared", name);
   return existsSync(folder) ? folder : null;

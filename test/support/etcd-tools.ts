@@ -1,4 +1,4 @@
-/** Programs of Go etcd's, as far as they are on this machine: nothing is built for a test. */
+/** Locates the Go etcd binaries that are already on this machine. Tests never build them. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -13,16 +13,16 @@ const tool = join(cacheFolder(process.env), "..", "etcdutl", NEWEST, "etcdutl");
 export interface EtcdRelease {
   readonly title: string;
   readonly server: string;
-  /** What looks into backups and restores them: the word `snapshot` comes first. */
+  /** The program that has the `snapshot status` and `snapshot restore` commands: etcdctl or etcdutl. */
   readonly tool: string;
-  /** Why it cannot be used; false: it can. */
+  /** The skip reason if this release is not installed, otherwise false. */
   readonly skip: string | false;
 }
 
-/** The oldest that matters and the newest. */
+/** The oldest supported release (the system's 3.4) and the newest one. */
 export const RELEASES: readonly EtcdRelease[] = [
   {
-    title: "etcd of the system",
+    title: "system etcd",
     server: "etcd",
     tool: "etcdctl",
     skip:
@@ -33,11 +33,11 @@ export const RELEASES: readonly EtcdRelease[] = [
 ];
 
 function whyNotNewest(): string | false {
-  if (!existsSync(server)) return `no run with --target etcd@${NEWEST} has built etcd yet`;
-  return !existsSync(tool) && `${tool} is absent: .ci/etcdutl builds it where Go is`;
+  if (!existsSync(server)) return `etcd ${NEWEST} is not cached: a run with --target etcd@${NEWEST} builds it`;
+  return !existsSync(tool) && `${tool} is missing: .ci/etcdutl builds it (needs Go)`;
 }
 
-/** Runs one of them to its end, which must be a good one. What it printed. */
+/** Runs a program to completion, asserts that it exits with 0, and returns its stdout. */
 export function runTool(program: string, ...args: readonly string[]): string {
   const environment = { ...process.env, ETCDCTL_API: "3" };
   const { status, stdout, stderr, error } = spawnSync(program, args, { encoding: "utf8", env: environment });

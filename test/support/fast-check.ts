@@ -1,16 +1,18 @@
 /**
- * fast-check, with lengths that mean what they say: left to itself it makes a list of `maxLength: 60` at most 10 long, 5 on average,
- * and what needs a longer story to go wrong is never seen. Import it from here.
+ * fast-check, configured for this project; always import it from here. By default fast-check limits a list with
+ * `maxLength: 60` to 10 items (5 on average), which hides bugs that need longer sequences, so here `maxLength` is
+ * honoured.
  *
- * Every run draws the same, so that no test fails by chance. `FAULTLINE_SEED=7` draws from another seed, `FAULTLINE_SEED=7x20` also
- * makes twenty times as many runs, and `new` in place of the number is a seed that nobody has chosen; who fails prints it.
+ * The seed is fixed, so that tests are deterministic. `FAULTLINE_SEED=7` selects another seed, `FAULTLINE_SEED=7x20`
+ * also multiplies the number of runs by 20, and `new` in place of the number picks a random seed, which a failing test
+ * prints.
  */
 import fc, { type IProperty, type IRawProperty, type Parameters } from "fast-check";
 
-const RUNS_USUAL = 100;
+const DEFAULT_RUNS = 100;
 const [seed = "1", times = "1"] = (process.env["FAULTLINE_SEED"] ?? "1").split("x");
 if (!(seed === "new" || Number.isSafeInteger(Number(seed))) || !(Number(times) >= 1))
-  throw new Error(`FAULTLINE_SEED="${process.env["FAULTLINE_SEED"]}": a seed is 7, 7x20, new or newx20`);
+  throw new Error(`FAULTLINE_SEED="${process.env["FAULTLINE_SEED"]}": expected a value such as 7, 7x20, new or newx20`);
 
 fc.configureGlobal({
   defaultSizeToMaxWhenMaxSpecified: true,
@@ -18,18 +20,18 @@ fc.configureGlobal({
   ...(seed === "new" ? {} : { seed: Number(seed) }),
 });
 
-/** How many are made where a test asks for `usual` ones. */
-export function runs(usual: number): number {
-  return usual * Number(times);
+/** Scales a test's number of runs by the multiplier in FAULTLINE_SEED. */
+export function runs(count: number): number {
+  return count * Number(times);
 }
 
-function assert<Drawn>(property: IRawProperty<Drawn>, parameters: Parameters<Drawn> = {}): unknown {
-  const numRuns = runs(parameters.numRuns ?? RUNS_USUAL);
-  return fc.assert(property as IProperty<Drawn>, { ...parameters, numRuns });
+function assert<Value>(property: IRawProperty<Value>, parameters: Parameters<Value> = {}): unknown {
+  const numRuns = runs(parameters.numRuns ?? DEFAULT_RUNS);
+  return fc.assert(property as IProperty<Value>, { ...parameters, numRuns });
 }
 
-const ours: typeof fc = { ...fc, assert: assert as typeof fc.assert };
-declare namespace ours {
-  type Arbitrary<Drawn> = fc.Arbitrary<Drawn>;
+const configured: typeof fc = { ...fc, assert: assert as typeof fc.assert };
+declare namespace configured {
+  type Arbitrary<Value> = fc.Arbitrary<Value>;
 }
-export default ours;
+export default configured;

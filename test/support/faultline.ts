@@ -1,3 +1,7 @@
+/**
+ * Runs the `faultline` command as a child process, and provides small plans and a temporary workspace for end-to-end
+ * tests.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,7 +17,7 @@ export interface Ended {
   readonly stderr: string;
 }
 
-/** faultline as a person runs it. Whoever starts one awaits `ended` or calls `kill`. */
+/** A running `faultline` command. The caller must await `ended` or kill `process`. */
 export class Faultline {
   readonly process: ChildProcess;
   readonly ended: Promise<Ended>;
@@ -41,16 +45,16 @@ export class Faultline {
     });
   }
 
-  /** What it has said on the way, so far. */
+  /** The progress output (stderr) so far. */
   get progress(): string {
     return this.#stderr;
   }
 
-  /** Resolves when progress has said it; rejects when the program ends first. */
+  /** Resolves once stderr matches the pattern. Rejects if the process exits first. */
   async says(pattern: RegExp): Promise<void> {
     while (!pattern.test(this.#stderr)) {
       if (this.process.exitCode !== null || this.process.signalCode !== null)
-        throw new Error(`ended without saying ${pattern}:\n${this.#stderr}`);
+        throw new Error(`exited without printing ${pattern}:\n${this.#stderr}`);
       await new Promise<void>((resolve) => {
         this.#changed = resolve;
       });
@@ -86,7 +90,7 @@ faults:
 checks: [linearizable, serializable, watch, converged]
 `;
 
-/** One member becomes two, and one again. */
+/** A plan that grows a cluster from one member to two, then shrinks it again. */
 export const GROWING = `
 name: growing
 members: 1
@@ -98,7 +102,7 @@ faults:
   - { grow: { by: 1 }, phase: steady, at: 1s, duration: 1s }
 `;
 
-/** A folder of the test's own with the small plan in it. */
+/** A temporary folder that holds a plan (default: SMALL_PLAN) and the reports of its runs. */
 export class Workplace {
   readonly folder: string = mkdtempSync(join(tmpdir(), "faultline-test-"));
   readonly plan: string = join(this.folder, "small.yaml");
@@ -112,7 +116,7 @@ export class Workplace {
     return new Faultline(["run", this.plan, "--out", this.reports, ...args]);
   }
 
-  /** The folders of the runs so far, oldest first. */
+  /** Returns the run folders created so far, oldest first. */
   runs(): string[] {
     if (!existsSync(this.reports)) return [];
     return readdirSync(this.reports)

@@ -1,17 +1,21 @@
+/** A fake Clock for tests that control time. */
 import type { Clock, Timer } from "../../src/env/clock.ts";
 
-interface Due {
+interface PendingTimer {
   readonly atMs: number;
   readonly action: () => void;
 }
 
-/** Time that stands still unless the test moves it. Who sets `nowMs` lets time pass without a timer running, as a stalled process does. */
+/**
+ * A clock that only moves when the test advances it. Setting `nowMs` directly skips time without firing timers, which
+ * simulates a stalled process.
+ */
 export class ManualClock implements Clock {
   nowMs = 0;
-  /** How many timers were ever asked for. */
+  /** The total number of timers ever started. */
   started = 0;
-  /** Oldest first. */
-  readonly #timers = new Set<Due>();
+  /** Pending timers in order of creation. */
+  readonly #timers = new Set<PendingTimer>();
 
   monotonicMs(): number {
     return this.nowMs;
@@ -36,17 +40,17 @@ export class ManualClock implements Clock {
     this.advanceTo(this.nowMs + ms);
   }
 
-  /** Runs what comes due on the way, each at its time. */
+  /** Advances to `ms`, firing each timer that falls due at its own time. */
   advanceTo(ms: number): void {
     while (this.runNext(ms)) {}
     this.nowMs = ms;
   }
 
-  /** The next timer up to `limitMs`, run at its time, the oldest of several first; false when there is none. */
-  runNext(limitMs: number): boolean {
-    let next: Due | null = null;
+  /** Fires the earliest timer that is due by `untilMs`; ties go to the oldest. Returns false if no timer is due. */
+  runNext(untilMs: number): boolean {
+    let next: PendingTimer | null = null;
     for (const timer of this.#timers)
-      if (timer.atMs <= limitMs && (next === null || timer.atMs < next.atMs)) next = timer;
+      if (timer.atMs <= untilMs && (next === null || timer.atMs < next.atMs)) next = timer;
     if (next === null) return false;
     this.#timers.delete(next);
     this.nowMs = Math.max(this.nowMs, next.atMs);

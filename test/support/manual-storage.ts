@@ -1,4 +1,7 @@
-/** A member's storage in memory: a log whose syncs the test may hold or fail, a store that is durable at once, snapshots as they are. */
+/**
+ * An in-memory MemberStorage for tests: a log whose syncs the test can delay or fail, a backend whose commits are
+ * durable immediately, and snapshots of that backend's state.
+ */
 import assert from "node:assert/strict";
 import type { LogIndex, Term } from "../../src/base/ids.ts";
 import { NO_MEMBER } from "../../src/base/ids.ts";
@@ -23,22 +26,22 @@ import type { SnapshotRecord, WalBatch } from "../../src/etcd/wal/record.ts";
 import type { StoreCopy } from "../../src/etcd/wal/snapshot-files.ts";
 import { MemoryDisk } from "./disk.ts";
 
-/** Of one commit: so few that a store that does not keep up is soon full. */
+/** Maximum operations per commit. It is small so that the write buffer fills quickly when the backend falls behind. */
 const MAX_OPERATIONS = 50;
 
 type Done = (error: Error | null) => void;
 
 interface State {
   readonly base: LogBase | null;
-  /** By bucket and key, as text. */
+  /** Values by "bucket/key". */
   readonly keys: ReadonlyMap<string, Uint8Array>;
 }
 
 class MapBackend implements Backend {
   state: State;
-  /** Commits end when this does. */
+  /** Commits complete when this promise resolves. */
   gate: Promise<void> = Promise.resolve();
-  /** What the last defragmentation found. */
+  /** The state at the time of the last defragmentation. */
   defragmented: State | null = null;
 
   constructor(state: State) {
@@ -96,7 +99,7 @@ class MapBackend implements Backend {
   }
 
   copyTo(): Promise<LogBase> {
-    return Promise.reject(new Error("snapshots are states here"));
+    return Promise.reject(new Error("MapBackend does not support copyTo"));
   }
 
   async defragment(): Promise<void> {
@@ -106,8 +109,8 @@ class MapBackend implements Backend {
   async close(): Promise<void> {}
 }
 
-/** What a disk keeps: the rest of a ManualStorage is one life's. */
-interface Kept {
+/** The state that survives a restart. Everything else in a ManualStorage lasts for one process lifetime. */
+interface DurableState {
   hardState: HardState;
   base: LogBase | null;
   entries: readonly Entry[];
@@ -119,29 +122,32 @@ export class ManualStorage implements MemberStorage {
   base: LogBase | null;
   entries: readonly Entry[];
   buffer: WriteBuffer;
-  /** Syncs return when the test releases them. */
+  /** While true, syncs do not complete until the test calls `release`. */
   held = false;
   error: Error | null = null;
   closed = false;
-  /** Copies of the store that were made and not closed. */
+  /** The number of store copies that are still open. */
   openCopies = 0;
   readonly #clock: Clock;
   readonly #soon: (action: () => void) => void;
-  readonly #kept: Kept;
+  readonly #kept: DurableState;
   #backend: MapBackend;
   #received: State | null = null;
   #waiting: { readonly write: () => void; readonly done: Done }[] = [];
 
-  /** `before`: what it finds; null: a founder's, or with `founding` null a joiner's first start. */
+  /**
+   * `before` is the storage from before a restart, or null on the first start. On the first start, `bootstrap` is the
+   * initial cluster state, or null for a member that joins an existing cluster.
+   */
   constructor(
     clock: Clock,
     soon: (action: () => void) => void,
-    founding: BootstrapState | null,
+    bootstrap: BootstrapState | null,
     before: ManualStorage | null,
   ) {
     this.#clock = clock;
     this.#soon = soon;
-    this.#kept = before?.kept() ?? founded(founding);
+    this.#kept = before?.kept() ?? initialState(bootstrap);
     this.hardState = this.#kept.hardState;
     this.base = this.#kept.base;
     this.entries = this.#kept.entries;
@@ -149,7 +155,7 @@ export class ManualStorage implements MemberStorage {
     this.buffer = this.#bufferAbove();
   }
 
-  /** Commits of the store do not end before the returned function is called. */
+  /** Blocks backend commits until the returned function is called. */
   holdCommits(): () => void {
     let release = (): void => {};
     this.#backend.gate = new Promise((resolve) => {
@@ -158,14 +164,14 @@ export class ManualStorage implements MemberStorage {
     return release;
   }
 
-  /** The names of what was in the store when it was last defragmented; null: it never was. */
+  /** The keys that were in the store at the last defragmentation, or null if there was none. */
   get defragmented(): readonly string[] | null {
     const state = this.#backend.defragmented;
     return state === null ? null : [...state.keys.keys()];
   }
 
-  /** What a start after a crash now would find. */
-  kept(): Kept {
+  /** Returns the state that a restart would find after a crash at this moment. */
+  kept(): DurableState {
     return { ...this.#kept, state: this.#backend.state };
   }
 
@@ -174,11 +180,11 @@ export class ManualStorage implements MemberStorage {
     const kept = this.#kept;
     const write = (): void => {
       if (snapshot !== null) {
-        const isOurs = snapshot.kind === "made";
-        kept.entries = isOurs ? kept.entries.filter(({ index }) => index > snapshot.base.index) : [];
+        const isLocal = snapshot.kind === "made";
+        kept.entries = isLocal ? kept.entries.filter(({ index }) => index > snapshot.base.index) : [];
         kept.base = snapshot.base;
-        // From here on a start would finish it.
-        if (!isOurs && this.#received !== null) this.#backend.state = this.#received;
+        // Once the record is synced, a restart would finish installing the received snapshot.
+        if (!isLocal && this.#received !== null) this.#backend.state = this.#received;
       }
       kept.hardState = hardState ?? kept.hardState;
       const [first] = entries;
@@ -200,7 +206,7 @@ export class ManualStorage implements MemberStorage {
     }
   }
 
-  /** Power is cut: what was not synced is gone, and nobody hears of it. */
+  /** Simulates a power loss: unsynced appends are dropped and their callbacks never run. */
   crash(): void {
     this.#waiting = [];
   }
@@ -269,17 +275,20 @@ export class ManualStorage implements MemberStorage {
   }
 }
 
-function founded(founding: BootstrapState | null): Kept {
-  const keys = (founding?.members ?? []).map(({ key, value }) => [`members/${textOf(key)}`, value] as const);
+function initialState(bootstrap: BootstrapState | null): DurableState {
+  const keys = (bootstrap?.members ?? []).map(({ key, value }) => [`members/${textOf(key)}`, value] as const);
   return {
     hardState: { term: 0 as Term, vote: NO_MEMBER, commit: 0 as LogIndex },
-    base: founding?.base ?? null,
+    base: bootstrap?.base ?? null,
     entries: [],
-    state: { base: founding?.base ?? null, keys: new Map(keys) },
+    state: { base: bootstrap?.base ?? null, keys: new Map(keys) },
   };
 }
 
-/** The file that the memory backend keeps this state in: members on storages of either kind take each other's. */
+/**
+ * Serializes the state in the memory backend's file format, so that snapshots are interchangeable with those of members
+ * on real storage.
+ */
 async function imageOf({ base, keys }: State): Promise<Uint8Array> {
   const disk = new MemoryDisk();
   const backend = await openMemoryBackend(disk, "db");

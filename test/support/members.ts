@@ -1,6 +1,6 @@
 /**
- * Members of one cluster in one process, in logical time: a clock that the test moves, a network it cuts, logs whose syncs it may
- * hold or fail. The members themselves are the real ones.
+ * A cluster of real Members in one process, in logical time. The test advances the clock, partitions the network, and
+ * can delay or fail log syncs.
  */
 import assert from "node:assert/strict";
 import type { ClusterId, MemberId } from "../../src/base/ids.ts";
@@ -19,11 +19,11 @@ import { ManualStorage } from "./manual-storage.ts";
 
 export const HEARTBEAT_MS = 100;
 export const ELECTION_MS = 1000;
-/** etcd's: 5 s and two election time-outs. */
+/** etcd's request timeout: 5 s plus two election timeouts. */
 export const REQUEST_TIMEOUT_MS = 7000;
 
-/** Of a snapshot on its way. */
-const PIECE_BYTES = 100;
+/** The chunk size for snapshot transfers. */
+const CHUNK_BYTES = 100;
 
 export interface TestNode {
   readonly id: MemberId;
@@ -32,10 +32,10 @@ export interface TestNode {
   log: ManualStorage;
   failure: Error | null;
   handler: ClusterTransportHandler<Message> | null;
-  /** Whom its transport knows, and whom it refuses. */
+  /** The peers that the node's transport knows. Messages from `removedPeers` are rejected. */
   peers: ReadonlyMap<MemberId, readonly string[]>;
   removedPeers: ReadonlySet<MemberId>;
-  /** The cluster has told it that it is removed. */
+  /** Whether the member has learned that it was removed from the cluster. */
   isRemoved: boolean;
 }
 
@@ -43,7 +43,7 @@ export function memberOf(id: MemberId): ClusterMember {
   return initialMember(id, [`http://n${id}:2380`]);
 }
 
-/** Snapshots wait before they take the place of its state, until the returned function is called. */
+/** Blocks the installation of received snapshots on the node until the returned function is called. */
 export function holdInstall(node: TestNode): () => void {
   const held: (() => void)[] = [];
   const install = node.log.install.bind(node.log);
@@ -68,12 +68,12 @@ export class MemberCluster {
   readonly sent: Message[] = [];
   readonly #ids: readonly MemberId[];
   readonly #cut = new Set<string>();
-  /** Snapshots break on their way. */
+  /** While true, snapshot transfers fail. */
   breaksStreams = false;
   snapshotsTaken = 0;
   readonly #options: ClusterOptions;
   #soon: (() => void)[] = [];
-  #lives = 0;
+  #boots = 0;
 
   constructor(size: number, options: ClusterOptions = {}) {
     this.#ids = Array.from({ length: size }, (_, i) => BigInt(i + 1) as MemberId);
@@ -85,21 +85,21 @@ export class MemberCluster {
     }
   }
 
-  /** One more, which knows nothing but whom it is to join; or what is in a storage of its own. */
+  /** Starts an additional member that joins the cluster, with empty storage unless `storage` is given. */
   join(number: number, storage: MemberStorage | null = null): TestNode {
     const node = { id: BigInt(number) as MemberId } as TestNode;
     this.nodes.push(node);
     return this.#boot(node, null, storage);
   }
 
-  /** It is gone for good, with its storage. */
+  /** Stops the node and discards it together with its storage. */
   drop(node: TestNode): void {
     this.nodes.splice(this.nodes.indexOf(node), 1);
     node.handler = null;
     void node.member.stop().catch(() => {});
   }
 
-  /** What can happen without time passing, up to so many steps of it. */
+  /** Runs up to `count` queued tasks without advancing the clock. */
   async steps(count: number): Promise<void> {
     for (let left = count; left > 0; left--) {
       this.#soon.shift()?.();
@@ -113,13 +113,13 @@ export class MemberCluster {
     return node;
   }
 
-  /** The node that leads, by its own account; the newest term's if several do. */
+  /** Returns the node that believes it is the leader, or the one with the highest term if several do. */
   leader(among: readonly TestNode[] = this.nodes): TestNode | null {
     const leaders = among.filter((node) => node.member.status.role === "leader");
     return leaders.sort((a, b) => b.member.status.term - a.member.status.term)[0] ?? null;
   }
 
-  /** Everything that can happen without time passing happens. */
+  /** Runs queued tasks until none are left, without advancing the clock. */
   async settle(): Promise<void> {
     for (let quiet = 0; quiet < 2; ) {
       const tasks = this.#soon;
@@ -137,22 +137,22 @@ export class MemberCluster {
     this.clock.nowMs = endMs;
   }
 
-  /** Time passes until the condition holds; fails after a minute of it. */
+  /** Advances the clock until the condition holds. Fails after one minute of logical time. */
   async until(condition: () => boolean, what: string): Promise<void> {
-    const limitMs = this.clock.nowMs + 60_000;
+    const deadlineMs = this.clock.nowMs + 60_000;
     await this.settle();
     while (!condition()) {
-      assert.ok(this.clock.nowMs < limitMs, `waited a minute for: ${what}`);
+      assert.ok(this.clock.nowMs < deadlineMs, `timed out after a minute waiting for: ${what}`);
       await this.advance(10);
     }
   }
 
-  /** What a request comes to; time passes until then. */
-  async answerTo<Answer>(asked: Promise<Answer> | Answer): Promise<Answer> {
-    const seen: Answer[] = [];
-    void Promise.resolve(asked).then((found) => seen.push(found));
-    await this.until(() => seen.length > 0, "an answer");
-    return seen[0] as Answer;
+  /** Advances the clock until the request completes, and returns its response. */
+  async answerTo<Response>(pending: Promise<Response> | Response): Promise<Response> {
+    const seen: Response[] = [];
+    void Promise.resolve(pending).then((found) => seen.push(found));
+    await this.until(() => seen.length > 0, "a response");
+    return seen[0] as Response;
   }
 
   async serving(): Promise<TestNode> {
@@ -162,7 +162,7 @@ export class MemberCluster {
     return leader;
   }
 
-  /** Nothing passes between the node and the others any more. */
+  /** Partitions the node from all others, in both directions. */
   isolate(node: TestNode): void {
     for (const { id: other } of this.nodes) {
       this.#cut.add(`${node.id}>${other}`);
@@ -174,7 +174,7 @@ export class MemberCluster {
     this.#cut.clear();
   }
 
-  /** A crash and a start from what the disk holds. */
+  /** Crashes the node and restarts it from its durable state. */
   restart(node: TestNode): void {
     node.log.crash();
     node.log.closed = true;
@@ -189,32 +189,32 @@ export class MemberCluster {
     await stopping;
   }
 
-  get #founders(): readonly ClusterMember[] {
+  get #initialMembers(): readonly ClusterMember[] {
     return this.#ids.map(memberOf);
   }
 
-  #boot(node: TestNode, before: ManualStorage | null, own: MemberStorage | null = null): TestNode {
+  #boot(node: TestNode, before: ManualStorage | null, storage: MemberStorage | null = null): TestNode {
     const { id } = node;
     const soon = (action: () => void): unknown => this.#soon.push(action);
-    const isFounder = this.#ids.includes(id);
-    const log = new ManualStorage(this.clock, soon, isFounder ? bootstrapStateOf(this.#founders) : null, before);
+    const isInitial = this.#ids.includes(id);
+    const log = new ManualStorage(this.clock, soon, isInitial ? bootstrapStateOf(this.#initialMembers) : null, before);
     Object.assign(node, { log, failure: null, handler: null, isRemoved: false });
-    this.#lives++;
+    this.#boots++;
     this.clock.nowMs += 1;
     node.member = new Member({
       identity: { cluster: 0xc1n as ClusterId, member: id },
       name: `n${id}`,
       clientUrls: [`http://n${id}:2379`],
-      initialMembers: isFounder ? this.#founders : [...this.#founders, memberOf(id)],
+      initialMembers: isInitial ? this.#initialMembers : [...this.#initialMembers, memberOf(id)],
       heartbeatMs: HEARTBEAT_MS,
       electionMs: ELECTION_MS,
       requestMaxBytes: 1.5 * 1024 ** 2,
-      startNumber: 1_700_000_000_000_000 + this.#lives * 1_000_000,
-      storage: own ?? log,
+      startNumber: 1_700_000_000_000_000 + this.#boots * 1_000_000,
+      storage: storage ?? log,
       clock: this.clock,
       transport: this.#transport(id, node),
       trace: SILENT,
-      prng: new Prng(this.#lives),
+      prng: new Prng(this.#boots),
       soon: (turn) => this.#soon.push(turn),
       failed: (error) => {
         assert.equal(node.failure, null, "a member fails once");
@@ -261,16 +261,16 @@ export class MemberCluster {
         try {
           const sink = (await target(to)?.handler?.snapshot(from, source.header, source.bytes)) ?? null;
           if (sink === null) return false;
-          for (let at = 0; at < source.bytes; at += PIECE_BYTES) {
+          for (let at = 0; at < source.bytes; at += CHUNK_BYTES) {
             if (target(to) === null || this.breaksStreams) {
               await sink.discard();
               return false;
             }
-            await sink.write(await source.read(at, PIECE_BYTES));
+            await sink.write(await source.read(at, CHUNK_BYTES));
           }
-          const isTaken = await sink.finish();
-          if (isTaken) this.snapshotsTaken++;
-          return isTaken;
+          const isAccepted = await sink.finish();
+          if (isAccepted) this.snapshotsTaken++;
+          return isAccepted;
         } finally {
           await source.close();
         }

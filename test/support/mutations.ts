@@ -1,16 +1,19 @@
-/** Small random changes to valid input, and random splits of it: what the fuzz tests of the network parsers share. */
+/**
+ * Generators shared by the fuzz tests of the network parsers: small random mutations of valid input, and random splits
+ * of it.
+ */
 import fc from "./fast-check.ts";
 
 interface Mutation {
   readonly kind: "set" | "insert" | "delete" | "repeat" | "truncate";
-  /** Taken modulo the input's length. */
+  /** The position of the mutation, taken modulo the input's length. */
   readonly at: number;
   readonly byte: number;
 }
 
 const SIGNIFICANT = [0, 0x7f, 0x80, 0xff, ...Buffer.from('\r\n\t :,;"\\{}[]-.e0')];
 
-/** None as often as any other number of them: input that is still valid gets furthest. */
+/** Zero to two mutations. Zero is as likely as any other count, because valid input reaches deepest into a parser. */
 export const mutations: fc.Arbitrary<readonly Mutation[]> = fc.array(
   fc.record({
     kind: fc.constantFrom("set", "insert", "delete", "repeat", "truncate"),
@@ -36,7 +39,7 @@ export function mutated(input: Uint8Array, changes: readonly Mutation[]): Buffer
   return bytes;
 }
 
-/** Cuts at each of `cuts`, taken modulo the length. Parts may be empty. */
+/** Splits the bytes at each offset in `cuts`, taken modulo the length. Parts may be empty. */
 export function split(bytes: Buffer, cuts: readonly number[]): Buffer[] {
   const ends = [...cuts.map((cut) => cut % (bytes.length + 1)).sort((a, b) => a - b), bytes.length];
   return ends.map((end, i) => bytes.subarray(ends[i - 1] ?? 0, end));

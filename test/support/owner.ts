@@ -1,18 +1,20 @@
-/** Ends what it is told of when its own time is over: a test, or an `Endings`. */
+/** Ownership of test resources, so that every process, port and folder is cleaned up. */
+
+/** Registers cleanup callbacks to run when the owner finishes. A test context is an Owner, and so is `Cleanups`. */
 export interface Owner {
-  after(end: () => Promise<void>): void;
+  after(cleanup: () => Promise<void>): void;
 }
 
-/** The owner of what several tests share, or of what no test started. */
+/** An Owner for resources that several tests share, or that are created outside any test. */
 export class Endings implements Owner {
-  readonly #ends: (() => Promise<void>)[] = [];
+  readonly #callbacks: (() => Promise<void>)[] = [];
 
-  after(end: () => Promise<void>): void {
-    this.#ends.push(end);
+  after(cleanup: () => Promise<void>): void {
+    this.#callbacks.push(cleanup);
   }
 
-  /** What came last ends first. */
+  /** Runs the callbacks in reverse order of registration. */
   async end(): Promise<void> {
-    for (const end of this.#ends.splice(0).reverse()) await end();
+    for (const cleanup of this.#callbacks.splice(0).reverse()) await cleanup();
   }
 }

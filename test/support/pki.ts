@@ -5,7 +5,7 @@ import { DerTag, writeDer } from "../../src/base/der.ts";
 import { ipBytes } from "../../src/env/node/certificate-names.ts";
 
 export interface Issued {
-  /** PEM texts. */
+  /** The certificate and its private key, in PEM. */
   readonly cert: string;
   readonly key: string;
   readonly der: Uint8Array;
@@ -15,15 +15,15 @@ export interface Issued {
 }
 
 export interface Request {
-  /** Default: self-signed. */
+  /** The issuer. Default: self-signed. */
   readonly by?: Issued;
-  /** Default: only a self-signed one. */
+  /** Whether the certificate is a CA. Default: true only if it is self-signed. */
   readonly isCa?: boolean;
   /** DNS names and IP addresses. */
   readonly hosts?: readonly string[];
-  /** Milliseconds since 1970, rounded down to seconds. Default: in a day. */
+  /** The expiry in milliseconds since 1970, rounded down to seconds. Default: in a day. */
   readonly expiresMs?: number;
-  /** The content of a DER integer. Default: unique. */
+  /** The serial number, as the content of a DER integer. Default: a unique one. */
   readonly serial?: Uint8Array;
 }
 
@@ -60,7 +60,7 @@ export function issue(commonName: string, request: Request = {}): Issued {
   return { cert: pem("CERTIFICATE", der), key, der, serial, subject, privateKey };
 }
 
-/** A CRL in DER. */
+/** Returns a DER-encoded CRL, signed by `by`, that revokes the given certificates. */
 export function revocationList(by: Issued, ...revoked: readonly Pick<Issued, "serial">[]): Uint8Array {
   const now = time(Date.now());
   const entries = revoked.map(({ serial }) => sequence(integer(serial), now));

@@ -1,11 +1,11 @@
-/** A disk in memory that is soon full, mounted in a folder of its own. */
+/** Mounts a small tmpfs in a temporary folder, for tests that need a full disk. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** Why a test that needs one is skipped; false where it can be had. */
+/** The skip reason for tests that need a small disk, or false if one can be mounted. */
 export const whyNoSmallDisk: string | false = ((): string | false => {
   if (process.platform !== "linux" || process.getuid?.() !== 0) return "only root can mount a small disk";
   const folder = mkdtempSync(join(tmpdir(), "faultline-mount-"));

@@ -1,11 +1,12 @@
+/** An in-memory network for tests that must not open sockets. */
 import { MemoryStream } from "../../src/env/memory-stream.ts";
 import type { ByteStream, StreamAddress, StreamListener, StreamNetwork } from "../../src/env/streams.ts";
 
-/** A network of one process: `listen` and `connect` meet by port. */
+/** A StreamNetwork within one process. `connect` finds its listener by port and ignores the host. */
 export class MemoryNetwork implements StreamNetwork {
   readonly #listeners = new Map<number, (stream: ByteStream) => void>();
   #nextPort = 1;
-  /** Dials so far. */
+  /** The number of `connect` calls so far. */
   dials = 0;
 
   listen(address: StreamAddress, accept: (stream: ByteStream) => void): Promise<StreamListener> {

@@ -1,6 +1,10 @@
+/** A TCP proxy for tests that need a network partition. */
 import net from "node:net";
 
-/** A forwarder on 127.0.0.1 that can be cut: then nothing passes in either direction, and nobody is told (as when a cable is pulled). */
+/**
+ * A proxy on 127.0.0.1 that can be cut. While cut, it silently drops all data in both directions, like an unplugged
+ * cable.
+ */
 export class TcpLink {
   readonly #server: net.Server;
   readonly #sockets = new Set<net.Socket>();
@@ -26,7 +30,7 @@ export class TcpLink {
     this.#cut = true;
   }
 
-  /** What was held back while it was cut is lost with its connections. */
+  /** Restores the link and closes the existing connections, because they have lost data. */
   heal(): void {
     this.#cut = false;
     for (const socket of this.#sockets) socket.destroy();

@@ -1,7 +1,8 @@
+/** Starts a three-member cluster of real processes for a test. */
 import type { TestContext } from "node:test";
 import { freePorts, type ServerKind, ServerProcess } from "./etcd-server.ts";
 
-/** A cluster of three, in order and serving; it ends with the test. */
+/** Starts members a, b and c and waits until all are healthy. They are killed when the test ends. */
 export async function startThree(
   context: TestContext,
   kind: ServerKind,
@@ -13,8 +14,8 @@ export async function startThree(
   const servers = names.map(
     (name, i) =>
       new ServerProcess(context, {
-        ...{ kind, name, cluster, flags },
-        ...{ clientPort: ports[i] as number, peerPort: ports[3 + i] as number },
+        kind, name, cluster, flags,
+        clientPort: ports[i] as number, peerPort: ports[3 + i] as number,
       }),
   );
   for (const server of servers) server.start();

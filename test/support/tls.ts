@@ -10,19 +10,19 @@ export interface Pair {
   readonly cert: string;
 }
 
-/** The authority that has signed SERVER and CLIENT. */
+/** The CA that signed SERVER, CLIENT and EXPIRED. */
 export const CA: string = read("ca");
 export const SERVER: Pair = { key: read("server-key"), cert: read("server") };
 export const CLIENT: Pair = { key: read("client-key"), cert: read("client") };
-/** Carries the server's names, but nobody has signed it. */
-export const STRANGER: Pair = { key: read("stranger-key"), cert: read("stranger") };
+/** A self-signed certificate with the same host names as SERVER. */
+export const STRANGER: Pair = { key: read("untrusted-key"), cert: read("untrusted") };
 
-/** Signed, and good for the year 2020 alone. */
+/** A client certificate signed by the CA and valid only during 2020. */
 export const EXPIRED: Pair = { key: read("expired-key"), cert: read("expired") };
-/** In which the authority takes back CLIENT: in DER, and run out. */
+/** An expired CRL, in DER, in which the CA revokes CLIENT. */
 export const REVOKED_FILE: string = join(FOLDER, "revoked.crl");
 
-/** Where a program finds "ca", "server", "server-key", "client", "client-key". */
+/** Returns the path of a fixture, such as "ca", "server" or "server-key". */
 export function pemFile(name: string): string {
   return join(FOLDER, `${name}.pem`);
 }
@@ -31,9 +31,9 @@ function read(name: string): string {
   return readFileSync(pemFile(name), "utf8");
 }
 
-/** The build does not copy the certificates: they are found from the repository's root. */
+/** Finds the fixtures in the source tree by walking up from `from`, because the build does not copy them to dist/. */
 function folderAbove(from: string): string {
-  assert.notEqual(from, dirname(from), "the tests lie inside the repository");
+  assert.notEqual(from, dirname(from), "the tests run inside the repository");
   const folder = join(from, "test", "support", "tls");
   return existsSync(join(folder, "ca.pem")) ? folder : folderAbove(dirname(from));
 }

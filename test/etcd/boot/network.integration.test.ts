@@ -21,10 +21,10 @@ test("replaced certificate files are reloaded, but only once certificate and key
   assert.ok(parsed.kind === "config");
   const { peerTls } = parsed.config;
   assert.throws(() => networkOf(peerTls, SILENT), EnvironmentError, "the files are missing");
-  put("stranger");
+  put("untrusted");
   put("server-key");
   assert.throws(() => networkOf(peerTls, SILENT), EnvironmentError, "the key does not match the certificate");
-  put("stranger-key");
+  put("untrusted-key");
   const network = networkOf(peerTls, SILENT);
   const address = { host: "127.0.0.1", port: 0, secure: true };
   const listener = await network.listen(address, (stream) => stream.destroy());

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Makes the certificates of the TLS tests, valid from 2020 to 2120 whatever this machine's clock says: `sh test/support/tls/make.sh`.
-# The authority's key is thrown away; "stranger" is signed by nobody but itself.
+# Generates the certificates for the TLS tests: `sh test/support/tls/make.sh`.
+# They are valid from 2020 to 2120, regardless of this machine's clock.
+# The CA's key is discarded. "untrusted" is self-signed.
 set -eu
 cd "$(dirname "$0")"
 WORK=$(mktemp -d)
@@ -29,7 +30,7 @@ subjectAltName = DNS:localhost,IP:127.0.0.1
 extendedKeyUsage = serverAuth,clientAuth
 [client]
 extendedKeyUsage = clientAuth
-[stranger]
+[untrusted]
 subjectAltName = DNS:localhost,IP:127.0.0.1
 CONF
 
@@ -45,10 +46,10 @@ make() {
 make ca authority "$WORK/ca-key.pem" -selfsign -keyfile "$WORK/ca-key.pem"
 make server server server-key.pem -cert ca.pem -keyfile "$WORK/ca-key.pem"
 make client client client-key.pem -cert ca.pem -keyfile "$WORK/ca-key.pem"
-make stranger stranger stranger-key.pem -selfsign -keyfile stranger-key.pem
+make untrusted untrusted untrusted-key.pem -selfsign -keyfile untrusted-key.pem
 make expired client expired-key.pem -cert ca.pem -keyfile "$WORK/ca-key.pem" -startdate 20200101000000Z -enddate 20210101000000Z
 
-# The authority takes back the client's certificate, in a list that has run out as well.
+# Revoke the client certificate in a CRL that has itself expired.
 authority() { openssl ca -config "$WORK/ca.cnf" -cert ca.pem -keyfile "$WORK/ca-key.pem" "$@"; }
 authority -revoke client.pem
 authority -gencrl -crl_lastupdate 20200101000000Z -crl_nextupdate 20210101000000Z -out "$WORK/revoked"
