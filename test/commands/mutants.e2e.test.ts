@@ -9,9 +9,9 @@ import { DELAYED } from "../../src/mutants/delayed.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
-import { Workplace } from "../support/faultline.ts";
+import { Workspace } from "../support/faultline.ts";
 
-const place = new Workplace();
+const place = new Workspace();
 after(() => place.remove());
 
 test("MUTANT_NAMES lists exactly the mutants that exist", () => {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { faultline, Workplace } from "../support/faultline.ts";
+import { faultline, Workspace } from "../support/faultline.ts";
 
 const BROKEN = "mutant:ignore-compares";
 /** The first hundred requests start at once and are waited for, so that a slow machine sees the same failure. */
@@ -21,7 +21,7 @@ checks: [linearizable]
 test("shrink hands over a plan of a red run, and fixed tells the healthy server from the broken one", {
   timeout: 300_000,
 }, async (t) => {
-  const place = new Workplace(PLAN);
+  const place = new Workspace(PLAN);
   t.after(() => place.remove());
   assert.equal((await place.run("--target", BROKEN).ended).code, 2);
   const [run = ""] = place.runs();

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { closeSync, cpSync, existsSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { FAULTLINE, Faultline, faultline, SMALL_PLAN, Workplace } from "../support/faultline.ts";
+import { FAULTLINE, Faultline, faultline, SMALL_PLAN, Workspace } from "../support/faultline.ts";
 
-const place = new Workplace();
+const place = new Workspace();
 after(() => place.remove());
 
 /** Its fault ends after its phase, and here is the line that says so. */

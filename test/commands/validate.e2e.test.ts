@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { type Validated, validate } from "../../src/commands/validate.ts";
 import { shippedPlans, shippedSuites } from "../../src/harness/plan/shipped.ts";
-import { FAULTLINE, faultline, Workplace } from "../support/faultline.ts";
+import { FAULTLINE, faultline, Workspace } from "../support/faultline.ts";
 
-const place = new Workplace();
+const place = new Workspace();
 after(() => place.remove());
 
 function file(name: string, text: string): string {

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { whyNot } from "../support/etcd-server.ts";
+import { whyUnavailable } from "../support/etcd-server.ts";
 import { startRecorded } from "./recorded-server.ts";
 import { etcdctl } from "./world.ts";
 
@@ -23,7 +23,7 @@ const QUOTA_BYTES = 4 * 1024 * 1024;
 
 for (const kind of ["etcd-ts", "etcd"] as const) {
   test(`etcd's recipe for a full store, with this etcdctl against ${kind}`, {
-    skip: whyNot(kind) ?? false,
+    skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const server = await startRecorded(context, kind, [`--quota-backend-bytes=${QUOTA_BYTES}`]);
     const programs = mkdtempSync(join(tmpdir(), "faultline-path-"));

@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { type ServerProcess, whyNot } from "../support/etcd-server.ts";
-import { Endings } from "../support/owner.ts";
+import { type ServerProcess, whyUnavailable } from "../support/etcd-server.ts";
+import { Cleanups } from "../support/owner.ts";
 import { GOLDEN_DIRECTORY, readTranscript, skipGolden } from "./golden.ts";
 import { startRecorded } from "./recorded-server.ts";
 import { etcdctl } from "./world.ts";
@@ -19,13 +19,13 @@ const main = fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url)
 const mask = (text: string): string => text.replace(/("raft_term":|"RaftTerm" : )\d+/, "$1T");
 
 for (const kind of ["etcd-ts", "etcd"] as const) {
-  describe(`against ${kind}`, { skip: whyNot(kind) ?? false }, () => {
-    const endings = new Endings();
+  describe(`against ${kind}`, { skip: whyUnavailable(kind) ?? false }, () => {
+    const endings = new Cleanups();
     let server: ServerProcess;
     before(async () => {
       server = await startRecorded(endings, kind);
     });
-    after(() => endings.end());
+    after(() => endings.run());
 
     test("the recorded session, replayed from the first get to the last del, gives the same output and the same revisions", {
       skip: skipGolden,

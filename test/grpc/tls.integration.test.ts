@@ -14,7 +14,7 @@ import { PREFACE } from "../../src/grpc/frames.ts";
 import { GrpcServer } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { ManualClock } from "../support/manual-clock.ts";
-import { CA, CLIENT, SERVER, STRANGER } from "../support/tls.ts";
+import { CA, CLIENT, SERVER, UNTRUSTED } from "../support/tls.ts";
 import { BYTES, ECHO } from "./echo.ts";
 
 let server: GrpcServer;
@@ -87,7 +87,7 @@ describe("a gRPC channel over TLS", () => {
 
   it("fails with reached=false if the server rejects its certificate", async () => {
     await assert.rejects(call(mutualTls.address.port, { ca: CA }), refused);
-    await assert.rejects(call(mutualTls.address.port, { ca: CA, ...STRANGER }), refused);
+    await assert.rejects(call(mutualTls.address.port, { ca: CA, ...UNTRUSTED }), refused);
   });
 });
 
@@ -113,8 +113,8 @@ describe("a TLS port's certificate options", () => {
   });
 
   it("pick up a new certificate without a restart", async (context) => {
-    let secrets = STRANGER;
-    const callPort = await listenWith(context, { ...STRANGER, secrets: () => secrets });
+    let secrets = UNTRUSTED;
+    const callPort = await listenWith(context, { ...UNTRUSTED, secrets: () => secrets });
     await assert.rejects(callPort, GrpcError);
     secrets = SERVER;
     assert.equal(await callPort(), "hello");

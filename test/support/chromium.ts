@@ -25,7 +25,7 @@ interface Reply {
  */
 export class Page {
   /** Console errors and warnings, uncaught exceptions, and attempts to load anything from the network. */
-  readonly complaints: string[] = [];
+  readonly errors: string[] = [];
   readonly #browser: ChildProcess;
   readonly #profile: string;
   readonly #input: Writable;
@@ -135,13 +135,13 @@ export class Page {
     }
     const entry = reply.params?.["entry"] as { level?: string; text?: string } | undefined;
     if (reply.method === "Log.entryAdded" && (entry?.level === "error" || entry?.level === "warning"))
-      this.complaints.push(entry.text ?? "");
-    if (reply.method === "Runtime.exceptionThrown") this.complaints.push(JSON.stringify(reply.params));
+      this.errors.push(entry.text ?? "");
+    if (reply.method === "Runtime.exceptionThrown") this.errors.push(JSON.stringify(reply.params));
     if (reply.method === "Runtime.consoleAPICalled" && reply.params?.["type"] !== "log")
-      this.complaints.push(JSON.stringify(reply.params));
+      this.errors.push(JSON.stringify(reply.params));
     if (reply.method === "Network.requestWillBeSent") {
       const url = (reply.params?.["request"] as { url?: string } | undefined)?.url ?? "";
-      if (!/^(file|data|about):/.test(url)) this.complaints.push(`network request for ${url}`);
+      if (!/^(file|data|about):/.test(url)) this.errors.push(`network request for ${url}`);
     }
   }
 }

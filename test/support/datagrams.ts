@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { isInstalled } from "./etcd-server.ts";
 import type { Owner } from "./owner.ts";
-import { endsWithUs } from "./resources.ts";
+import { killOnExit } from "./resources.ts";
 
 const RECEIVER = `
 import os, socket, sys
@@ -21,7 +21,7 @@ export const WITHOUT_DATAGRAMS: string | false =
 /** Resolves once the socket is bound. `received` resolves to the text of the first datagram. */
 export async function receiveDatagram(owner: Owner, path: string): Promise<{ readonly received: Promise<string> }> {
   const child: ChildProcess = spawn("python3", ["-c", RECEIVER, path], { stdio: ["ignore", "pipe", "inherit"] });
-  endsWithUs(child);
+  killOnExit(child);
   owner.after(async () => {
     child.kill("SIGKILL");
   });

@@ -10,7 +10,7 @@ import { nodeClock } from "../../src/env/node/clock.ts";
 import { memberEnvironment } from "../../src/harness/cluster/targets/command-line.ts";
 import { Ports } from "../../src/harness/host/ports.ts";
 import type { Owner } from "./owner.ts";
-import { endsWithUs, removedWithUs } from "./resources.ts";
+import { killOnExit, removeOnExit } from "./resources.ts";
 
 export type ServerKind = "etcd-ts" | "etcd";
 
@@ -19,7 +19,7 @@ const READY_TIMEOUT_MS = 30_000;
 const LOG_KEPT_BYTES = 64 * 1024;
 
 /** Returns why this kind of server cannot run on this machine, or null if it can. */
-export function whyNot(kind: ServerKind): string | null {
+export function whyUnavailable(kind: ServerKind): string | null {
   if (kind === "etcd-ts") return null;
   return isInstalled("etcd") ? null : "Go etcd is not installed (Debian package etcd-server)";
 }
@@ -70,7 +70,7 @@ export class ServerProcess {
     this.clientUrl = `${options.secure ? "https" : "http"}://127.0.0.1:${options.clientPort}`;
     this.#metricsUrl = options.metricsPort === undefined ? null : `http://127.0.0.1:${options.metricsPort}`;
     this.#directory = mkdtempSync(join(options.folder ?? tmpdir(), "faultline-server-"));
-    const remove = removedWithUs(this.#directory);
+    const remove = removeOnExit(this.#directory);
     owner.after(async () => {
       await this.kill("SIGKILL");
       remove();
@@ -94,7 +94,7 @@ export class ServerProcess {
    * The signal or exit code if the process exited unexpectedly. Null while it runs, and after `kill` or `exited` has
    * returned.
    */
-  get ending(): string | null {
+  get unexpectedExit(): string | null {
     const { exitCode = null, signalCode = null } = this.#child ?? {};
     return exitCode === null ? signalCode : `exit code ${exitCode}`;
   }
@@ -118,7 +118,7 @@ export class ServerProcess {
     });
     this.#child = child;
     this.#closed = new Promise((resolve) => child.once("close", resolve));
-    endsWithUs(child);
+    killOnExit(child);
     child.stderr?.on("data", (bytes: Buffer) => {
       this.#log = (this.#log + bytes.toString()).slice(-LOG_KEPT_BYTES);
     });
@@ -144,7 +144,7 @@ export class ServerProcess {
   async ready(timeoutMs: number = READY_TIMEOUT_MS): Promise<void> {
     await eventually(
       async () => {
-        assert.equal(this.ending, null, `the server exited early:\n${this.#log}`);
+        assert.equal(this.unexpectedExit, null, `the server exited early:\n${this.#log}`);
         return (await this.health("/health")) === 200;
       },
       () => `${this.clientUrl} is healthy; its log:\n${this.#log}`,

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 
 export const FAULTLINE: string = fileURLToPath(new URL("../../src/main.js", import.meta.url));
 
-export interface Ended {
+export interface CommandResult {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
   readonly stdout: string;
@@ -20,7 +20,7 @@ export interface Ended {
 /** A running `faultline` command. The caller must await `ended` or kill `process`. */
 export class Faultline {
   readonly process: ChildProcess;
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<CommandResult>;
   #stdout = "";
   #stderr = "";
   #changed: () => void = () => undefined;
@@ -51,7 +51,7 @@ export class Faultline {
   }
 
   /** Resolves once stderr matches the pattern. Rejects if the process exits first. */
-  async says(pattern: RegExp): Promise<void> {
+  async waitForStderr(pattern: RegExp): Promise<void> {
     while (!pattern.test(this.#stderr)) {
       if (this.process.exitCode !== null || this.process.signalCode !== null)
         throw new Error(`exited without printing ${pattern}:\n${this.#stderr}`);
@@ -62,7 +62,7 @@ export class Faultline {
   }
 }
 
-export function faultline(...args: readonly string[]): Promise<Ended> {
+export function faultline(...args: readonly string[]): Promise<CommandResult> {
   return new Faultline(args).ended;
 }
 
@@ -91,7 +91,7 @@ checks: [linearizable, serializable, watch, converged]
 `;
 
 /** A plan that grows a cluster from one member to two, then shrinks it again. */
-export const GROWING = `
+export const GROW_PLAN = `
 name: growing
 members: 1
 clients: { deadline: 5s }
@@ -103,7 +103,7 @@ faults:
 `;
 
 /** A temporary folder that holds a plan (default: SMALL_PLAN) and the reports of its runs. */
-export class Workplace {
+export class Workspace {
   readonly folder: string = mkdtempSync(join(tmpdir(), "faultline-test-"));
   readonly plan: string = join(this.folder, "small.yaml");
   readonly reports: string = join(this.folder, "reports");

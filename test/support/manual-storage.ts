@@ -147,7 +147,7 @@ export class ManualStorage implements MemberStorage {
   ) {
     this.#clock = clock;
     this.#soon = soon;
-    this.#kept = before?.kept() ?? initialState(bootstrap);
+    this.#kept = before?.durableState() ?? initialState(bootstrap);
     this.hardState = this.#kept.hardState;
     this.base = this.#kept.base;
     this.entries = this.#kept.entries;
@@ -171,24 +171,25 @@ export class ManualStorage implements MemberStorage {
   }
 
   /** Returns the state that a restart would find after a crash at this moment. */
-  kept(): DurableState {
+  durableState(): DurableState {
     return { ...this.#kept, state: this.#backend.state };
   }
 
   append({ snapshot = null, hardState, entries }: WalBatch, done: Done): void {
     assert.ok(!this.closed, "nothing is appended to a closed log");
-    const kept = this.#kept;
+    const durableState = this.#kept;
     const write = (): void => {
       if (snapshot !== null) {
         const isLocal = snapshot.kind === "made";
-        kept.entries = isLocal ? kept.entries.filter(({ index }) => index > snapshot.base.index) : [];
-        kept.base = snapshot.base;
+        durableState.entries = isLocal ? durableState.entries.filter(({ index }) => index > snapshot.base.index) : [];
+        durableState.base = snapshot.base;
         // Once the record is synced, a restart would finish installing the received snapshot.
         if (!isLocal && this.#received !== null) this.#backend.state = this.#received;
       }
-      kept.hardState = hardState ?? kept.hardState;
+      durableState.hardState = hardState ?? durableState.hardState;
       const [first] = entries;
-      if (first !== undefined) kept.entries = [...kept.entries.filter(({ index }) => index < first.index), ...entries];
+      if (first !== undefined)
+        durableState.entries = [...durableState.entries.filter(({ index }) => index < first.index), ...entries];
     };
     this.#waiting.push({ write, done });
     this.#soon(() => {

@@ -69,8 +69,8 @@ export class MemberCluster {
   readonly #ids: readonly MemberId[];
   readonly #cut = new Set<string>();
   /** While true, snapshot transfers fail. */
-  breaksStreams = false;
-  snapshotsTaken = 0;
+  failsSnapshots = false;
+  snapshotsDelivered = 0;
   readonly #options: ClusterOptions;
   #soon: (() => void)[] = [];
   #boots = 0;
@@ -148,7 +148,7 @@ export class MemberCluster {
   }
 
   /** Advances the clock until the request completes, and returns its response. */
-  async answerTo<Response>(pending: Promise<Response> | Response): Promise<Response> {
+  async responseTo<Response>(pending: Promise<Response> | Response): Promise<Response> {
     const seen: Response[] = [];
     void Promise.resolve(pending).then((found) => seen.push(found));
     await this.until(() => seen.length > 0, "a response");
@@ -262,14 +262,14 @@ export class MemberCluster {
           const sink = (await target(to)?.handler?.snapshot(from, source.header, source.bytes)) ?? null;
           if (sink === null) return false;
           for (let at = 0; at < source.bytes; at += CHUNK_BYTES) {
-            if (target(to) === null || this.breaksStreams) {
+            if (target(to) === null || this.failsSnapshots) {
               await sink.discard();
               return false;
             }
             await sink.write(await source.read(at, CHUNK_BYTES));
           }
           const isAccepted = await sink.finish();
-          if (isAccepted) this.snapshotsTaken++;
+          if (isAccepted) this.snapshotsDelivered++;
           return isAccepted;
         } finally {
           await source.close();

@@ -6,7 +6,7 @@ export interface Owner {
 }
 
 /** An Owner for resources that several tests share, or that are created outside any test. */
-export class Endings implements Owner {
+export class Cleanups implements Owner {
   readonly #callbacks: (() => Promise<void>)[] = [];
 
   after(cleanup: () => Promise<void>): void {
@@ -14,7 +14,7 @@ export class Endings implements Owner {
   }
 
   /** Runs the callbacks in reverse order of registration. */
-  async end(): Promise<void> {
+  async run(): Promise<void> {
     for (const cleanup of this.#callbacks.splice(0).reverse()) await cleanup();
   }
 }

@@ -14,7 +14,7 @@ export interface Issued {
   readonly privateKey: KeyObject;
 }
 
-export interface Request {
+export interface CertificateOptions {
   /** The issuer. Default: self-signed. */
   readonly by?: Issued;
   /** Whether the certificate is a CA. Default: true only if it is self-signed. */
@@ -35,7 +35,7 @@ const extension = (id: string, value: Uint8Array): Uint8Array => sequence(object
 const ECDSA_SHA256 = sequence(object("2a8648ce3d040302"));
 let issued = 0;
 
-export function issue(commonName: string, request: Request = {}): Issued {
+export function issue(commonName: string, request: CertificateOptions = {}): Issued {
   const { by, isCa = by === undefined, hosts = [], expiresMs = Date.now() + DAY_MS } = request;
   const { serial = Buffer.of(1, ++issued >> 8, issued & 0xff) } = request;
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });

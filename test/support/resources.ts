@@ -14,7 +14,7 @@ const children = new Set<ChildProcess>();
 const folders = new Set<string>();
 
 /** Kills the child when this process exits, if it is still running. */
-export function endsWithUs(child: ChildProcess): void {
+export function killOnExit(child: ChildProcess): void {
   listen();
   children.add(child);
   child.once("exit", () => children.delete(child));
@@ -24,7 +24,7 @@ export function endsWithUs(child: ChildProcess): void {
  * Removes the folder when this process exits, after the children are killed. Returns a function that removes it
  * immediately.
  */
-export function removedWithUs(folder: string): () => void {
+export function removeOnExit(folder: string): () => void {
   listen();
   folders.add(folder);
   return () => {

@@ -14,8 +14,12 @@ export async function startThree(
   const servers = names.map(
     (name, i) =>
       new ServerProcess(context, {
-        kind, name, cluster, flags,
-        clientPort: ports[i] as number, peerPort: ports[3 + i] as number,
+        kind,
+        name,
+        cluster,
+        flags,
+        clientPort: ports[i] as number,
+        peerPort: ports[3 + i] as number,
       }),
   );
   for (const server of servers) server.start();

@@ -5,20 +5,20 @@ import { dirname, join } from "node:path";
 
 const FOLDER = folderAbove(import.meta.dirname);
 
-export interface Pair {
+export interface KeyPair {
   readonly key: string;
   readonly cert: string;
 }
 
 /** The CA that signed SERVER, CLIENT and EXPIRED. */
 export const CA: string = read("ca");
-export const SERVER: Pair = { key: read("server-key"), cert: read("server") };
-export const CLIENT: Pair = { key: read("client-key"), cert: read("client") };
+export const SERVER: KeyPair = { key: read("server-key"), cert: read("server") };
+export const CLIENT: KeyPair = { key: read("client-key"), cert: read("client") };
 /** A self-signed certificate with the same host names as SERVER. */
-export const STRANGER: Pair = { key: read("untrusted-key"), cert: read("untrusted") };
+export const UNTRUSTED: KeyPair = { key: read("untrusted-key"), cert: read("untrusted") };
 
 /** A client certificate signed by the CA and valid only during 2020. */
-export const EXPIRED: Pair = { key: read("expired-key"), cert: read("expired") };
+export const EXPIRED: KeyPair = { key: read("expired-key"), cert: read("expired") };
 /** An expired CRL, in DER, in which the CA revokes CLIENT. */
 export const REVOKED_FILE: string = join(FOLDER, "revoked.crl");
 

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ToxiproxyClient } from "../../src/toxiproxy/client.ts";
 import { freePorts } from "../support/etcd-server.ts";
-import { endsWithUs } from "../support/resources.ts";
+import { killOnExit } from "../support/resources.ts";
 import { startToxiproxy } from "./support.ts";
 
 const MODULE = "github.com/Shopify/toxiproxy/v2";
@@ -133,7 +133,7 @@ export async function startProcess(
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, ...environment },
   });
-  endsWithUs(child);
+  killOnExit(child);
   t.after(() => child.kill("SIGKILL"));
   let printed = "";
   for (const stream of [child.stdout, child.stderr])

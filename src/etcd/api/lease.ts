@@ -45,7 +45,7 @@ const PENDING_MAX = 1_000;
  * Serves the Lease methods. A stream's keepalives run concurrently and may complete out of order, so one that waits for
  * a revocation does not delay the rest. Clients match responses by lease id.
  */
-export class LeaseService {
+export class LeaseApi {
   readonly #leases: LeaseBackend;
   readonly #callers: Authorizer;
   readonly #open = new Set<Stream>();

@@ -14,7 +14,7 @@ import { serveHealth } from "../api/health.ts";
 import { clientEndpoints, monitoringEndpoints, routeEndpoints } from "../api/http.ts";
 import { serveKv } from "../api/kv.ts";
 import type { LatencyHistograms } from "../api/latency-histograms.ts";
-import { LeaseService as LeaseApi } from "../api/lease.ts";
+import { LeaseApi } from "../api/lease.ts";
 import { serveLock } from "../api/lock.ts";
 import { serveMaintenance } from "../api/maintenance.ts";
 import { Metrics } from "../api/metrics.ts";

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { endsWithUs } from "../../support/resources.ts";
+import { killOnExit } from "../../support/resources.ts";
 import type { Pauses } from "./pause-meter.ts";
 
 const options = { timeout: 60_000, skip: process.platform === "linux" ? false : "the meter reads Linux' /proc" };
@@ -27,7 +27,7 @@ async function idleProcess(t: TestContext): Promise<ChildProcess> {
   const child = spawn(process.execPath, ["--import", METER, "--input-type=module", "--eval", SCRIPT], {
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   });
-  endsWithUs(child);
+  killOnExit(child);
   t.after(() => child.kill("SIGKILL"));
   await once(child, "message");
   await pausesOf(child);

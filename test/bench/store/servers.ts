@@ -10,7 +10,7 @@ import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { MemberProbes } from "../../../src/harness/cluster/member-probes.ts";
 import type { GoEtcd } from "../../../src/harness/cluster/targets/go-etcd.ts";
 import { freePorts, type ServerOptions, ServerProcess } from "../../support/etcd-server.ts";
-import { Endings, type Owner } from "../../support/owner.ts";
+import { Cleanups, type Owner } from "../../support/owner.ts";
 import type { Pauses } from "./pause-meter.ts";
 
 const PAUSE_METER = new URL("./pause-meter.js", import.meta.url).href;
@@ -102,13 +102,13 @@ export class BenchMember extends ServerProcess {
 /** Owns its processes, their ports and their data until `stop`, or until this process ends, be it by a signal. */
 export class BenchCluster {
   readonly members: readonly BenchMember[];
-  readonly #endings: Endings;
+  readonly #endings: Cleanups;
   readonly #isProfiled: boolean;
   readonly #probes: MemberProbes;
 
   /** Resolves when every member serves. */
   static async start(options: ClusterOptions): Promise<BenchCluster> {
-    const endings = new Endings();
+    const endings = new Cleanups();
     const members = await makeMembers(options, endings);
     const cluster = new BenchCluster(members, endings, options.profileDir != null);
     try {
@@ -121,7 +121,7 @@ export class BenchCluster {
     return cluster;
   }
 
-  private constructor(members: readonly BenchMember[], endings: Endings, isProfiled: boolean) {
+  private constructor(members: readonly BenchMember[], endings: Cleanups, isProfiled: boolean) {
     this.members = members;
     this.#endings = endings;
     this.#isProfiled = isProfiled;
@@ -150,7 +150,7 @@ export class BenchCluster {
     this.#probes.close();
     // Only who ends by itself writes its profile.
     if (this.#isProfiled) await Promise.all(this.members.map((member) => member.kill("SIGTERM")));
-    await this.#endings.end();
+    await this.#endings.run();
   }
 }
 

@@ -6,9 +6,9 @@ import { after, test } from "node:test";
 import { COMPARISON_FILES } from "../../../src/harness/series/compare/compare.ts";
 import type { Comparison } from "../../../src/harness/series/compare/comparison.ts";
 import { countsFlushes } from "../../../src/harness/series/compare/flushes.ts";
-import { Faultline, faultline, Workplace } from "../../support/faultline.ts";
+import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 
-const place = new Workplace();
+const place = new Workspace();
 after(() => place.remove());
 
 const compare = (...words: readonly string[]): Faultline =>
@@ -47,7 +47,7 @@ for (const words of [["ts", "ts"], ["--calibrate"]])
   test(`Ctrl-C leaves nothing behind: compare ${words.join(" ")}`, async () => {
     const before = existsSync(place.reports) ? readdirSync(place.reports) : [];
     const running = compare(...words);
-    await running.says(/measuring its capacity/);
+    await running.waitForStderr(/measuring its capacity/);
     running.process.kill("SIGINT");
     const { code, stdout, stderr } = await running.ended;
     assert.deepEqual([code, stdout], [130, ""], stderr);

@@ -21,10 +21,10 @@ import { readEvents, readSamples } from "../../../src/harness/history/run-files.
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkHistory } from "../../../src/harness/run/evaluate.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
-import { freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
-import { faultline, Workplace } from "../../support/faultline.ts";
+import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
 import { startThree } from "../../support/three-members.ts";
-import { CA, CLIENT, SERVER, STRANGER } from "../../support/tls.ts";
+import { CA, CLIENT, SERVER, UNTRUSTED } from "../../support/tls.ts";
 
 const PLAN = `
 name: calm
@@ -44,7 +44,7 @@ phases:
 checks: [linearizable, serializable, watch, converged, lease]
 `;
 
-const place = new Workplace(PLAN);
+const place = new Workspace(PLAN);
 after(() => place.remove());
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -95,9 +95,9 @@ const targetOf = (servers: readonly ServerProcess[]): string =>
 
 /** Stops a run in the middle. */
 async function interrupt(servers: readonly ServerProcess[]): Promise<void> {
-  const long = new Workplace(PLAN.replace("1s", "60s"));
+  const long = new Workspace(PLAN.replace("1s", "60s"));
   const running = long.run("--target", targetOf(servers));
-  await running.says(/phase "steady" begins/);
+  await running.waitForStderr(/phase "steady" begins/);
   running.process.kill("SIGINT");
   const { code, stderr } = await running.ended;
   long.remove();
@@ -107,7 +107,7 @@ async function interrupt(servers: readonly ServerProcess[]): Promise<void> {
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   test(`${kind} that runs already, while others write to it: every promise is judged, and only the run's keys are gone`, async (t) => {
-    const unavailable = whyNot(kind);
+    const unavailable = whyUnavailable(kind);
     if (unavailable !== null) return t.skip(unavailable);
     const servers = await startThree(t, kind);
     const stop = writeOn(t, servers);
@@ -209,12 +209,12 @@ test("with certificates an endpoint without a scheme is https: the client shows 
     });
   const refused = (error: unknown) =>
     error instanceof TargetError && /^https:\S+ does not answer: /.test(error.message);
-  await assert.rejects(() => believer({ ...CLIENT, ca: STRANGER.cert }), refused);
+  await assert.rejects(() => believer({ ...CLIENT, ca: UNTRUSTED.cert }), refused);
   await assert.rejects(() => believer({ ca: CA }), refused, "without a certificate of its own it is not let in");
 });
 
 test("Go etcd behind its own TLS", async (t) => {
-  const unavailable = whyNot("etcd");
+  const unavailable = whyUnavailable("etcd");
   if (unavailable !== null) return t.skip(unavailable);
   const [clientPort, metricsPort] = (await freePorts(t, 2)) as [number, number];
   const url = `https://127.0.0.1:${clientPort}`;
@@ -233,7 +233,7 @@ test("Go etcd behind its own TLS", async (t) => {
 });
 
 test("what does not go together is one line and exit code 64, before anything is touched", async () => {
-  const faulty = new Workplace();
+  const faulty = new Workspace();
   // Without its faults it still compacts, which takes the history of everybody's keys.
   const compacting = join(place.folder, "compacting.yaml");
   writeFileSync(compacting, readFileSync("workloads/kubernetes.yaml", "utf8").replace(/^faults:\n( .*\n)+/m, ""));

@@ -4,10 +4,10 @@ import { spawn } from "node:child_process";
 import { text } from "node:stream/consumers";
 import { after, type TestContext, test } from "node:test";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { FAULTLINE, Workplace } from "../../support/faultline.ts";
+import { FAULTLINE, Workspace } from "../../support/faultline.ts";
 
 // Each put is told to forty watchers: that makes a long history in a short time.
-const place = new Workplace(`
+const place = new Workspace(`
 name: full
 seed: 7
 keys: { prefix: full/, count: 20, valueBytes: 32 }

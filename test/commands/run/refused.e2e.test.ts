@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { Workplace } from "../../support/faultline.ts";
+import { Workspace } from "../../support/faultline.ts";
 
-const place = new Workplace(`
+const place = new Workspace(`
 name: refused
 seed: 7
 keys: { prefix: t/, count: 16, valueBytes: 32 }

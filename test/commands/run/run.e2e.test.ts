@@ -6,16 +6,16 @@ import { readEvents, readPlan, readSamples, readVerdict } from "../../../src/har
 import { isRunning } from "../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../src/harness/host/pid-registry.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
-import { whyNot } from "../../support/etcd-server.ts";
-import { faultline, Workplace } from "../../support/faultline.ts";
+import { whyUnavailable } from "../../support/etcd-server.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
 
-const places: Workplace[] = [];
+const places: Workspace[] = [];
 after(() => {
   for (const place of places) place.remove();
 });
 
-function workplace(): Workplace {
-  const place = new Workplace();
+function workplace(): Workspace {
+  const place = new Workspace();
   places.push(place);
   return place;
 }
@@ -67,7 +67,7 @@ test("two runs side by side: each proves the partition and leaves a report, file
 });
 
 test("Go etcd under the same plan: the partition is proven, every promise is kept, and the report names its version", async (t) => {
-  const unavailable = whyNot("etcd");
+  const unavailable = whyUnavailable("etcd");
   if (unavailable !== null) return t.skip(unavailable);
   const place = workplace();
   const { code, stdout, stderr } = await place.run("--target", "etcd", "--seed", "7").ended;
@@ -89,7 +89,7 @@ for (const [how, signals, expected] of [
   test(`${how} heals, stops every process and still writes a report`, async () => {
     const place = workplace();
     const running = place.run();
-    await running.says(/fault partition-leader: leader n\d cut off/);
+    await running.waitForStderr(/fault partition-leader: leader n\d cut off/);
     const [run] = place.runs() as [string];
     const processes = readRegistry(run)?.processes ?? [];
     assert.equal(processes.length, 4, "three members and the proxy");
@@ -107,14 +107,14 @@ for (const [how, signals, expected] of [
 test("a harness that was killed leaves processes behind, and the next start sweeps them up", async () => {
   const place = workplace();
   const killed = place.run();
-  await killed.says(/phase "steady" begins/);
+  await killed.waitForStderr(/phase "steady" begins/);
   const [run] = place.runs() as [string];
   const processes = readRegistry(run)?.processes ?? [];
   killed.process.kill("SIGKILL");
   await killed.ended;
   assert.equal(processes.filter(isRunning).length, 4, "nobody has ended them yet");
   const next = place.run();
-  await next.says(/swept up: .* was killed in the middle: stopped .*n1/);
+  await next.waitForStderr(/swept up: .* was killed in the middle: stopped .*n1/);
   assert.deepEqual(processes.filter(isRunning), []);
   assert.equal(existsSync(join(run, "data")), false);
   next.process.kill("SIGTERM");
@@ -124,9 +124,9 @@ test("a harness that was killed leaves processes behind, and the next start swee
 test("a member killed by hand is brought back, said so, and the verdict is still right", async () => {
   const place = workplace();
   const running = place.run();
-  await running.says(/phase "steady" begins/);
+  await running.waitForStderr(/phase "steady" begins/);
   const [run] = place.runs() as [string];
-  await running.says(/n\d leads term/);
+  await running.waitForStderr(/n\d leads term/);
   const leader = /(n\d) leads term/.exec(running.progress)?.[1];
   // A follower: the partition that follows then still isolates somebody who lives.
   const victim = readRegistry(run)?.processes.find(({ name }) => name !== "toxiproxy" && name !== leader);

@@ -6,9 +6,9 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { FAULTLINE, faultline, Workplace } from "../../support/faultline.ts";
+import { FAULTLINE, faultline, Workspace } from "../../support/faultline.ts";
 
-const place = new Workplace();
+const place = new Workspace();
 after(() => place.remove());
 let made = 0;
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { faultlineVersion } from "../../../src/harness/host/package.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
-import { faultline, Workplace } from "../../support/faultline.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
 
 const PLAN = `
 name: tiny
@@ -21,7 +21,7 @@ plans: [tiny.yaml]
 figures: [put.steady.p50]
 `;
 
-const place = new Workplace(PLAN);
+const place = new Workspace(PLAN);
 after(() => place.remove());
 
 test("a threshold of the command line is missed in every output, and the exit code is the gate's", async () => {

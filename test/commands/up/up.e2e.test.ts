@@ -9,8 +9,8 @@ import { shellWord } from "../../../src/base/shell-word.ts";
 import { hints } from "../../../src/commands/up/hints.ts";
 import { isRunning } from "../../../src/harness/host/pid.ts";
 import { type RegisteredProcess, readRegistry } from "../../../src/harness/host/pid-registry.ts";
-import { eventually, isInstalled, whyNot } from "../../support/etcd-server.ts";
-import { type Ended, Faultline, faultline } from "../../support/faultline.ts";
+import { eventually, isInstalled, whyUnavailable } from "../../support/etcd-server.ts";
+import { type CommandResult, Faultline, faultline } from "../../support/faultline.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-up-"));
 const started: Faultline[] = [];
@@ -40,7 +40,7 @@ class Up {
 
   /** What it prints for the person, when it is complete. */
   async overview(): Promise<string> {
-    await this.program.says(/is up: Ctrl-C stops it/);
+    await this.program.waitForStderr(/is up: Ctrl-C stops it/);
     // The two streams need not arrive in the order they were written.
     await eventually(() => this.#printed.endsWith("\n"), "the overview is printed");
     return this.#printed;
@@ -60,7 +60,7 @@ class Up {
     return found;
   }
 
-  signal(signal: NodeJS.Signals): Promise<Ended> {
+  signal(signal: NodeJS.Signals): Promise<CommandResult> {
     this.program.process.kill(signal);
     return this.program.ended;
   }
@@ -142,10 +142,10 @@ test("up prints endpoints and commands that work as they are pasted, and Ctrl-C,
   }
   const proxy = /^proxy +(http:\S+) /m.exec(overview)?.[1];
   assert.match((await paste(`curl '${proxy}/proxies'`)).stdout, /"peer-n1-n2"/);
-  await up.program.says(/n\d leads term \d+/);
+  await up.program.waitForStderr(/n\d leads term \d+/);
   await tryEverything(overview);
   // The first to be asked for its health is the leader, so cutting it off made another.
-  await up.program.says(/n\d leads term[\s\S]*n\d leads term/);
+  await up.program.waitForStderr(/n\d leads term[\s\S]*n\d leads term/);
   up.program.process.kill("SIGINT");
   const { code, stdout, stderr } = await up.signal("SIGINT");
   assert.equal(code, 0, stderr);
@@ -156,7 +156,7 @@ test("up prints endpoints and commands that work as they are pasted, and Ctrl-C,
 });
 
 test("Go etcd as the target: the same commands work", async (t) => {
-  const unavailable = whyNot("etcd") ?? (isInstalled("curl") ? null : NO_CURL);
+  const unavailable = whyUnavailable("etcd") ?? (isInstalled("curl") ? null : NO_CURL);
   if (unavailable !== null) return t.skip(unavailable);
   const up = new Up(["--target", "etcd"]);
   const overview = await up.overview();
@@ -174,8 +174,8 @@ test("a member that is killed is said so and comes back; with --keep its data st
   await up.overview();
   const { pid } = up.member("n2");
   process.kill(pid, "SIGKILL");
-  await up.program.says(/n2 was ended by SIGKILL: it is started again/);
-  await up.program.says(/n2 started again \(pid \d+\)/);
+  await up.program.waitForStderr(/n2 was ended by SIGKILL: it is started again/);
+  await up.program.waitForStderr(/n2 started again \(pid \d+\)/);
   assert.notEqual(up.member("n2").pid, pid);
   const { code, stderr } = await up.signal("SIGTERM");
   assert.equal(code, 0, stderr);
@@ -207,7 +207,7 @@ test("a crash is said so, and its logs outlive the cluster", async () => {
   const overview = await up.overview();
   assert.equal(tries(overview).has("heal it"), false, "one member has no peers to be cut off from");
   process.kill(up.member("n1").pid, "SIGABRT");
-  await up.program.says(/n1 was ended by SIGABRT: it crashed and stays down, its log is .*n1\.log/);
+  await up.program.waitForStderr(/n1 was ended by SIGABRT: it crashed and stays down, its log is .*n1\.log/);
   const { code, stderr } = await up.signal("SIGINT");
   assert.equal(code, 0, stderr);
   assert.match(stderr, /the logs stay in /);
@@ -223,7 +223,7 @@ test("after kill -9 the next start sweeps up; a second Ctrl-C, a second later, e
   await killed.signal("SIGKILL");
   assert.equal(processes.filter(isRunning).length, 4, "nobody has ended them yet");
   const next = new Up(["--members", "1"], killed.out);
-  await next.program.says(/swept up: .* was killed in the middle: stopped .*n1.*data removed/);
+  await next.program.waitForStderr(/swept up: .* was killed in the middle: stopped .*n1.*data removed/);
   assert.deepEqual(processes.filter(isRunning), []);
   assert.equal(existsSync(join(left, "data")), false);
   rmSync(left, { recursive: true });
@@ -247,7 +247,7 @@ test("after kill -9 the next start sweeps up; a second Ctrl-C, a second later, e
 
 test("Ctrl-C before it is up stops it all the same: 130, and nothing is left", async () => {
   const up = new Up();
-  await up.program.says(/launching 3 members of etcd-ts/);
+  await up.program.waitForStderr(/launching 3 members of etcd-ts/);
   const { code, stderr } = await up.signal("SIGINT");
   assert.equal(code, 130, stderr);
   assert.match(stderr, /interrupted before the cluster was up\n$/);

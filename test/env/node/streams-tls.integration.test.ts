@@ -11,7 +11,7 @@ import tls from "node:tls";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../../src/env/node/streams-tls.ts";
 import type { ByteStream, StreamAddress, StreamListener } from "../../../src/env/streams.ts";
-import { CA, CLIENT, EXPIRED, SERVER, STRANGER } from "../../support/tls.ts";
+import { CA, CLIENT, EXPIRED, SERVER, UNTRUSTED } from "../../support/tls.ts";
 
 const ANY = { host: "127.0.0.1", port: 0 };
 
@@ -136,7 +136,7 @@ describe("a TLS client", () => {
     const { address } = await serve();
     const unknown = await hello(tlsStreams({}).connect(address));
     assert.deepEqual(unknown, { connected: false, text: "", code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE" });
-    const selfSigned = await serve(STRANGER);
+    const selfSigned = await serve(UNTRUSTED);
     const self = await hello(tlsStreams({ ca: CA }).connect(selfSigned.address));
     assert.deepEqual(self, { connected: false, text: "", code: "DEPTH_ZERO_SELF_SIGNED_CERT" });
     assert.equal(selfSigned.accepted(), 0);
@@ -149,7 +149,7 @@ describe("a TLS client", () => {
   });
 
   it("accepts any certificate with verifyServer: false", async () => {
-    const { address } = await serve(STRANGER);
+    const { address } = await serve(UNTRUSTED);
     assert.deepEqual(await hello(tlsStreams({ verifyServer: false }).connect(address)), GREETED);
   });
 
@@ -181,7 +181,7 @@ describe("a TLS listener", () => {
     const { address, accepted } = await serve(mutualTls);
     assert.deepEqual(await hello(tlsStreams({ ca: CA, ...CLIENT }).connect(address)), GREETED);
     assert.equal(accepted(), 1);
-    for (const pair of [{}, STRANGER]) {
+    for (const pair of [{}, UNTRUSTED]) {
       const { text } = await hello(tlsStreams({ ca: CA, ...pair }).connect(address));
       assert.equal(text, "");
     }
@@ -263,7 +263,7 @@ describe("a TLS listener", () => {
       return (await failed).message;
     };
     assert.match(await reasonFor({}), /peer did not return a certificate/);
-    assert.match(await reasonFor(STRANGER), /failed verification: DEPTH_ZERO_SELF_SIGNED_CERT/);
+    assert.match(await reasonFor(UNTRUSTED), /failed verification: DEPTH_ZERO_SELF_SIGNED_CERT/);
     assert.match(await reasonFor(EXPIRED), /failed verification: CERT_HAS_EXPIRED/);
     const serial = new X509Certificate(CLIENT.cert).serialNumber.toLowerCase();
     assert.match(await reasonFor(CLIENT, { revoked: () => new Set([serial]) }), new RegExp(`${serial} was revoked`));
@@ -272,7 +272,7 @@ describe("a TLS listener", () => {
 
   it("makes a rejected client fail with a bad certificate error", async () => {
     const { address } = await serve(mutualTls);
-    const stream = tlsStreams({ ca: CA, ...STRANGER }).connect(address);
+    const stream = tlsStreams({ ca: CA, ...UNTRUSTED }).connect(address);
     const error = await new Promise<Error | null>((resolve) => stream.handle({ data() {}, closed: resolve }));
     assert.match(String(error), /bad certificate/);
   });

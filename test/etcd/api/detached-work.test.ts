@@ -10,7 +10,7 @@ import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import type { MemberBackend, RequestBackend } from "../../../src/etcd/api/backend-interfaces.ts";
 import { serveElection } from "../../../src/etcd/api/election.ts";
 import { serveKv } from "../../../src/etcd/api/kv.ts";
-import { type LeaseBackend, LeaseService } from "../../../src/etcd/api/lease.ts";
+import { LeaseApi, type LeaseBackend } from "../../../src/etcd/api/lease.ts";
 import { SnapshotStreams } from "../../../src/etcd/api/snapshot.ts";
 import type { WaitQueueOptions } from "../../../src/etcd/api/wait-queue.ts";
 import { WatchService } from "../../../src/etcd/api/watch.ts";
@@ -48,7 +48,7 @@ test("LeaseKeepAlive", (context) =>
   assertFailsOnlyTheCall(
     context,
     Lease.LeaseKeepAlive,
-    (server) => new LeaseService(server, { keepAlive: fail } as unknown as LeaseBackend, ALLOW_ALL),
+    (server) => new LeaseApi(server, { keepAlive: fail } as unknown as LeaseBackend, ALLOW_ALL),
   ));
 
 test("Watch", (context) =>

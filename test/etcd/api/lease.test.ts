@@ -6,7 +6,7 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import type { MemberBackend } from "../../../src/etcd/api/backend-interfaces.ts";
 import { LatencyHistograms } from "../../../src/etcd/api/latency-histograms.ts";
-import { type LeaseBackend, LeaseService } from "../../../src/etcd/api/lease.ts";
+import { LeaseApi, type LeaseBackend } from "../../../src/etcd/api/lease.ts";
 import { Metrics } from "../../../src/etcd/api/metrics.ts";
 import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
 import { type ClientStream, GrpcConnection } from "../../../src/grpc/connection.ts";
@@ -37,7 +37,7 @@ interface Waiting {
 
 interface Served {
   readonly connection: GrpcConnection;
-  readonly service: LeaseService;
+  readonly service: LeaseApi;
   readonly waiting: Waiting[];
   readonly responses: LeaseKeepAliveResponse[];
   ended: GrpcError | null | undefined;
@@ -47,7 +47,7 @@ interface Served {
 function serve(context: TestContext, leases: Partial<LeaseBackend> = {}): Served {
   const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
   const waiting: Waiting[] = [];
-  const service = new LeaseService(
+  const service = new LeaseApi(
     server,
     {
       counts: { granted: 0, revoked: 0, renewed: 0, expired: 0 },
@@ -163,7 +163,7 @@ test("a stream is paused at 1,000 pending keepalives, or when its client stops r
   };
   const server = { unary() {}, streaming: (_: unknown, accept: (given: unknown) => void) => accept(stream) };
   const leases = { keepAlive: () => new Promise((response) => waiting.push(response)) };
-  new LeaseService(server as unknown as GrpcServer, leases as unknown as LeaseBackend, ALLOW_ALL);
+  new LeaseApi(server as unknown as GrpcServer, leases as unknown as LeaseBackend, ALLOW_ALL);
   const other = handler as unknown as ServerStreamHandler<LeaseKeepAliveRequest>;
   const respondOnce = async (): Promise<void> => {
     waiting.shift()?.(alive(1n));

@@ -12,7 +12,7 @@ import { open } from "lmdb";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import { clientOf } from "../../client/member.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 import { damageAt, flipBit, PAGE_BYTES } from "./damage.ts";
 import { unpackFixture } from "./fixtures.ts";
 
@@ -74,7 +74,7 @@ test("format 1 has no checksums, but a corrupt page is rejected and not migrated
 
 function folderOf(context: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-formats-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   return folder;
 }
 

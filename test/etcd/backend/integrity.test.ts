@@ -10,7 +10,7 @@ import { type Backend, BUCKETS, type Change, DamageError } from "../../../src/et
 import { encodeBase } from "../../../src/etcd/backend/base-codec.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 import { damageAt, flipBit, PAGE_BYTES } from "./damage.ts";
 
 const RECORDS = 100;
@@ -141,7 +141,7 @@ test("reads and views see the previous commit until the new one is visible", asy
 
 async function filled(context: TestContext): Promise<{ path: string; backend: Backend; reported: Error[] }> {
   const folder = mkdtempSync(join(tmpdir(), "faultline-integrity-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   const [path, reported] = [join(folder, "db"), [] as Error[]];
   const backend = await openLmdbBackend(path, { damaged: (error) => reported.push(error) });
   const changes = BUCKETS.flatMap((bucket) => Array.from({ length: RECORDS }, (_, n) => changeOf(bucket, n)));

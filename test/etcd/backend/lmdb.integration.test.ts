@@ -10,7 +10,7 @@ import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import fc from "../../support/fast-check.ts";
-import { endsWithUs, removedWithUs } from "../../support/resources.ts";
+import { killOnExit, removeOnExit } from "../../support/resources.ts";
 import type { KeyRun, Scenario, Step } from "./lmdb-scenario.ts";
 
 const KEYS = 3000;
@@ -66,7 +66,7 @@ class ScenarioRunner {
   readonly #folder = mkdtempSync(join(tmpdir(), "faultline-scenarios-"));
 
   constructor(context: TestContext) {
-    const remove = removedWithUs(this.#folder);
+    const remove = removeOnExit(this.#folder);
     context.after(async () => {
       const child = this.#child;
       if (child !== null) {
@@ -119,7 +119,7 @@ class ScenarioRunner {
       execArgv: ["--enable-source-maps"],
       stdio: ["ignore", "ignore", "pipe", "ipc"],
     });
-    endsWithUs(this.#child);
+    killOnExit(this.#child);
     return this.#child;
   }
 }

@@ -11,7 +11,7 @@ import { BackendError } from "../../../src/etcd/backend/backend.ts";
 import { readRecords } from "../../../src/etcd/backend/lmdb/pages.ts";
 import { verifyLmdbFile } from "../../../src/etcd/backend/lmdb.ts";
 import fc from "../../support/fast-check.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 import { PAGE_BYTES } from "./damage.ts";
 import { unpackFixture } from "./fixtures.ts";
 
@@ -30,7 +30,7 @@ const edit = fc.record({
 
 test("the parser terminates on any field values, and reads no more than the file's size", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-pages-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   const path = unpackFixture("format-2", folder);
   const whole = readFileSync(path);
   const outcomes = new Set<string>();

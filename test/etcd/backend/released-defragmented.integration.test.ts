@@ -13,12 +13,12 @@ import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 import { unpackFixture } from "./fixtures.ts";
 
 test("a defragmented data directory that crashed release 0.1.0 opens with all its keys", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   unpackFixture("format-1-defragmented", folder);
   const [clientPort = 0] = await freePorts(context, 1);
   const server = new ServerProcess(context, { clientPort, flags: [`--data-dir=${folder}`] });

@@ -20,7 +20,7 @@ import type { Entry, LogBase } from "../../../src/etcd/model.ts";
 import type { WalBatch } from "../../../src/etcd/wal/record.ts";
 import { WalError } from "../../../src/etcd/wal/segment.ts";
 import fc from "../../support/fast-check.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 import { flipBit, PAGE_BYTES } from "./damage.ts";
 
 const [MEMBER, TERM] = [1n as MemberId, 2 as Term];
@@ -212,6 +212,6 @@ function pick<Item>(prng: Prng, items: readonly Item[]): Item {
 
 function folderOf(context: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-corruptions-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   return folder;
 }

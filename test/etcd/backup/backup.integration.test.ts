@@ -21,14 +21,14 @@ import { type Restored, restore } from "../../../src/etcd/restore/restore.ts";
 import { AlarmMember, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Lease } from "../../../src/proto/gen/leasepb.ts";
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 import { smallDisk, whyNoSmallDisk } from "../../support/small-disk.ts";
 
 type Rows = Readonly<Record<string, readonly (readonly [key: string | Uint8Array, value: string | Uint8Array])[]>>;
 
 function folderOf(context: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-backup-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   return folder;
 }
 

@@ -12,11 +12,11 @@ import { restore } from "../../../src/etcd/restore/restore.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 
 test("a snapshot from release 0.1.0 keeps its status and can be restored", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   const path = join(folder, "released.snap");
   writeFileSync(path, gunzipSync(readFileSync("test/etcd/backup/released.snap.gz")));
   const { stdout } = await etcdctl("", ["snapshot", "status", path, "-w", "json"]);

@@ -9,7 +9,7 @@ import { lockDataDirectory } from "../../../src/etcd/boot/data-directory.ts";
 import { EnvironmentError } from "../../../src/etcd/boot/environment.ts";
 import { whyForeignData } from "../../../src/etcd/boot/foreign-data.ts";
 import { type Config, parseConfig } from "../../../src/etcd/config/config.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 
 const CLUSTER = "a=http://127.0.0.1:1,b=http://127.0.0.1:2";
 
@@ -22,7 +22,7 @@ function configOf(dataDir: string): Config {
 
 test("Go etcd's data and an unfinished restore are refused, while our own data and an empty directory are accepted", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-moving-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   const snap = join(folder, "member", "snap");
   const config = configOf(`${folder}/`);
   assert.equal(await whyForeignData(config), null);

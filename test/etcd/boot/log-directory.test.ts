@@ -10,11 +10,11 @@ import { type TestContext, test } from "node:test";
 import { lockDataDirectory } from "../../../src/etcd/boot/data-directory.ts";
 import { hasLog, otherLogDirectory, whyLogIsElsewhere } from "../../../src/etcd/boot/log-directory.ts";
 import { type Config, parseConfig } from "../../../src/etcd/config/config.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 
 function folderOf(context: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-log-directory-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   return folder;
 }
 

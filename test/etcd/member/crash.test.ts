@@ -79,7 +79,7 @@ test("after a crash at any point a member restarts, has all that it acknowledged
   const joiner = await runJoiner(cluster, disk);
   disk.before = () => {};
   cluster.drop(joiner);
-  assert.equal(cluster.snapshotsTaken, 2);
+  assert.equal(cluster.snapshotsDelivered, 2);
   const installs = disk.calls.filter((call) => call.includes(".received snap/db"));
   assert.equal(installs.length, 2, "snapshots were installed");
   assert.ok(

@@ -28,12 +28,12 @@ const REQUEST_BYTES = 8192;
 /** Three members whose stores never become durable: a restart replays the whole log. */
 async function start(member: Partial<MemberOptions> = {}) {
   const cluster = new MemberCluster(3, { member });
-  const empty = cluster.nodes.map(({ log }) => log.kept().state);
+  const empty = cluster.nodes.map(({ log }) => log.durableState().state);
   const leader = await cluster.serving();
   const follower = cluster.nodes.find((node) => node !== leader) as TestNode;
   const stateOf = async ({ member }: TestNode) => {
     const { store, users, leases, alarms } = member;
-    const hash = await cluster.answerTo(store.hashByRevision(0, async () => {}));
+    const hash = await cluster.responseTo(store.hashByRevision(0, async () => {}));
     return [hash, store.revision, users.userNames, users.roleNames, [...leases.list()], alarms.raised];
   };
   /** Asserts that all members have the same state, before and after replaying the log. */
@@ -42,8 +42,8 @@ async function start(member: Partial<MemberOptions> = {}) {
     const expected = await stateOf(leader);
     for (const [i, node] of cluster.nodes.entries()) {
       assert.deepEqual(await stateOf(node), expected);
-      const kept = node.log.kept();
-      node.log.kept = () => ({ ...kept, state: empty[i] as typeof kept.state });
+      const kept = node.log.durableState();
+      node.log.durableState = () => ({ ...kept, state: empty[i] as typeof kept.state });
     }
     for (const node of cluster.nodes) cluster.restart(node);
     await cluster.serving();
@@ -60,7 +60,7 @@ async function started(context: TestContext, member: Partial<MemberOptions> = {}
 
 /** Sends a transaction, passing the request and the response through their wire encoding. */
 async function sendTxn(cluster: MemberCluster, requests: KvService, txn: TxnRequest) {
-  const late = await cluster.answerTo(requests.txn(TxnRequest.decode(TxnRequest.encode(txn))));
+  const late = await cluster.responseTo(requests.txn(TxnRequest.decode(TxnRequest.encode(txn))));
   const answer = typeof late === "function" ? late() : late;
   return isEtcdError(answer) ? answer : TxnResponse.decode(TxnResponse.encode(answer));
 }
@@ -126,7 +126,7 @@ test("accepted requests apply on every member and on replay", async () => {
           const answer = await sendTxn(cluster, requests, command.txn);
           seen.add(isEtcdError(answer) ? answer.message : "txn");
         } else {
-          const outcome = await cluster.answerTo(member.write(command));
+          const outcome = await cluster.responseTo(member.write(command));
           seen.add(outcome.kind === "refused" ? outcome.error.message : outcome.kind);
         }
       }

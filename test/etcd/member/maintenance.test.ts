@@ -46,7 +46,7 @@ test("a physical compaction responds only once the removal is durable", async ()
   await cluster.settle();
   assert.ok(compacted.answer !== undefined && !isEtcdError(compacted.answer));
   assert.equal(again.answer, ETCD_ERRORS.compacted);
-  const left = log.kept().state.keys;
+  const left = log.durableState().state.keys;
   assert.equal([...left.keys()].filter((key) => key.startsWith("key/")).length, 4, "revisions 8 to 11");
   assert.equal((await answerOf(cluster, requests.compact(compaction(99)))) as unknown, ETCD_ERRORS.futureRevision);
   await cluster.stop();

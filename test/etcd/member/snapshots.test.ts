@@ -101,7 +101,7 @@ test("a follower that needs compacted entries gets a snapshot, and its watchers 
     return lagging.member.status.revision === leader.member.status.revision;
   }, "the follower has caught up");
   assert.equal(lowest, before, "the revision never decreased");
-  assert.equal(cluster.snapshotsTaken, 1);
+  assert.equal(cluster.snapshotsDelivered, 1);
   await agree(cluster);
   await cluster.settle();
   assert.deepEqual(
@@ -131,7 +131,7 @@ test("the byte limit also triggers log compaction, and caps the entries kept for
     await cluster.advance(COMMIT_MS);
     cluster.heal();
     await agree(cluster);
-    assert.equal(cluster.snapshotsTaken, snapshots, `after ${count} entries`);
+    assert.equal(cluster.snapshotsDelivered, snapshots, `after ${count} entries`);
   }
   cluster.restart(leader);
   assert.ok(leader.log.entries.length < 20, `${leader.log.entries.length} entries are left on the disk`);
@@ -146,15 +146,15 @@ test("a failed snapshot transfer is retried until one succeeds", async () => {
   cluster.isolate(lagging);
   await putMany(cluster, leader, 40);
   const copies = countCopies(leader);
-  cluster.breaksStreams = true;
+  cluster.failsSnapshots = true;
   cluster.heal();
   await cluster.advance(5000);
-  assert.equal(cluster.snapshotsTaken, 0);
+  assert.equal(cluster.snapshotsDelivered, 0);
   assert.notEqual(lagging.member.status.revision, leader.member.status.revision);
   assert.deepEqual([copies(), leader.log.openCopies], [1, 1], "all attempts share a copy");
-  cluster.breaksStreams = false;
+  cluster.failsSnapshots = false;
   await agree(cluster);
-  assert.equal(cluster.snapshotsTaken, 1);
+  assert.equal(cluster.snapshotsDelivered, 1);
   await cluster.advance(5000);
   assert.equal(leader.log.openCopies, 0);
   await cluster.stop();
@@ -167,7 +167,7 @@ test("a store copy is deleted when its follower disappears or the leader stops",
     const lagging = follower(cluster, leader);
     cluster.isolate(lagging);
     await putMany(cluster, leader, 40);
-    cluster.breaksStreams = true;
+    cluster.failsSnapshots = true;
     cluster.heal();
     await cluster.until(() => leader.log.openCopies === 1, "a snapshot is sent");
     if (end === "follower") {
@@ -206,7 +206,7 @@ test("several lagging followers share one store copy", async () => {
   const copies = countCopies(leader);
   cluster.heal();
   await agree(cluster);
-  assert.equal(cluster.snapshotsTaken, 2);
+  assert.equal(cluster.snapshotsDelivered, 2);
   assert.deepEqual([copies(), leader.log.openCopies], [1, 0]);
   await cluster.stop();
 });

@@ -30,7 +30,9 @@ const COMMIT_MS = 150;
 
 /** Writes a key and returns the new revision. */
 async function put(cluster: MemberCluster, node: TestNode, key: string, value: string): Promise<number> {
-  const answer = await cluster.answerTo(node.requests.put(PutRequest.create({ key: bytes(key), value: bytes(value) })));
+  const answer = await cluster.responseTo(
+    node.requests.put(PutRequest.create({ key: bytes(key), value: bytes(value) })),
+  );
   assert.ok(typeof answer === "object" && "header" in answer, inspect(answer));
   return answer.header?.revision ?? 0;
 }
@@ -128,7 +130,7 @@ test("after a snapshot, old and new watchers get the events they missed, or are 
   const elsewhere = new Recorder(lagging, { key: bytes("z"), rangeEnd: bytes("") });
   await leaveBehind(cluster, leader, lagging, 40);
   assert.equal(leader.member.status.revision, 44);
-  const compacted = await cluster.answerTo(leader.requests.compact(CompactionRequest.create({ revision: 20 })));
+  const compacted = await cluster.responseTo(leader.requests.compact(CompactionRequest.create({ revision: 20 })));
   assert.ok(!isEtcdError(compacted), inspect(compacted));
   await leaveBehind(cluster, leader, lagging, 10);
   const release = holdInstall(lagging);
@@ -153,7 +155,7 @@ test("after a snapshot, old and new watchers get the events they missed, or are 
   assert.deepEqual(fresh.received, eventsOf(25, 55));
   assert.deepEqual(old.received, ["compacted 20"]);
   assert.equal(lagging.failure, null);
-  assert.equal(cluster.snapshotsTaken, 1);
+  assert.equal(cluster.snapshotsDelivered, 1);
   await cluster.stop();
 });
 
@@ -177,7 +179,7 @@ test("a streamed range fails during a snapshot's installation, and continues at 
   await caughtUp(cluster, lagging, leader);
   const request = RangeRequest.create({ key: bytes("k"), rangeEnd: bytes("l"), serializable: true });
   const open = async (): Promise<RangeChunks> => {
-    const stream = await cluster.answerTo(lagging.requests.rangeStream(request));
+    const stream = await cluster.responseTo(lagging.requests.rangeStream(request));
     assert.ok(!isEtcdError(stream), inspect(stream));
     return stream;
   };
@@ -193,7 +195,7 @@ test("a streamed range fails during a snapshot's installation, and continues at 
   assert.equal(refused.next(), ETCD_ERRORS.timeout);
   release();
   await caughtUp(cluster, lagging, leader);
-  assert.equal(cluster.snapshotsTaken, 1);
+  assert.equal(cluster.snapshotsDelivered, 1);
   const left = keys.slice(begun.response.kvs.length);
   assert.deepEqual(
     rest(resumed),
@@ -222,7 +224,7 @@ test("a streamed range with a custom sort order equals the plain range, includin
         limit,
       });
       const whole = await leader.requests.range(request);
-      const stream = await cluster.answerTo(leader.requests.rangeStream(request));
+      const stream = await cluster.responseTo(leader.requests.rangeStream(request));
       assert.ok("kvs" in whole && "next" in stream);
       const chunks: RangeResponse[] = [];
       for (let isLast = false; !isLast; ) {

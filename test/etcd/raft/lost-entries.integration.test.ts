@@ -62,7 +62,7 @@ test("a member that starts on an older copy of its data directory exits with one
   rmSync(data, { recursive: true });
   renameSync(older, data);
   follower.start();
-  await eventually(() => follower.ending !== null, "the member exits");
+  await eventually(() => follower.unexpectedExit !== null, "the member exits");
   assert.equal(await follower.exited(), 69);
   assert.match(
     follower.log,

@@ -94,7 +94,7 @@ class World {
   }
 
   async answer<Response extends object>(pending: PendingResult<Response>): Promise<Response | EtcdError> {
-    const answer = await this.cluster.answerTo<unknown>(pending);
+    const answer = await this.cluster.responseTo<unknown>(pending);
     return (typeof answer === "function" ? answer() : answer) as Response | EtcdError;
   }
 
@@ -316,8 +316,8 @@ test("a member that does not have the cluster's users yet admits no caller", asy
   assert.equal(member.users.isEnabled, false);
   const context = encodeMember(memberOf(4n as MemberId));
   const added = world.cluster.leader()?.member.changeMembers({ kind: "add-voter", member: 4n as MemberId }, context);
-  assert.equal(await world.cluster.answerTo(added), null);
-  assert.equal(await world.cluster.answerTo(rejection), ETCD_ERRORS.userEmpty);
+  assert.equal(await world.cluster.responseTo(added), null);
+  assert.equal(await world.cluster.responseTo(rejection), ETCD_ERRORS.userEmpty);
   await world.cluster.stop();
 });
 
@@ -338,10 +338,10 @@ test("every member logs each change, and the member that was called logs failure
     ["changed a password of a user", { "user-name": "user", "requested-by": "root" }],
   ]);
   const logIn = (name: string): Promise<unknown> => first.auth.authenticate({ name, password: "secret?" }, CALL);
-  await world.cluster.answerTo(Promise.all(Array.from({ length: 100 }, () => logIn("x".repeat(10_000)))));
+  await world.cluster.responseTo(Promise.all(Array.from({ length: 100 }, () => logIn("x".repeat(10_000)))));
   await world.answer(first.auth.changePassword(change, ANONYMOUS, CALL));
   await world.cluster.advance(1_000);
-  await world.cluster.answerTo(logIn("user"));
+  await world.cluster.responseTo(logIn("user"));
   const failures = first.log.slice(9);
   assert.equal(failures.length, 10 + 2);
   assert.equal(failures[0]?.[1]?.["user"], `${"x".repeat(256)}...`);

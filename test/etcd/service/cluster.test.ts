@@ -54,7 +54,7 @@ test("a member joins as a learner, catches up by snapshot, is promoted, and then
   assert.deepEqual(names(leader), ["1 n1", "2  learner"]);
   const joiner = cluster.join(2);
   await cluster.serving();
-  assert.equal(cluster.snapshotsTaken, 1);
+  assert.equal(cluster.snapshotsDelivered, 1);
   assert.ok(joiner.member.isLearner);
   assert.deepEqual(names(joiner), ["1 n1", "2 n2 learner"]);
   assert.equal(joiner.member.status.revision, 4);
@@ -83,9 +83,9 @@ test("a joining member's snapshot includes itself and all members added before i
     await cluster.serving();
     // The log still has all entries since the previous joiner's snapshot, so that copy could have been reused.
     const learners = Array.from({ length: number - 1 }, (_, i) => idOf(i + 2));
-    assert.deepEqual(joiner.log.kept().base?.configuration, { voters: [idOf(1)], learners });
+    assert.deepEqual(joiner.log.durableState().base?.configuration, { voters: [idOf(1)], learners });
   }
-  assert.equal(cluster.snapshotsTaken, 3);
+  assert.equal(cluster.snapshotsDelivered, 3);
   await cluster.stop();
 });
 

@@ -44,9 +44,11 @@ test("in after-compaction mode the leader alone compares hashes, once per compac
   });
   const leader = await cluster.serving();
   const compact = async (): Promise<void> => {
-    const put = await cluster.answerTo(leader.requests.put(PutRequest.create({ key: new Uint8Array(1) })));
+    const put = await cluster.responseTo(leader.requests.put(PutRequest.create({ key: new Uint8Array(1) })));
     assert.ok("header" in put);
-    await cluster.answerTo(leader.requests.compact(CompactionRequest.create({ revision: put.header?.revision ?? 0 })));
+    await cluster.responseTo(
+      leader.requests.compact(CompactionRequest.create({ revision: put.header?.revision ?? 0 })),
+    );
   };
   await cluster.advance(3 * CHECK_MS);
   assert.deepEqual(requesters, []);

@@ -7,7 +7,7 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { connectEndpoints, type ExternalCluster } from "../../../src/harness/cluster/external-cluster.ts";
 import { TargetError } from "../../../src/harness/cluster/targets/target.ts";
-import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -59,7 +59,7 @@ async function balanced(context: TestContext, ports: readonly number[]): Promise
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   test(`${kind} that runs already: it is asked under its members' own names, and loses nothing but the run's keys`, async (t) => {
-    const unavailable = whyNot(kind);
+    const unavailable = whyUnavailable(kind);
     if (unavailable !== null) return t.skip(unavailable);
     const servers = await startThree(t, kind);
     const { cluster, said } = await connect(t, ...servers.map((server) => server.clientUrl));

@@ -19,7 +19,7 @@ export async function inBrowser(file: string, window: Window, use: (page: Page) 
   try {
     await page.open(pathToFileURL(file).href, { ...window, height: 900 });
     await use(page);
-    assert.deepEqual(page.complaints, []);
+    assert.deepEqual(page.errors, []);
   } finally {
     await page.close();
   }

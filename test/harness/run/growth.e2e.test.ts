@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readEvents } from "../../../src/harness/history/run-files.ts";
-import { GROWING, Workplace } from "../../support/faultline.ts";
+import { GROW_PLAN, Workspace } from "../../support/faultline.ts";
 
 test("a run in which the cluster grows passes, and ends with those that began it", async (t) => {
-  const place = new Workplace(GROWING);
+  const place = new Workspace(GROW_PLAN);
   t.after(() => place.remove());
   const { code, stdout, stderr } = await place.run("--target", "ts").ended;
   assert.equal(code, 0, stderr + stdout);

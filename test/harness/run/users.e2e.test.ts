@@ -7,7 +7,7 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { readEvents, readVerdict } from "../../../src/harness/history/run-files.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { Workplace } from "../../support/faultline.ts";
+import { Workspace } from "../../support/faultline.ts";
 
 const EVERYTHING = `
 name: users
@@ -24,7 +24,7 @@ checks: [linearizable, serializable, watch, converged, hashes, lease, lock, auth
 `;
 
 test("users log in before and after a member's restart, and all that goes on beside them does, too", async (t) => {
-  const place = new Workplace(EVERYTHING);
+  const place = new Workspace(EVERYTHING);
   t.after(() => place.remove());
   const { code, stdout, stderr } = await place.run("--target", "ts").ended;
   assert.equal(code, 0, stderr + stdout);
@@ -45,7 +45,7 @@ checks: [watch, auth]
 `;
 
 test("a watch that a member does not know after its restart is begun anew with a new login", async (t) => {
-  const place = new Workplace(WATCHED);
+  const place = new Workspace(WATCHED);
   t.after(() => place.remove());
   const { code, stdout, stderr } = await place.run("--target", "ts").ended;
   assert.equal(code, 0, stderr + stdout);
@@ -59,7 +59,7 @@ phases:
   - { name: steady, open: { ratePerSecond: 100 }, duration: 500ms, mix: { get-linearizable: 1, put: 1 } }
 checks: [linearizable, converged]
 `;
-const place = new Workplace(STEADY);
+const place = new Workspace(STEADY);
 after(() => place.remove());
 
 test("a member that runs already and asks who it is: the run logs in, and shows nobody the password", async (t) => {

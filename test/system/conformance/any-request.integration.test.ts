@@ -94,7 +94,7 @@ test("no request ends a member or keeps it from starting again", { timeout: runs
       const method = prng.pick(METHODS);
       const request = draw(prng, method.request as MessageCodec<unknown>);
       if ((await ask(connection, method, request)) !== null) done.add(method.path);
-      assert.equal(server.ending, null, `${method.path} ${inspect(request, { depth: 20 })}\n${server.log}`);
+      assert.equal(server.unexpectedExit, null, `${method.path} ${inspect(request, { depth: 20 })}\n${server.log}`);
       if (method === Maintenance.Alarm) await lift(connection);
     }
     connection.close();

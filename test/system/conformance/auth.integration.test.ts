@@ -8,7 +8,7 @@ import type { WatchError } from "../../../src/client/watch.ts";
 import { JwtTokens } from "../../../src/etcd/auth/jwt/tokens.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
-import { freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const text = (value: Uint8Array | undefined): string => Buffer.from(value ?? []).toString();
@@ -59,7 +59,9 @@ async function start(context: TestContext, kind: ServerKind, flags: readonly str
 }
 
 for (const kind of KINDS)
-  test(`${kind}: a session of etcdctl-ts as root and as a user`, { skip: whyNot(kind) ?? false }, async (context) => {
+  test(`${kind}: a session of etcdctl-ts as root and as a user`, {
+    skip: whyUnavailable(kind) ?? false,
+  }, async (context) => {
     const { endpoint } = await start(context, kind);
     for (const [command, printed] of SESSION) {
       const { stdout, stderr } = await etcdctl(endpoint, command.split(" "));

@@ -7,8 +7,8 @@ import { fileURLToPath } from "node:url";
 import type { EtcdClient } from "../../../src/client/client.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
-import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
-import { endsWithUs } from "../../support/resources.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { killOnExit } from "../../support/resources.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 
@@ -29,7 +29,7 @@ async function inLine(client: EtcdClient, name: string): Promise<number> {
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   test(`${kind}: a lock is one program's at a time, and nothing of it is left`, {
-    skip: whyNot(kind) ?? false,
+    skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const { client, endpoint } = await start(context, kind);
     const ran = await etcdctl(endpoint, ["lock", "l", "--", "sh", "-c", 'echo "$ETCD_LOCK_KEY" "$ETCD_LOCK_REV"']);
@@ -53,7 +53,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
   });
 
   test(`${kind}: who is elected leads until he goes, and observers hear of it`, {
-    skip: whyNot(kind) ?? false,
+    skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const { client, endpoint } = await start(context, kind);
     const seen: string[] = [];
@@ -100,7 +100,7 @@ test("lock warns when its lease is lost under a running command", async (context
   const main = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
   const command = ["sh", "-c", "echo $$; exec sleep 60"];
   const child = spawn(process.execPath, [main, `--endpoints=${endpoint}`, "lock", "--ttl=3", "l", "--", ...command]);
-  endsWithUs(child);
+  killOnExit(child);
   let stderr = "";
   child.stderr.on("data", (text) => {
     stderr += text;

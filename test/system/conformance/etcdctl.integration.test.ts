@@ -13,7 +13,7 @@ import {
   type ServerKind,
   ServerProcess,
   sharedFolder,
-  whyNot,
+  whyUnavailable,
 } from "../../support/etcd-server.ts";
 
 const missing = isInstalled("etcdctl") ? null : "etcdctl is not installed (Debian package etcd-client)";
@@ -57,7 +57,7 @@ async function serverOf(context: TestContext, kind: ServerKind): Promise<Etcdctl
 /** Runs a test for our server and for Go etcd; skipped with the reason where a program is not installed. */
 function conformance(title: string, run: (etcdctl: Etcdctl, context: TestContext) => Promise<void> | void): void {
   for (const kind of ["etcd-ts", "etcd"] as const) {
-    test(`${kind}: ${title}`, { skip: missing ?? whyNot(kind) ?? false }, async (context) => {
+    test(`${kind}: ${title}`, { skip: missing ?? whyUnavailable(kind) ?? false }, async (context) => {
       await run(await serverOf(context, kind), context);
     });
   }

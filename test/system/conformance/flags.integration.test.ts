@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import type { EtcdClient } from "../../../src/client/client.ts";
 import { clientOf } from "../../client/member.ts";
-import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 
 const KEY = new TextEncoder().encode("k");
 
@@ -52,7 +52,7 @@ function askAs(host: string, port: number): Promise<number> {
 }
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  describe(kind, { skip: whyNot(kind) ?? false }, () => {
+  describe(kind, { skip: whyUnavailable(kind) ?? false }, () => {
     test("a retention has the history compacted as time passes", async (context) => {
       const { client } = await start(context, kind, () => ["--auto-compaction-retention=1s"]);
       await eventually(async () => {

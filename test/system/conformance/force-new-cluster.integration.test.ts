@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientOf } from "../../client/member.ts";
-import { freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 
 const KEY = new TextEncoder().encode("k");
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   test(`${kind}: one member goes on alone with all that was written, and takes new ones`, {
-    skip: whyNot(kind) ?? false,
+    skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const ports = await freePorts(context, 4);
     const cluster = [0, 1].map((i) => `n${i}=http://127.0.0.1:${ports[2 + i]}`).join(",");

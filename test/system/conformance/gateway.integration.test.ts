@@ -5,7 +5,7 @@ import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { RangeRequest, RangeResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
-import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 
 interface Answer {
   readonly status: number;
@@ -78,7 +78,7 @@ const CALLS: readonly (readonly [path: string, body: string, answer: string])[] 
 ];
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  test(`${kind}: calls in JSON`, { skip: whyNot(kind) ?? false }, async (context) => {
+  test(`${kind}: calls in JSON`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
     const server = await start(context, kind);
     for (const [path, body, expected] of CALLS) {
       const { status, text } = await post(server, path, body);
@@ -91,7 +91,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
   });
 
   test(`${kind}: a watch in JSON is a line for each response, until its client goes`, {
-    skip: whyNot(kind) ?? false,
+    skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const server = await start(context, kind);
     const stopping = new AbortController();
@@ -120,7 +120,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     ]);
   });
 
-  test(`${kind}: a lock and a leader in JSON`, { skip: whyNot(kind) ?? false }, async (context) => {
+  test(`${kind}: a lock and a leader in JSON`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
     const server = await start(context, kind);
     const call = async (path: string, request: object): Promise<Record<string, unknown>> =>
       JSON.parse((await post(server, path, JSON.stringify(request))).text);

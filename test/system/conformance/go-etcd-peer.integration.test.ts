@@ -1,10 +1,10 @@
 /** Go etcd and etcd-ts in one cluster by mistake: both have the other in --initial-cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { eventually, freePorts, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { eventually, freePorts, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 
 test("a member that meets the other kind says so, whoever dials", {
-  skip: whyNot("etcd") ?? false,
+  skip: whyUnavailable("etcd") ?? false,
 }, async (context) => {
   const ports = await freePorts(context, 4);
   const cluster = ["n0", "n1"].map((name, i) => `${name}=http://127.0.0.1:${ports[2 + i]}`).join(",");
@@ -25,5 +25,5 @@ test("a member that meets the other kind says so, whoever dials", {
       () => sign.test(ours.log),
       () => `${sign} in ${ours.log}`,
     );
-  assert.equal(ours.ending, null);
+  assert.equal(ours.unexpectedExit, null);
 });

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { JwtTokens } from "../../../src/etcd/auth/jwt/tokens.ts";
-import { freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 
 const KEY = Buffer.from("k").toString("base64");
 
@@ -78,7 +78,7 @@ test("watch and keepalive streams that start with an unverified token keep the o
 
 for (const bits of [1024, 2048])
   test(`etcd-ts and Go etcd accept each other's tokens: RSA, ${bits} bits`, {
-    skip: whyNot("etcd") ?? false,
+    skip: whyUnavailable("etcd") ?? false,
   }, async (context) => {
     const key = rsaKey(bits);
     const [ours, theirs] = [await start(context, "etcd-ts", key), await start(context, "etcd", key)];

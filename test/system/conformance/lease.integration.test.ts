@@ -13,7 +13,7 @@ import {
   isInstalled,
   type ServerKind,
   ServerProcess,
-  whyNot,
+  whyUnavailable,
 } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 
@@ -234,7 +234,7 @@ conformance("the real etcdctl's lease commands", async ({ server }, context) => 
 });
 
 for (const kind of ["etcd-ts", "etcd"] as const)
-  test(`${kind}: leases`, { skip: whyNot(kind) ?? false }, async (context) => {
+  test(`${kind}: leases`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
     const session = await start(context, kind);
     for (const [title, claim] of claims) {
       await clear(session);
@@ -244,7 +244,7 @@ for (const kind of ["etcd-ts", "etcd"] as const)
 
 for (const kind of ["etcd-ts", "etcd"] as const)
   test(`${kind}: every member of a cluster grants, renews, looks at and revokes`, {
-    skip: whyNot(kind) ?? false,
+    skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const servers = await startThree(context, kind);
     const clients = servers.map(({ endpoint }) => clientOf([endpoint]));

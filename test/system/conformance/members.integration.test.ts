@@ -8,7 +8,7 @@ import {
   isInstalled,
   type ServerKind,
   ServerProcess,
-  whyNot,
+  whyUnavailable,
 } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 
@@ -92,7 +92,7 @@ async function joiner(context: TestContext, kind: ServerKind, added: string): Pr
 
 for (const kind of ["etcd-ts", "etcd"] as const) {
   test(`${kind}: a learner joins, catches up, votes, moves; the leader is removed, and everybody comes back`, {
-    skip: missing ?? whyNot(kind) ?? false,
+    skip: missing ?? whyUnavailable(kind) ?? false,
   }, async (context) => {
     const founders = await startThree(context, kind);
     const [peerPort, moved] = (await freePorts(context, 2)) as [number, number];

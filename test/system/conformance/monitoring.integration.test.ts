@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientOf } from "../../client/member.ts";
-import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 
 /** Every series that etcd's own dashboard, alerts and mixin (contrib/mixin at 3.7) read, but for `up`, which is Prometheus' own. */
@@ -40,7 +40,7 @@ async function seriesOf(server: ServerProcess): Promise<ReadonlySet<string>> {
 }
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  const skip = whyNot(kind) ?? false;
+  const skip = whyUnavailable(kind) ?? false;
 
   test(`${kind}: /metrics has what etcd's dashboard and alerts read`, { skip }, async (context) => {
     const [server] = await startThree(context, kind, ["--metrics=extensive"]);

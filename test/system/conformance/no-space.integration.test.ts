@@ -10,7 +10,7 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import { AlarmAction, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
-import { freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { smallDisk, whyNoSmallDisk } from "../../support/small-disk.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -120,7 +120,7 @@ const NO_SPACE = "etcdserver: mvcc: database space exceeded";
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   test(`${kind}: at the quota puts are refused, what makes room is not, and disarmed all is as before`, {
-    skip: whyNot(kind) ?? false,
+    skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
     const flags = [...QUICK, `--quota-backend-bytes=${QUOTA_BYTES}`];

@@ -18,7 +18,7 @@ import {
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV, Lease, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 import { clientOf } from "../../client/member.ts";
-import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 
 const KEY = new TextEncoder().encode("k");
@@ -43,7 +43,7 @@ const watchKey = (): WatchRequest =>
   WatchRequest.create({ requestUnion: { kind: "createRequest", value: WatchCreateRequest.create({ key: KEY }) } });
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  describe(kind, { skip: whyNot(kind) ?? false }, () => {
+  describe(kind, { skip: whyUnavailable(kind) ?? false }, () => {
     test("more watch streams than anybody counts share a connection; one that has sent its last request is told on", async (context) => {
       const server = await startOne(context, kind);
       const connection = connect(context, server);

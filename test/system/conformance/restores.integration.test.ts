@@ -12,7 +12,7 @@ import { RequestOp } from "../../../src/proto/gen/etcdserverpb.ts";
 import { clientOf } from "../../client/member.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { type EtcdRelease, RELEASES, runTool } from "../../support/etcd-tools.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { removeOnExit } from "../../support/resources.ts";
 
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } as const;
 const MAIN = fileURLToPath(new URL("../../../src/etcd/main.js", import.meta.url));
@@ -103,7 +103,7 @@ async function save(client: EtcdClient, path: string): Promise<void> {
 
 function folderOf(context: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-restores-"));
-  context.after(removedWithUs(folder));
+  context.after(removeOnExit(folder));
   return folder;
 }
 

@@ -9,8 +9,8 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { freePorts, isInstalled, ServerProcess, whyNot } from "../../support/etcd-server.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { freePorts, isInstalled, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { removeOnExit } from "../../support/resources.ts";
 
 const QUOTA_BYTES = 4 * 1024 * 1024;
 const OURS = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
@@ -39,7 +39,7 @@ const CLIENTS = [
 for (const { client, missing } of CLIENTS)
   for (const kind of ["etcd-ts", "etcd"] as const) {
     test(`${kind}, full: with ${client} the recipe makes room at once`, {
-      skip: missing ?? whyNot(kind) ?? false,
+      skip: missing ?? whyUnavailable(kind) ?? false,
     }, async (context) => {
       const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
       const server = new ServerProcess(context, {
@@ -51,7 +51,7 @@ for (const { client, missing } of CLIENTS)
       server.start();
       await server.ready();
       const programs = mkdtempSync(join(tmpdir(), "faultline-recipe-"));
-      context.after(removedWithUs(programs));
+      context.after(removeOnExit(programs));
       if (client === "etcdctl-ts") symlinkSync(OURS, join(programs, "etcdctl"));
       const run = (script: string): { readonly stdout: string; readonly stderr: string } => {
         const env = {

@@ -6,8 +6,8 @@ import type { EtcdClient } from "../../../src/client/client.ts";
 import { tlsStreams } from "../../../src/env/node/streams-tls.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
-import { freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
-import { CA, CLIENT, pemFile, STRANGER } from "../../support/tls.ts";
+import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { CA, CLIENT, pemFile, UNTRUSTED } from "../../support/tls.ts";
 
 const KEY = new TextEncoder().encode("k");
 const NAMES = ["a", "b", "c"];
@@ -38,7 +38,7 @@ function page(url: string): Promise<string> {
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   test(`${kind}: a cluster serves whom its authority knows, and nobody else`, {
-    skip: whyNot(kind) ?? false,
+    skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const ports = await freePorts(context, 9);
     const cluster = NAMES.map((name, i) => `${name}=https://127.0.0.1:${ports[3 + i]}`).join(",");
@@ -53,7 +53,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     await clientWith(context, first.clientUrl, CLIENT).kv.put({ key: KEY, value: KEY });
     const { kvs } = await clientWith(context, second.clientUrl, CLIENT).kv.range({ key: KEY });
     assert.deepEqual(kvs[0]?.value, KEY);
-    for (const stranger of [{}, STRANGER])
+    for (const stranger of [{}, UNTRUSTED])
       await assert.rejects(clientWith(context, first.clientUrl, stranger).kv.range({ key: KEY }));
     assert.match(await page(`${first.clientUrl}/version`), /"etcdserver"/);
     const files = [`--cacert=${pemFile("ca")}`, `--cert=${pemFile("client")}`, `--key=${pemFile("client-key")}`];

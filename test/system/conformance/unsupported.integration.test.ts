@@ -45,7 +45,7 @@ test("a member left out of a restore exits if it started first, and gets the dat
 
   a.start();
   await eventually(
-    () => leftOut.ending !== null,
+    () => leftOut.unexpectedExit !== null,
     () => `the empty member exits:\n${leftOut.log}`,
   );
   assert.equal(await leftOut.exited(), 69);

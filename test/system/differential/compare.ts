@@ -12,7 +12,7 @@ import {
   PutRequest,
   RangeRequest,
 } from "../../../src/proto/gen/etcdserverpb.ts";
-import { Endings } from "../../support/owner.ts";
+import { Cleanups } from "../../support/owner.ts";
 import { RaisedAlarms } from "./alarms.ts";
 import { type Answer, answerText, revisionOf } from "./answer.ts";
 import { DIFFERENCES_TO_3_4 } from "./differences.ts";
@@ -86,7 +86,7 @@ function resetSteps(kinds: readonly Kind[]): readonly Step[] {
 class Servers {
   readonly #versions: readonly ServerVersion[];
   #targets: readonly Target[] = [];
-  readonly #endings = new Endings();
+  readonly #endings = new Cleanups();
   #newest = 1;
   /** Revisions that were compacted at, as long as these servers live. */
   #compacted = new Set<number>();
@@ -113,7 +113,7 @@ class Servers {
 
   async end(): Promise<void> {
     await Promise.all(this.#targets.map((target) => target.stop()));
-    await this.#endings.end();
+    await this.#endings.run();
     this.#targets = [];
   }
 

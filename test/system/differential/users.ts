@@ -10,7 +10,7 @@ import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import { CompareTarget, type RequestOp } from "../../../src/proto/gen/etcdserverpb.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { Endings } from "../../support/owner.ts";
+import { Cleanups } from "../../support/owner.ts";
 import { short } from "./step.ts";
 
 export interface UsersOptions {
@@ -46,7 +46,7 @@ const LEASES = [5n, 6n] as const;
 
 /** What differs, with all that came before; null: nothing does. */
 export async function compareUsers({ seed, calls, binary }: UsersOptions): Promise<string | null> {
-  const endings = new Endings();
+  const endings = new Cleanups();
   try {
     const sides = [await Side.start(endings, null), await Side.start(endings, binary)] as const;
     const prng = new Prng(seed);
@@ -60,7 +60,7 @@ export async function compareUsers({ seed, calls, binary }: UsersOptions): Promi
     }
     return null;
   } finally {
-    await endings.end();
+    await endings.run();
   }
 }
 
@@ -138,7 +138,7 @@ class Side {
     this.#clients = clients;
   }
 
-  static async start(endings: Endings, binary: string | null): Promise<Side> {
+  static async start(endings: Cleanups, binary: string | null): Promise<Side> {
     const [clientPort, peerPort] = (await freePorts(endings, 2)) as [number, number];
     const program = binary === null ? {} : ({ kind: "etcd", binary } as const);
     const server = new ServerProcess(endings, { ...program, clientPort, peerPort, flags: ["--bcrypt-cost=4"] });

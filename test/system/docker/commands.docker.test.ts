@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { sweepEngine } from "../../../src/harness/cluster/docker/cleanup.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
-import { Faultline, faultline, GROWING, Workplace } from "../../support/faultline.ts";
+import { Faultline, faultline, GROW_PLAN, Workspace } from "../../support/faultline.ts";
 import { clustersOf, engineFor, timeout } from "./support.ts";
 
 test("after kill -9 the next start sweeps up, and touches nothing that is not labelled", { timeout }, async (t) => {
@@ -37,7 +37,7 @@ test("Ctrl-C ends up in order, and nothing is left", { timeout }, async (t) => {
 
 test("a server that is broken on purpose runs in containers, and is found out", { timeout }, async (t) => {
   if ((await engineFor(t)) === null) return;
-  const place = new Workplace();
+  const place = new Workspace();
   t.after(() => place.remove());
   const flags = ["--runtime", "docker", "--proxy", "embedded", "--target", "mutant:read-locally"];
   const { code, stdout, stderr } = await place.run(...flags).ended;
@@ -48,7 +48,7 @@ test("a cluster in containers grows, shrinks again, and leaves nothing", { timeo
   const engine = await engineFor(t);
   if (engine === null) return;
   // Two names that the proxy cannot look up yet are as many as Node waits for at once by itself.
-  const place = new Workplace(GROWING.replace("by: 1", "by: 2"));
+  const place = new Workspace(GROW_PLAN.replace("by: 1", "by: 2"));
   t.after(() => place.remove());
   const run = place.run("--runtime", "docker", "--target", "ts");
   const { code, stdout, stderr } = await run.ended;
@@ -76,6 +76,6 @@ test("without an engine it is one line and exit code 69, at once; a named engine
 async function oneMemberUp(t: TestContext): Promise<Faultline> {
   const flags = ["--runtime", "docker", "--members", "1", "--proxy", "embedded", "--out", temporaryDirectory(t)];
   const up = new Faultline(["up", ...flags]);
-  await up.says(/is up: Ctrl-C stops it/);
+  await up.waitForStderr(/is up: Ctrl-C stops it/);
   return up;
 }

@@ -5,9 +5,9 @@ import { join, resolve } from "node:path";
 import { after, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { Comparison } from "../../../src/harness/series/compare/comparison.ts";
-import { faultline, Workplace } from "../../support/faultline.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
 
-const place = new Workplace();
+const place = new Workspace();
 after(() => place.remove());
 
 function file(path: string, text: string): string {

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { readEvents } from "../../../src/harness/history/run-files.ts";
-import { Workplace } from "../../support/faultline.ts";
+import { Workspace } from "../../support/faultline.ts";
 
 const PUTS = `
 name: puts
@@ -28,7 +28,7 @@ faults:
 `;
 
 async function run(t: TestContext, plan: string, target: string) {
-  const place = new Workplace(plan);
+  const place = new Workspace(plan);
   t.after(() => place.remove());
   const junit = join(place.folder, "junit.xml");
   const { code, stdout, stderr } = await place.run("--target", target, "--seed", "1", "--junit", junit, "--github")

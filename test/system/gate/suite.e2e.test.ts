@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
-import { type Ended, Faultline, faultline } from "../../support/faultline.ts";
+import { type CommandResult, Faultline, faultline } from "../../support/faultline.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -37,7 +37,7 @@ checks: [watch]
   return { plan: join(folder, "plan.yaml"), reports, suite: ["suite", join(folder, "suite.yaml"), "--out", reports] };
 }
 
-function assertEnded({ code, stdout, stderr }: Ended, exitCode: number, firstLine: RegExp): void {
+function assertEnded({ code, stdout, stderr }: CommandResult, exitCode: number, firstLine: RegExp): void {
   assert.match(stdout.split("\n")[0] ?? "", firstLine, stdout + stderr);
   assert.equal(code, exitCode, stdout + stderr);
 }
@@ -120,7 +120,7 @@ describe("suite and merge", { concurrency: 3 }, () => {
     // Many watchers make the time between the election and the first phase longer.
     const { plan, reports } = place("ts", ONCE, { watchers: 60 });
     const run = new Faultline(["run", plan, "--out", reports]);
-    await run.says(/leads term/);
+    await run.waitForStderr(/leads term/);
     run.process.kill("SIGINT");
     const { code, stderr } = await run.ended;
     assert.equal(code, 130, stderr);

@@ -1,7 +1,7 @@
 /** Hosts of a network of their own, on one machine: network namespaces on a bridge that nothing else is connected to. */
 import { type ChildProcess, execFile, execFileSync, type SpawnOptions, spawn } from "node:child_process";
 import { promisify } from "node:util";
-import { endsWithUs } from "../../support/resources.ts";
+import { killOnExit } from "../../support/resources.ts";
 
 const run = promisify(execFile);
 const OUTPUT_MAX_BYTES = 64 * 1024 ** 2;
@@ -54,7 +54,7 @@ function hostIn(space: string, name: string, address: string): Host {
     address,
     start(command, options) {
       const child = spawn("ip", inside(command), options);
-      endsWithUs(child);
+      killOnExit(child);
       return child;
     },
     run: execute,

@@ -14,7 +14,7 @@ import {
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { EventType } from "../../../src/proto/gen/mvccpb.ts";
 import { KV, Lease, Maintenance } from "../../../src/proto/gen/rpc.ts";
-import { eventually, freePorts, type ServerKind, ServerProcess, whyNot } from "../../support/etcd-server.ts";
+import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { ApiServer, bytes, COMPACT_REV_KEY, endOf, text } from "./api-server.ts";
 
 const COMPACTED = { code: StatusCode.OUT_OF_RANGE, message: "etcdserver: mvcc: required revision has been compacted" };
@@ -313,7 +313,9 @@ const WAYS: readonly Way[] = [
 ];
 
 for (const kind of ["etcd-ts", "etcd"] as const) {
-  test(`what Kubernetes' API server does, against ${kind}`, { skip: whyNot(kind) ?? false }, async (context) => {
+  test(`what Kubernetes' API server does, against ${kind}`, {
+    skip: whyUnavailable(kind) ?? false,
+  }, async (context) => {
     const [clientPort = 0] = await freePorts(context, 1);
     const server = new ServerProcess(context, { kind, clientPort });
     server.start();

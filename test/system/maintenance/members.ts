@@ -11,8 +11,8 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { Endings } from "../../support/owner.ts";
-import { removedWithUs } from "../../support/resources.ts";
+import { Cleanups } from "../../support/owner.ts";
+import { removeOnExit } from "../../support/resources.ts";
 import { MEMBERS, type Story } from "./steps.ts";
 
 const ETCDCTL = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
@@ -26,7 +26,7 @@ export class Members {
   /** Asks any of them. */
   readonly client: EtcdClient;
   readonly folder: string;
-  readonly #endings: Endings;
+  readonly #endings: Cleanups;
   readonly #removeFolder: () => void;
   readonly #ports: readonly number[];
   readonly #flags: readonly string[];
@@ -34,11 +34,11 @@ export class Members {
   /** Each asks its member only. */
   readonly #clients: readonly EtcdClient[];
 
-  private constructor(ports: readonly number[], folder: string, endings: Endings, story: Story) {
+  private constructor(ports: readonly number[], folder: string, endings: Cleanups, story: Story) {
     this.#ports = ports;
     this.folder = folder;
     this.#endings = endings;
-    this.#removeFolder = removedWithUs(folder);
+    this.#removeFolder = removeOnExit(folder);
     const { snapshotCount, catchUpEntries } = story;
     const log = [`--snapshot-count=${snapshotCount}`, `--snapshot-catchup-entries=${catchUpEntries}`];
     this.#flags = [...log, `--quota-backend-bytes=${QUOTA_BYTES}`];
@@ -50,7 +50,7 @@ export class Members {
 
   /** `end` or `keep` ends them. */
   static async start(story: Story): Promise<Members> {
-    const endings = new Endings();
+    const endings = new Cleanups();
     const ports = await freePorts(endings, 2 * MEMBERS);
     const members = new Members(ports, mkdtempSync(join(tmpdir(), "faultline-maintenance-")), endings, story);
     for (const server of members.#servers) server.start();
@@ -68,7 +68,7 @@ export class Members {
 
   /** Those that ended by themselves, how, and what each said last; null: none did. */
   get crashed(): string | null {
-    const ended = this.#servers.flatMap(({ ending, log }, member) =>
+    const ended = this.#servers.flatMap(({ unexpectedExit: ending, log }, member) =>
       ending === null
         ? []
         : [[`${this.names[member]} ended by ${ending}:`, ...log.trimEnd().split("\n").slice(-LINES)].join("\n  ")],
@@ -148,7 +148,7 @@ export class Members {
 
   async #stop(): Promise<void> {
     for (const client of [this.client, ...this.#clients]) client.close();
-    await this.#endings.end();
+    await this.#endings.run();
   }
 
   #server(member: number): ServerProcess {

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { enginePlaces } from "../../../../../src/harness/cluster/docker/engine/context.ts";
 import { addressOf } from "../../../../../src/harness/cluster/docker/engine/dial.ts";
 import { askEngine } from "../../../../../src/harness/cluster/docker/engine/ping.ts";
-import { CA, CLIENT, SERVER, STRANGER } from "../../../../support/tls.ts";
+import { CA, CLIENT, SERVER, UNTRUSTED } from "../../../../support/tls.ts";
 import { temporaryDirectory } from "../../support.ts";
 import { type MockEngine, mockEngine } from "../mock-engine.ts";
 
@@ -91,7 +91,7 @@ test("TLS is spoken whatever DOCKER_TLS_VERIFY says, with the certificates in ea
   assert.match(await found(elsewhere), /\(DOCKER_HOST\) cannot be asked: .*certificate/);
   assert.match(await found(environment), /answers|cannot be asked|hang up/, "without TLS");
 
-  const stranger = `tcp://${(await mockEngine(t, { tls: STRANGER })).at}`;
+  const stranger = `tcp://${(await mockEngine(t, { tls: UNTRUSTED })).at}`;
   assert.match(await found({ ...environment, DOCKER_HOST: stranger, DOCKER_TLS_VERIFY: "1" }), /certificate/);
   assert.match(await found({ ...environment, DOCKER_HOST: stranger, DOCKER_TLS: "1" }), /\(DOCKER_HOST\)$/);
 });
