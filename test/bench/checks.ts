@@ -1,10 +1,13 @@
+/**
+ * Benchmark of the checks (`npm run bench:checks`): their time on a history like the quickstart's, then on an hour-long
+ * run.
+ */
 import { parseArgs } from "node:util";
 import { Prng } from "../../src/base/prng.ts";
 import { runChecks } from "../../src/harness/checks/run-checks.ts";
 import { simulate } from "../harness/checks/simulated.ts";
-import { figuresOf, recordLongRun } from "./long-run.ts";
+import { computeSamples, recordLongRun } from "./long-run.ts";
 
-/** How long the checks take for a run like the quickstart: 60,000 operations, 512 keys, 24 clients, 3 watchers, 350 unknown puts. */
 const { values } = parseArgs({
   options: {
     smoke: { type: "boolean", default: false },
@@ -12,6 +15,9 @@ const { values } = parseArgs({
     long: { type: "string", default: "8640000" },
   },
 });
+/**
+ * A history like the quickstart's: 60,000 operations, 512 keys, 24 clients, 3 watchers, 350 writes of unknown outcome.
+ */
 const operations = values.smoke ? 3_000 : 60_000;
 
 const records = simulate(new Prng(Number(values.seed)), {
@@ -20,7 +26,7 @@ const records = simulate(new Prng(Number(values.seed)), {
   clients: 24,
   members: 3,
   watchers: 3,
-  // Of these a third failed, a third took effect; half of the operations are writes.
+  // Percent of writes that go wrong: a third of them fail, and a third take effect without a response.
   unknown: 1.75,
   serializable: 50,
   writes: 50,
@@ -48,19 +54,19 @@ console.log(
 for (const { check, verdict: kind, tookMs: ms, summary } of verdict.checks) {
   console.log(`${check.padEnd(14)}${kind.padEnd(9)}${ms.toFixed(0).padStart(6)} ms  ${summary}`);
 }
-console.log(`serializable reads as if linearizable: ${verdict.serializableAsLinearizable}`);
+console.log(`serializable reads checked as linearizable: ${verdict.serializableAsLinearizable}`);
 console.log(
   `all checks     ${verdict.verdict.padEnd(9)}${tookMs.toFixed(0).padStart(6)} ms  (${((cpu.user + cpu.system) / 1e3).toFixed(0)} ms CPU)`,
 );
 
-/** An hour at 2,400 requests a second, as a run that has just ended counts and judges it: from memory. */
+/** An hour at 2,400 requests per second. Metrics and checks read it from memory, as they do at the end of a run. */
 const long = recordLongRun(new Prng(Number(values.seed)), values.smoke ? 20_000 : Number(values.long));
 const recordedBytes = process.memoryUsage().rss;
-const countedCpu = process.cpuUsage();
-figuresOf(long);
-const counted = process.cpuUsage(countedCpu);
-const judgedMs = performance.now();
-const judgedCpu = process.cpuUsage();
+const metricsStartCpu = process.cpuUsage();
+computeSamples(long);
+const metricsCpu = process.cpuUsage(metricsStartCpu);
+const checksStartMs = performance.now();
+const checksStartCpu = process.cpuUsage();
 const later = runChecks(
   {
     header: { ...records.header, run: "long", watchers: 3 },
@@ -77,13 +83,13 @@ const later = runChecks(
     nowMs: () => performance.now(),
   },
 );
-const seconds = (performance.now() - judgedMs) / 1e3;
-const used = process.cpuUsage(judgedCpu);
+const seconds = (performance.now() - checksStartMs) / 1e3;
+const used = process.cpuUsage(checksStartCpu);
 const megabytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20).toLocaleString("en-US")} MB`;
 console.log(`\n${long.operations.length} operations, ${long.watchEvents.length} watch events`);
 for (const { check, verdict: kind, tookMs: ms, summary } of later.checks)
   console.log(`${check.padEnd(14)}${kind.padEnd(9)}${ms.toFixed(0).padStart(6)} ms  ${summary}`);
-console.log(`figures counted in ${((counted.user + counted.system) / 1e6).toFixed(1)} s CPU`);
+console.log(`metrics computed in ${((metricsCpu.user + metricsCpu.system) / 1e6).toFixed(1)} s CPU`);
 console.log(
-  `judged in ${seconds.toFixed(1)} s (${((used.user + used.system) / 1e6).toFixed(1)} s CPU); ${megabytes(recordedBytes)} when it was recorded, at most ${megabytes(process.resourceUsage().maxRSS * 1024)}`,
+  `checked in ${seconds.toFixed(1)} s (${((used.user + used.system) / 1e6).toFixed(1)} s CPU); RSS ${megabytes(recordedBytes)} after recording, peak ${megabytes(process.resourceUsage().maxRSS * 1024)}`,
 );

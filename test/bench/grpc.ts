@@ -1,20 +1,21 @@
 /**
- * CPU per unary call of this package's gRPC layer, of node:http2 with gRPC's framing done by hand, and of @grpc/grpc-js. Every
- * server and every client is a process of its own; servers are measured under our client and clients against our server, in
- * interleaved rounds. `--smoke` runs it in seconds, for its own sake.
+ * Benchmark of CPU per unary call (`npm run bench:grpc`): this package's gRPC layer, node:http2 with hand-written gRPC
+ * framing, and @grpc/grpc-js. Every server and client runs in a separate process. Servers are measured with our client
+ * and clients against our server, in interleaved rounds. `--smoke` only verifies, within seconds, that the benchmark
+ * runs.
  */
 
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { median } from "../../src/harness/stats/median.ts";
-import { type Ask, KINDS, type Kind, type Reply } from "./grpc/shared.ts";
+import { type Command, KINDS, type Kind, type Reply } from "./grpc/shared.ts";
 
 interface Shape {
   readonly name: string;
   readonly connections: number;
   readonly inFlight: number;
-  /** How much less server CPU than @grpc/grpc-js. */
+  /** Required ratio of @grpc/grpc-js's server CPU to ours. */
   readonly target: number;
 }
 
@@ -52,8 +53,8 @@ class Child {
     this.#process = fork(fileURLToPath(new URL("./grpc/child.js", import.meta.url)), { execArgv: [] });
   }
 
-  async ask(ask: Ask): Promise<Reply> {
-    this.#process.send(ask);
+  async send(command: Command): Promise<Reply> {
+    this.#process.send(command);
     const [reply] = (await once(this.#process, "message")) as [Reply];
     return reply;
   }
@@ -71,14 +72,14 @@ interface Server {
 async function measure(server: Child, port: number, client: Child, run: Run): Promise<Sample> {
   const { pair, shape, durationMs } = run;
   const { connections, inFlight } = shape;
-  await client.ask({ ask: "connect", kind: pair.client, port, connections });
-  await client.ask({ ask: "load", inFlight, durationMs: durationMs / 2 });
-  const before = (await server.ask({ ask: "cpu" })).cpuMicros as number;
+  await client.send({ action: "connect", kind: pair.client, port, connections });
+  await client.send({ action: "load", inFlight, durationMs: durationMs / 2 });
+  const before = (await server.send({ action: "cpu" })).cpuMicros as number;
   const startMs = performance.now();
-  const loaded = await client.ask({ ask: "load", inFlight, durationMs });
+  const loaded = await client.send({ action: "load", inFlight, durationMs });
   const seconds = (performance.now() - startMs) / 1_000;
-  const after = (await server.ask({ ask: "cpu" })).cpuMicros as number;
-  await client.ask({ ask: "disconnect" });
+  const after = (await server.send({ action: "cpu" })).cpuMicros as number;
+  await client.send({ action: "disconnect" });
   const calls = loaded.calls as number;
   return {
     serverMicros: (after - before) / calls,
@@ -95,7 +96,7 @@ function medians(samples: readonly Sample[]): Sample {
   };
 }
 
-/** Prints one shape's table; true when its target is met. */
+/** Prints one shape's table. Returns true if its target is met. */
 function report(shape: Shape, results: ReadonlyMap<Pair, readonly Sample[]>): boolean {
   const of = (pair: Pair): Sample => medians(results.get(pair) as Sample[]);
   const cell = (value: number): string => value.toFixed(2).padStart(10);
@@ -115,9 +116,9 @@ function report(shape: Shape, results: ReadonlyMap<Pair, readonly Sample[]>): bo
     );
   }
   const met = ratio >= shape.target;
-  console.log(`our pair: ${Math.round(ours.perSecond)} calls/s`);
+  console.log(`our client and server: ${Math.round(ours.perSecond)} calls/s`);
   console.log(
-    `target: at least ${shape.target}x less server CPU than grpc-js: ${ratio.toFixed(1)}x, ${met ? "met" : "MISSED"}`,
+    `target: at least ${shape.target}x less server CPU than grpc-js: ${ratio.toFixed(1)}x, ${met ? "PASS" : "FAIL"}`,
   );
   return met;
 }
@@ -130,9 +131,9 @@ async function main(): Promise<void> {
   const clients = new Map<Kind, Child>();
   for (const kind of KINDS) {
     const child = new Child();
-    // Processes live through all rounds: a compiler that is still warming up measures itself.
+    // The processes live through all rounds, so that JIT warm-up is not what gets measured.
     clients.set(kind, new Child());
-    servers.set(kind, { child, port: (await child.ask({ ask: "listen", kind })).port as number });
+    servers.set(kind, { child, port: (await child.send({ action: "listen", kind })).port as number });
   }
   for (const shape of SHAPES) {
     const results = new Map<Pair, Sample[]>(PAIRS.map((pair) => [pair, []]));
@@ -147,7 +148,7 @@ async function main(): Promise<void> {
   }
   for (const { child } of servers.values()) child.stop();
   for (const child of clients.values()) child.stop();
-  if (smoke) console.log("\nsmoke run: far too short for figures");
+  if (smoke) console.log("\nsmoke run: too short for meaningful results");
 }
 
 await main();

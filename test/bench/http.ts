@@ -1,7 +1,8 @@
 /**
- * The two read modes seen by a client that is not ours: autocannon on `/health` (in etcd, and so in etcd-ts, a linearizable read
- * of one key) and on `/health?serializable=true`, held against our driver's gets at the same concurrency. One member, interleaved
- * rounds. autocannon runs its closed loop: its rate mode misreports latencies.
+ * Benchmark of the two read modes with a third-party client: autocannon on `/health` (in etcd and etcd-ts, a
+ * linearizable read of one key) and on `/health?serializable=true`, compared with our load driver's gets at the same
+ * concurrency. One member, interleaved rounds. autocannon runs closed-loop, because its fixed-rate mode misreports
+ * latencies.
  *
  *   npm run bench:http [-- --smoke] [-- --connections 100]
  */
@@ -29,14 +30,14 @@ interface Contender {
   run(durationMs: number): Promise<Round>;
 }
 
-/** All rounds of one contender added up. */
+/** The sum of all rounds of one contender. */
 class Total {
   ok = 0;
   other = 0;
   seconds = 0;
   readonly latency: Histogram = new Histogram();
   clientCpuMicros = 0;
-  /** Null once it could not be read. */
+  /** Null if the server's CPU time could not be read in some round. */
   serverCpuMicros: number | null = 0;
 
   add(round: Round, serverCpuMicros: number | null): void {
@@ -78,7 +79,7 @@ async function main(): Promise<void> {
     for (const contender of contenders) await contender.run(Math.min(1000, durationMs));
     for (let round = 0; round < rounds; round++) {
       for (let turn = 0; turn < contenders.length; turn++) {
-        // Each round begins with another contender, so that none always runs behind the same one.
+        // Rotate the starting contender each round, to cancel ordering effects.
         const which = (round + turn) % contenders.length;
         const before = await serverCpuMicros(member);
         const result = await (contenders[which] as Contender).run(durationMs);
@@ -125,7 +126,7 @@ async function runAutocannon(url: string, connections: number, durationMs: numbe
   const result = await new Promise<autocannon.Result>((resolve, reject) => {
     const options = { url, connections, duration: durationMs / 1000 };
     const instance = autocannon(options, (error: unknown, done) => (error == null ? resolve(done) : reject(error)));
-    // Its own percentiles are cut to whole milliseconds.
+    // Record latencies ourselves: autocannon truncates its percentiles to whole milliseconds.
     instance.on("response", (_client, statusCode, _bytes, responseTimeMs) => {
       latency.record(responseTimeMs * 1e6);
       if (statusCode === 200) ok++;
@@ -193,7 +194,7 @@ function print(
   );
   const row = (...cells: readonly string[]): void =>
     console.log(cells.map((cell, i) => (i === 0 ? cell.padEnd(36) : cell.padStart(14))).join(""));
-  row("closed loop", "requests/s", "p50 ms", "p99 ms", "server us/req", "client us/req", "not ok");
+  row("closed loop", "requests/s", "p50 ms", "p99 ms", "server us/req", "client us/req", "errors");
   for (const [i, total] of totals.entries()) {
     const ms = (q: number): string => (total.latency.count === 0 ? "-" : (total.latency.quantile(q) / 1e6).toFixed(2));
     row(
@@ -214,11 +215,11 @@ function print(
     Total,
     Total,
   ];
-  console.log("\nserializable over linearizable (requests/s; server CPU a request)");
+  console.log("\nratio of serializable to linearizable (requests/s; server CPU per request)");
   ratio("autocannon", fastHttp, slowHttp);
   ratio(`driver ${connections} x 1`, fastSame, slowSame);
   ratio(`driver 1 x ${connections}`, fastOne, slowOne);
-  console.log("\nour driver over autocannon, one request a connection");
+  console.log("\nratio of our driver to autocannon, one request per connection");
   ratio("linearizable", slowSame, slowHttp);
   ratio("serializable", fastSame, fastHttp);
 }

@@ -1,3 +1,4 @@
+/** Generates the in-memory recording of a long run against a correct store, for `bench:checks`. */
 import type { Prng } from "../../src/base/prng.ts";
 import { Recorder } from "../../src/harness/history/recorder.ts";
 import { inspectMachine, storageEnvironment } from "../../src/harness/host/environment.ts";
@@ -11,22 +12,24 @@ const MEMBERS = ["n1", "n2", "n3"] as const;
 const CLIENTS = 24;
 const KEYS = 512;
 const SPACING_NS = 1e9 / 2400;
-/** Every ten minutes a fault: for three seconds a fifth of the writes are not answered, and half of those take effect. */
+/**
+ * A 3-second fault occurs every ten minutes. During it a fifth of the writes time out, and half of those take effect.
+ */
 const FAULT_EVERY_NS = 600e9;
 const FAULT_NS = 3e9;
 const CLASS_OF: Readonly<Record<OperationClass, number>> = Object.fromEntries(
   OPERATION_CLASSES.map((name, i) => [name, i]),
 ) as Record<OperationClass, number>;
 
-interface Held {
+interface StoredValue {
   readonly value: number;
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
 }
 
-/** Its figures, as the run's end writes them. */
-export function figuresOf({ operations, watchEvents }: Recorder): Samples {
+/** Computes the recording's metrics, as a run does when it ends. */
+export function computeSamples({ operations, watchEvents }: Recorder): Samples {
   const endNs = operations.length * SPACING_NS;
   const steady: Phase = {
     name: "steady",
@@ -50,7 +53,7 @@ export function figuresOf({ operations, watchEvents }: Recorder): Samples {
   return samplesOf({ ...run, environment, phases: [steady], events }, operations, watchEvents);
 }
 
-/** What a run at 2,400 requests a second leaves: 42 % reads in each mode, 16 % writes, a watcher on each member; the store is correct. */
+/** Records a run at 2,400 requests per second: 42 % reads in each mode, 16 % writes, and one watcher per member. */
 export function recordLongRun(prng: Prng, operations: number): Recorder {
   const recorder = new Recorder({
     members: MEMBERS,
@@ -60,16 +63,16 @@ export function recordLongRun(prng: Prng, operations: number): Recorder {
     keyText: (key) => `load/${key}`,
   });
   const pick = keyPicker(KEYS, "zipfian");
-  const held = new Array<Held | null>(KEYS).fill(null);
+  const stored = new Array<StoredValue | null>(KEYS).fill(null);
   let revision = 1;
   for (const watcher of MEMBERS.keys()) recorder.watcher(watcher, 0, "opened", 2, "");
   for (let i = 0; i < operations; i++) {
     const startNs = Math.round(i * SPACING_NS);
-    const [takesNs, answerNs] = [startNs + 400_000, startNs + 400_000 + prng.below(900_000)];
-    const [key, client, chance] = [pick(prng, i), prng.below(CLIENTS), prng.below(100)];
-    const name = chance < 42 ? "get-linearizable" : chance < 84 ? "get-serializable" : chance < 99 ? "put" : "delete";
+    const [appliedNs, responseNs] = [startNs + 400_000, startNs + 400_000 + prng.below(900_000)];
+    const [key, client, roll] = [pick(prng, i), prng.below(CLIENTS), prng.below(100)];
+    const name = roll < 42 ? "get-linearizable" : roll < 84 ? "get-serializable" : roll < 99 ? "put" : "delete";
     const id = recorder.begin(0, client, CLASS_OF[name], key, startNs, startNs);
-    const before = held[key] ?? null;
+    const before = stored[key] ?? null;
     if (name !== "put" && name !== "delete") {
       const { value, createRevision, modRevision, version } = before ?? {
         value: 0,
@@ -77,17 +80,17 @@ export function recordLongRun(prng: Prng, operations: number): Recorder {
         modRevision: 0,
         version: 0,
       };
-      recorder.completeGet(id, answerNs, revision, value, createRevision, modRevision, version, before !== null);
+      recorder.completeGet(id, responseNs, revision, value, createRevision, modRevision, version, before !== null);
       continue;
     }
     const isLost = startNs % FAULT_EVERY_NS < FAULT_NS && prng.below(5) === 0;
     const changes = (name === "put" || before !== null) && !(isLost && prng.below(2) === 0);
-    if (isLost) recorder.fail(id, startNs + 2e9, "unknown", "no answer by the deadline");
+    if (isLost) recorder.fail(id, startNs + 2e9, "unknown", "deadline exceeded");
     if (changes) {
       revision++;
       const createRevision = before?.createRevision ?? revision;
       const version = name === "put" ? (before?.version ?? 0) + 1 : 0;
-      held[key] = name === "put" ? { value: id, createRevision, modRevision: revision, version } : null;
+      stored[key] = name === "put" ? { value: id, createRevision, modRevision: revision, version } : null;
       const kind = name === "put" ? "put" : "delete";
       const event = {
         kind,
@@ -97,11 +100,11 @@ export function recordLongRun(prng: Prng, operations: number): Recorder {
         version,
         createRevision: version === 0 ? 0 : createRevision,
       } as const;
-      for (const watcher of MEMBERS.keys()) recorder.event(watcher, takesNs, { ...event, response: revision });
+      for (const watcher of MEMBERS.keys()) recorder.event(watcher, appliedNs, { ...event, response: revision });
     }
     if (isLost) continue;
-    if (name === "put") recorder.completePut(id, answerNs, revision);
-    else recorder.completeDelete(id, answerNs, revision, changes ? 1 : 0);
+    if (name === "put") recorder.completePut(id, responseNs, revision);
+    else recorder.completeDelete(id, responseNs, revision, changes ? 1 : 0);
   }
   return recorder;
 }

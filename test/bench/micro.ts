@@ -1,4 +1,4 @@
-/** Small hot things on their own: `npm run bench:micro`. `--smoke` runs each for a moment only, to see that it runs. */
+/** Microbenchmarks of hot code paths (`npm run bench:micro`). `--smoke` only verifies that each one runs. */
 import { Bench } from "tinybench";
 import { addTasks as addFrameTasks } from "./tasks/frames.ts";
 import { addTasks as addHpackTasks } from "./tasks/hpack.ts";

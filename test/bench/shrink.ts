@@ -1,9 +1,11 @@
 /**
- * How far plans for known bugs shrink to which four faults were added that they do not need, and how many runs that takes.
+ * Benchmark of shrinking: adds four irrelevant faults to the plan of each known bug, then reports how small the plan
+ * shrinks and how many runs that takes.
  *
  *   npm run bench:shrink [-- --runs 200] [-- NAME ...]
  *
- * NAME is one of workloads/bugs/: etcd-18089. Prints each plan as soon as it is done: all of them take hours.
+ * NAME is a plan in workloads/bugs/, such as etcd-18089. Each result is printed as soon as it is known, because all
+ * plans together take hours.
  */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -29,34 +31,34 @@ const { values, positionals } = parseArgs({
   options: { runs: { type: "string", default: "200" } },
 });
 
-/** Any plan can have them, and none of the bugs takes one. */
-function withNeedlessFaults(name: string): Plan {
+/** Loads a bug's plan and adds four faults that are valid in any plan and that none of the bugs needs. */
+function withIrrelevantFaults(name: string): Plan {
   const written = parse(readFileSync(join(FOLDER, `${name}.yaml`), "utf8"), { merge: true });
   const phase = written.phases[0].name;
-  // Whatever changes users has members read them all again, which mends what etcd-14571 breaks.
+  // Changing users makes members reload all of them, which would hide etcd-14571.
   const harmless =
     written.clients?.users > 0
       ? { latency: { between: "clients", delay: "1ms", jitter: "1ms" } }
       : { "change-users": {} };
-  const needless = [
+  const irrelevant = [
     { latency: { between: "clients", delay: "2ms" } },
     { "save-snapshots": {} },
     harmless,
     { latency: { between: "clients", delay: "5ms" } },
   ].map((fault) => ({ ...fault, phase }));
-  const text = JSON.stringify({ ...written, faults: [...(written.faults ?? []), ...needless] });
+  const text = JSON.stringify({ ...written, faults: [...(written.faults ?? []), ...irrelevant] });
   return parsePlan(text, name, () => 1, BUILT_IN);
 }
 
 const names = readdirSync(FOLDER).map((file) => basename(file, ".yaml"));
 const reportsDir = mkdtempSync(join(tmpdir(), "faultline-shrink-"));
 const progress = new Progress();
-const interrupt = new Interrupt(() => progress.say("this run is the last"));
+const interrupt = new Interrupt(() => progress.say("interrupted: stopping after the current run"));
 let missed = 0;
 try {
   for (const name of names.filter((each) => positionals.length === 0 || positionals.includes(each))) {
     if (interrupt.by !== null) break;
-    const plan = withNeedlessFaults(name);
+    const plan = withIrrelevantFaults(name);
     const context = { progress, interruption: interrupt, environment: process.env };
     const runs = new TrialRunner(new Series(context, { firstSeed: 1 }), { registry: BUILT_IN, reportsDir });
     const startMs = performance.now();
@@ -66,7 +68,7 @@ try {
     const minutes = ((performance.now() - startMs) / 60_000).toFixed(0);
     if (failure === null || shrunk === null) {
       missed++;
-      console.log(`${name}: NOT SHRUNK: it did not fail, in ${minutes} minutes`);
+      console.log(`${name}: FAIL: the bug did not reproduce in ${minutes} minutes`);
       continue;
     }
     const text = shrunkText(shrunk, failure, BUILT_IN);
@@ -74,7 +76,7 @@ try {
     const isMet = lines <= LINES_MAX && shrunk.stoppedBy === null;
     if (!isMet) missed++;
     console.log(
-      `${name}: ${isMet ? "" : "MISSED: "}${lines} lines after ${shrunk.runs} runs, in ${minutes} minutes\n${text}`,
+      `${name}: ${isMet ? "" : "FAIL: "}${lines} lines after ${shrunk.runs} runs, in ${minutes} minutes\n${text}`,
     );
   }
 } finally {

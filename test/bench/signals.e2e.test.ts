@@ -1,4 +1,4 @@
-/** A benchmark that is ended half way ends its servers. */
+/** Tests that a benchmark stopped by a signal stops its servers and removes their data. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,8 +14,8 @@ const BENCHMARK = fileURLToPath(new URL("./store.js", import.meta.url));
 const MEMBERS = 3;
 
 for (const signal of ["SIGTERM", "SIGHUP", "SIGINT"] as const)
-  test(`${signal} to a benchmark of the store ends its servers and removes their folder`, async (t) => {
-    if (process.platform !== "linux") return t.skip("children are found in /proc");
+  test(`${signal} to bench:store stops its servers and removes their folder`, async (t) => {
+    if (process.platform !== "linux") return t.skip("needs /proc to find child processes");
     const folder = mkdtempSync(join(tmpdir(), "faultline-signals-"));
     t.after(() => rmSync(folder, { recursive: true, force: true }));
     const benchmark = spawn(process.execPath, [BENCHMARK, "--smoke", "--only", "shapes", "--etcd", "none"], {
@@ -29,10 +29,10 @@ for (const signal of ["SIGTERM", "SIGHUP", "SIGINT"] as const)
       for (const server of servers) if (isRunning(server)) process.kill(server.pid, "SIGKILL");
     });
     await eventually(() => {
-      assert.equal(benchmark.exitCode, null, "the benchmark goes on");
+      assert.equal(benchmark.exitCode, null, "the benchmark is still running");
       servers = serversOf(benchmark.pid as number);
       return servers.length === MEMBERS && readdirSync(folder).length > 0;
-    }, "its servers run");
+    }, "the benchmark's servers are running");
     benchmark.kill(signal);
     assert.deepEqual(await ended, [128 + constants.signals[signal], null]);
     assert.deepEqual(servers.filter(isRunning), []);
@@ -46,11 +46,11 @@ function serversOf(parent: number): readonly ProcessIdentity[] {
       const stat = readFileSync(`/proc/${name}/stat`, "latin1");
       const [, ppid] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
       const start = processStart(Number(name));
-      // Between fork and exec a child is still called as its parent is.
+      // Between fork and exec, a child still has its parent's command line.
       const isServer = readFileSync(`/proc/${name}/cmdline`, "latin1").includes("etcd/main.js");
       return Number(ppid) === parent && start !== null && isServer ? [{ pid: Number(name), start }] : [];
     } catch {
-      // Ended since the list was read.
+      // The process exited after /proc was listed.
       return [];
     }
   });

@@ -1,8 +1,11 @@
 /**
- * The store beside the newest Go etcd: `npm run bench:store`. Every figure stands with its target. Both servers run on this machine, are
- * measured in turn and with the same client; CPU is theirs alone, from /proc. `--smoke` sees in less than a minute that all of it runs,
- * `--only shapes,watch,keys,pauses,micro` runs parts, `--json` prints figures for programs.
- * Of the shapes, `--members 3` and `--cell put --cell txn` run some; `--profile DIR` leaves CPU profiles of our members there.
+ * Benchmark of etcd-ts against the newest Go etcd (`npm run bench:store`). Each measurement is printed with its target.
+ * Both servers run on this machine and are measured in turn with the same client. CPU time is the servers' only, read
+ * from /proc.
+ *
+ * `--smoke` verifies in under a minute that everything runs. `--only shapes,watch,keys,pauses,micro` selects parts, and
+ * `--json` prints machine-readable results. For the shapes part, `--members 3` and `--cell put --cell txn` select
+ * cases, and `--profile DIR` writes CPU profiles of the etcd-ts members.
  */
 
 import { existsSync } from "node:fs";
@@ -12,7 +15,7 @@ import { Bench } from "tinybench";
 import { findGoEtcd } from "../../src/harness/cluster/targets/go-etcd.ts";
 import { cacheFolder } from "../../src/harness/cluster/targets/go-etcd-build.ts";
 import { measureFanout } from "./store/fanout.ts";
-import { type Figure, figuresJson, figuresTable, meets } from "./store/figures.ts";
+import { type Measurement, measurementsJson, measurementsTable, meetsTarget } from "./store/measurements.ts";
 import { measureMillion } from "./store/million.ts";
 import { measurePauses } from "./store/pauses.ts";
 import type { BenchServer } from "./store/servers.ts";
@@ -26,13 +29,13 @@ const { values: flags } = parseArgs({
     smoke: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
     only: { type: "string", default: PARTS.join() },
-    /** Of Go etcd; "none": nothing to compare with. */
+    /** The version of Go etcd to compare with, or "none". */
     etcd: { type: "string", default: "3.7.3" },
     keys: { type: "string" },
     rounds: { type: "string" },
-    /** Of pauses: in which functions. */
+    /** For the pauses part: also report the functions in which each pause was spent. */
     where: { type: "boolean", default: false },
-    /** How names of cells begin: those and no others. */
+    /** Measure only the cells whose names start with one of these prefixes. */
     cell: { type: "string", multiple: true, default: [] },
     members: { type: "string", default: "1,3" },
     profile: { type: "string" },
@@ -43,63 +46,63 @@ const keys = Number(flags.keys ?? (smoke ? 5_000 : 1_000_000));
 const rounds = Number(flags.rounds ?? (smoke ? 1 : 5));
 const parts = flags.only.split(",");
 const unknown = parts.filter((part) => !PARTS.some((known) => known === part));
-if (unknown.length > 0) throw new Error(`--only takes of ${PARTS.join()}, not ${unknown.join()}`);
+if (unknown.length > 0) throw new Error(`--only: unknown part ${unknown.join()} (expected ${PARTS.join()})`);
 
-const say = (text: string): void => {
+const log = (text: string): void => {
   process.stderr.write(`${text}\n`);
 };
 
-/** Null: there is none to compare with. A smoke run builds nothing. */
+/** Returns null if there is no Go etcd to compare with. A smoke run uses a cached build but never builds one. */
 async function findEtcd(version: string): Promise<BenchServer | null> {
   if (version === "none") return null;
   if (smoke && !existsSync(join(cacheFolder(process.env), version, "etcd"))) {
-    say(`etcd ${version} is not built on this machine: nothing to compare with`);
+    log(`etcd ${version} is not built on this machine: nothing to compare with`);
     return null;
   }
-  const context = { environment: process.env, say, signal: new AbortController().signal };
+  const context = { environment: process.env, say: log, signal: new AbortController().signal };
   return { kind: "etcd", ...(await findGoEtcd({ kind: "version", version }, context)) };
 }
 
-async function measureMicro(): Promise<readonly Figure[]> {
+async function measureMicro(): Promise<readonly Measurement[]> {
   const bench = new Bench({ time: smoke ? 10 : 500, warmupTime: smoke ? 5 : 200 });
   addTasks(bench);
   await bench.run();
   return bench.tasks.map(({ name, result }) => {
     if (result.state !== "completed") throw new Error(`${name}: ${result.state}`);
     const ours = result.latency.p50 * 1e6;
-    return { section: "Single steps in memory", name, unit: "ns", ours, theirs: null, target: null };
+    return { section: "In-memory microbenchmarks", name, unit: "ns", ours, theirs: null, target: null };
   });
 }
 
 async function main(): Promise<void> {
   const ours: BenchServer = { kind: "ts" };
   const theirs = await findEtcd(flags.etcd);
-  const common = { ours, theirs, rounds, say };
-  const figures: Figure[] = [];
-  if (parts.includes("micro")) figures.push(...(await measureMicro()));
+  const common = { ours, theirs, rounds, log };
+  const measurements: Measurement[] = [];
+  if (parts.includes("micro")) measurements.push(...(await measureMicro()));
   const durationMs = smoke ? 100 : 1000;
   if (parts.includes("shapes")) {
     const profileDir = flags.profile ?? null;
     for (const members of smoke ? [3] : flags.members.split(",").map(Number))
-      figures.push(...(await measureShapes({ ...common, members, durationMs, only: flags.cell, profileDir })));
+      measurements.push(...(await measureShapes({ ...common, members, durationMs, only: flags.cell, profileDir })));
   }
-  if (parts.includes("watch")) figures.push(...(await measureFanout({ ...common, durationMs: smoke ? 100 : 1500 })));
+  if (parts.includes("watch")) measurements.push(...(await measureFanout({ ...common, durationMs: smoke ? 100 : 1500 })));
   if (parts.includes("keys"))
-    figures.push(...(await measureMillion({ ...common, keys, settleMs: smoke ? 200 : 5000 })));
+    measurements.push(...(await measureMillion({ ...common, keys, settleMs: smoke ? 200 : 5000 })));
   if (parts.includes("pauses"))
-    figures.push(...(await measurePauses({ ...common, keys, durationMs: 5 * durationMs, where: flags.where })));
-  const label = theirs?.kind === "etcd" ? `etcd ${theirs.version} (${theirs.compiler})` : "nothing beside it";
+    measurements.push(...(await measurePauses({ ...common, keys, durationMs: 5 * durationMs, where: flags.where })));
+  const label = theirs?.kind === "etcd" ? `etcd ${theirs.version} (${theirs.compiler})` : "no Go etcd to compare with";
   if (flags.json)
     console.log(
       JSON.stringify(
-        { etcd: label, node: process.version, keys, rounds, smoke, figures: figuresJson(figures) },
+        { etcd: label, node: process.version, keys, rounds, smoke, figures: measurementsJson(measurements) },
         null,
         2,
       ),
     );
-  else console.log(`etcd-ts on Node ${process.version}, ${label}\n\n${figuresTable(figures)}`);
-  const missed = figures.filter((figure) => meets(figure) === false).length;
-  say(smoke ? "smoke run: far too short for figures" : `${missed} target(s) missed`);
+  else console.log(`etcd-ts on Node ${process.version}, ${label}\n\n${measurementsTable(measurements)}`);
+  const missed = measurements.filter((measurement) => meetsTarget(measurement) === false).length;
+  log(smoke ? "smoke run: too short for meaningful results" : `${missed} target(s) missed`);
 }
 
 await main();

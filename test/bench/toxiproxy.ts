@@ -1,6 +1,7 @@
 /**
- * What a proxy costs: our Toxiproxy and the real one, each a process of its own, and no proxy at all, in interleaved rounds with
- * the same clients and the same echoing server, which live here. The real one is found or built as the conformance test does it.
+ * Benchmark of proxy overhead: our Toxiproxy, the original Go Toxiproxy (each in a separate process) and a direct
+ * connection, in interleaved rounds. The clients and the echo server run in this process. The Go Toxiproxy is located
+ * or built as in the conformance test.
  *
  *   npm run bench:toxiproxy [-- --smoke] [-- --rounds 5] [-- --seconds 2]
  */
@@ -14,15 +15,16 @@ import { findReal, OURS, startProcess, type Target } from "../toxiproxy/servers.
 
 const PING_BYTES = 256;
 const BULK_WRITE_BYTES: number = 64 * 1024;
-/** Of /proc/PID/stat: hundredths of a second on every Linux that Node runs on. */
+/** The unit of CPU time in /proc/PID/stat: 10 ms on every Linux that Node supports. */
 const TICK_MICROS = 10_000;
 
 interface Contender {
   readonly name: string;
-  /** Address that leads to the echoing server with no toxic, and with one of the latency below. */
+  /** The address that reaches the echo server without a toxic. */
   readonly plain: string;
+  /** The address that reaches it through the `DELAY` toxic, or null for a direct connection. */
   readonly delayed: string | null;
-  /** Null: no proxy, or its CPU time cannot be read here. */
+  /** Returns the proxy's CPU time, or null if there is no proxy or the time cannot be read on this platform. */
   cpuMicros(): number | null;
 }
 
@@ -30,7 +32,7 @@ interface Shape {
   readonly name: string;
   readonly unit: string;
   readonly delayed: boolean;
-  /** Units done in the given time; each latency in nanoseconds. */
+  /** Returns the number of units completed in `durationMs`, and records latencies in nanoseconds. */
   run(address: string, durationMs: number, latency: Histogram): Promise<number>;
 }
 
@@ -49,7 +51,7 @@ const SHAPES: readonly Shape[] = [
   { name: "8 connections, latency 10 ms", unit: "trips/s", delayed: true, run: (...run) => pings(8, ...run) },
 ];
 
-/** One contender in one shape, all rounds added up. */
+/** The sum of all rounds of one contender in one shape. */
 class Total {
   units = 0;
   seconds = 0;
@@ -71,25 +73,25 @@ async function main(): Promise<void> {
   });
   const rounds = Number(values.rounds ?? (values.smoke ? 1 : 5));
   const durationMs = Number(values.seconds ?? (values.smoke ? 0.3 : 2)) * 1000;
-  const ends: (() => unknown)[] = [];
+  const cleanups: (() => unknown)[] = [];
   try {
     const echo = await startEcho();
-    ends.push(() => echo.close());
+    cleanups.push(() => echo.close());
     const address = `127.0.0.1:${(echo.address() as AddressInfo).port}`;
     const contenders: Contender[] = [{ name: "direct", plain: address, delayed: null, cpuMicros: () => null }];
     const real = await findReal();
-    if (typeof real === "string") console.log(`the real Toxiproxy is not measured: ${real}\n`);
+    if (typeof real === "string") console.log(`skipping the Go Toxiproxy: ${real}\n`);
     for (const target of [OURS, real])
-      if (typeof target !== "string") contenders.push(await open(target, address, ends));
+      if (typeof target !== "string") contenders.push(await open(target, address, cleanups));
     console.log(`${rounds} interleaved rounds of ${durationMs / 1000} s each; pings of ${PING_BYTES} bytes\n`);
     for (const shape of SHAPES) print(shape, await measure(shape, contenders, rounds, durationMs));
   } finally {
-    for (const end of ends) await end();
+    for (const end of cleanups) await end();
   }
 }
 
-async function open(target: Target, upstream: string, ends: (() => unknown)[]): Promise<Contender> {
-  const { child, client } = await startProcess({ after: (end) => void ends.push(end) }, target);
+async function open(target: Target, upstream: string, cleanups: (() => unknown)[]): Promise<Contender> {
+  const { child, client } = await startProcess({ after: (end) => void cleanups.push(end) }, target);
   const states = await client.populate(["plain", "delayed"].map((name) => ({ name, listen: "127.0.0.1:0", upstream })));
   await client.addToxic("delayed", DELAY);
   const [plain = "", delayed = ""] = states.map((state) => state.listen);
@@ -108,7 +110,7 @@ async function measure(
   for (const contender of entered) await shape.run(address(contender), Math.min(300, durationMs), new Histogram());
   for (let round = 0; round < rounds; round++)
     for (let turn = 0; turn < entered.length; turn++) {
-      // Each round begins with another contender, so that none always runs behind the same one.
+      // Rotate the starting contender each round, to cancel ordering effects.
       const contender = entered[(round + turn) % entered.length] as Contender;
       const total = totals.get(contender.name) as Total;
       const cpuBefore = contender.cpuMicros();
@@ -134,7 +136,7 @@ function print(shape: Shape, totals: ReadonlyMap<string, Total>): void {
   const [direct, ours, real] = ["direct", "ours", "real"].map((name) => totals.get(name));
   if (ours !== undefined && real !== undefined) {
     const cpu = ours.cpuEach === null || real.cpuEach === null ? "-" : (ours.cpuEach / real.cpuEach).toFixed(2);
-    console.log(`  ours over real: ${(ours.rate / real.rate).toFixed(2)} of the throughput, ${cpu} of the CPU`);
+    console.log(`  ratio of ours to real: throughput ${(ours.rate / real.rate).toFixed(2)}, CPU ${cpu}`);
     if (direct !== undefined && direct.latency.count > 0) {
       const added = (total: Total): number => (total.latency.quantile(0.5) - direct.latency.quantile(0.5)) / 1e3;
       console.log(`  added latency, p50: ours ${added(ours).toFixed(0)} us, real ${added(real).toFixed(0)} us`);
@@ -143,7 +145,7 @@ function print(shape: Shape, totals: ReadonlyMap<string, Total>): void {
   console.log("");
 }
 
-/** On each connection one ping after the other. */
+/** Sends pings back to back on each connection. Returns the number of round trips. */
 async function pings(connections: number, address: string, durationMs: number, latency: Histogram): Promise<number> {
   const until = performance.now() + durationMs;
   const ping = Buffer.alloc(PING_BYTES, 1);
@@ -177,7 +179,7 @@ async function pings(connections: number, address: string, durationMs: number, l
   return trips;
 }
 
-/** As much as goes through one connection and back, in MiB. */
+/** Streams data through one connection as fast as possible. Returns the MiB echoed back. */
 async function bulk(address: string, durationMs: number): Promise<number> {
   const socket = await dial(address);
   const part = Buffer.alloc(BULK_WRITE_BYTES, 1);
@@ -219,7 +221,7 @@ async function startEcho(): Promise<Server> {
   return server;
 }
 
-/** User and system time of a process so far; null where there is no /proc. */
+/** Returns a process's user plus system CPU time, or null if /proc is unavailable. */
 function cpuMicros(pid: number | undefined): number | null {
   try {
     const fields = readFileSync(`/proc/${pid}/stat`, "utf8")

@@ -1,5 +1,6 @@
 /**
- * How many trials an hour: launch three members, break one thing, judge, clean up. What hunting, shrinking and asking for a fix take.
+ * Measures trials per hour. A trial launches three members, injects one fault, runs the checks and cleans up; it is the
+ * unit of work of `hunt`, `shrink` and `fixed`.
  *
  *   npm run bench:trials [-- --smoke] [-- --target etcd] [-- --trials 20] [-- --side-by-side 2]
  */
@@ -29,29 +30,29 @@ const trials = values.smoke ? 2 : Number(values.trials);
 const { plan } = await loadPlanFile("trial", { target: values.target, seed: 1 });
 const reportsDir = mkdtempSync(join(tmpdir(), "faultline-trials-"));
 const progress = new Progress();
-const interrupt = new Interrupt(() => progress.say("the trials that run are the last"));
+const interrupt = new Interrupt(() => progress.say("interrupted: stopping after the current trials"));
 const seconds: number[] = [];
-let undecided = 0;
-let begun = 0;
+let notPassed = 0;
+let started = 0;
 
-async function lane(number: number): Promise<void> {
+async function worker(number: number): Promise<void> {
   const context = { progress, interruption: interrupt, environment: process.env };
   const runs = new TrialRunner(new Series(context, { firstSeed: 1 + number * trials }), {
     registry: BUILT_IN,
     reportsDir,
   });
-  while (begun < trials && interrupt.by === null) {
-    begun++;
+  while (started < trials && interrupt.by === null) {
+    started++;
     const startMs = performance.now();
     const { passed } = await runs.run(plan);
     seconds.push((performance.now() - startMs) / 1000);
-    if (!passed) undecided++;
+    if (!passed) notPassed++;
   }
 }
 
 const startMs = performance.now();
 try {
-  await Promise.all(Array.from({ length: Number(values["side-by-side"]) }, (_, number) => lane(number)));
+  await Promise.all(Array.from({ length: Number(values["side-by-side"]) }, (_, number) => worker(number)));
 } finally {
   interrupt.close();
   rmSync(reportsDir, { recursive: true, force: true });
@@ -59,9 +60,9 @@ try {
 progress.end();
 const tookSeconds = (performance.now() - startMs) / 1000;
 const sorted = seconds.toSorted((a, b) => a - b);
-const middle = seconds.length === 0 ? Number.NaN : median(seconds);
+const medianSeconds = seconds.length === 0 ? Number.NaN : median(seconds);
 console.log(
-  `${seconds.length} trials on ${values.target}: ${((seconds.length * 3600) / tookSeconds).toFixed(0)} an hour; ` +
-    `one takes ${middle.toFixed(1)} s (median), ${(sorted.at(-1) ?? Number.NaN).toFixed(1)} s at most; ${undecided} did not pass`,
+  `${seconds.length} trials on ${values.target}: ${((seconds.length * 3600) / tookSeconds).toFixed(0)} per hour; ` +
+    `median ${medianSeconds.toFixed(1)} s, max ${(sorted.at(-1) ?? Number.NaN).toFixed(1)} s; ${notPassed} did not pass`,
 );
-process.exitCode = undecided > 0 ? 1 : 0;
+process.exitCode = notPassed > 0 ? 1 : 0;

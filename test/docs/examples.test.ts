@@ -1,4 +1,7 @@
-/** What the pages show for others to copy works: plans parse, histories are judged valid, command lines name what exists. */
+/**
+ * Tests the examples in the README and docs: plans parse, histories pass the checks, and command lines use existing
+ * commands and options.
+ */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -25,8 +28,8 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const PAGES = readPages();
 
-/** A plan, or a part of one: then the rest is that of a plan that has everything. */
-const WHOLE = {
+/** A complete plan that supplies the missing keys when an example shows only a fragment. */
+const BASE_PLAN = {
   name: "whole",
   keys: { prefix: "w/", count: 100, valueBytes: 64 },
   clients: { connectionsPerMember: 1, deadline: "1s" },
@@ -44,19 +47,19 @@ const WHOLE = {
   checks: ["linearizable"],
 };
 
-/** Kubernetes', Docker's, GitHub's and GitLab's files. */
-function isOthers(value: unknown, keys: readonly string[]): boolean {
+/** Whether the YAML is a Kubernetes, Docker Compose, GitHub Actions or GitLab CI file. */
+function isThirdParty(value: unknown, keys: readonly string[]): boolean {
   return (
     ["apiVersion", "services", "jobs"].some((key) => keys.includes(key)) ||
     keys.some((key) => Array.isArray((value as Record<string, { script?: unknown } | null>)[key]?.script))
   );
 }
 
-/** Why the YAML of a page is wrong; null when it is right, or no file of ours. */
+/** Returns what is wrong with a YAML example, or null if it is valid or belongs to another tool. */
 async function yamlProblem({ place, text }: Block): Promise<string | null> {
   const value: unknown = parseDocument(text, { merge: true }).toJS();
   const keys = typeof value === "object" && value !== null ? Object.keys(value) : [];
-  if (isOthers(value, keys)) return null;
+  if (isThirdParty(value, keys)) return null;
   if (keys.some((key) => key.includes("-") && !key.startsWith("x-"))) {
     const config = parseConfigFile(text, place);
     return config.kind === "error" ? config.message : null;
@@ -68,16 +71,19 @@ async function yamlProblem({ place, text }: Block): Promise<string | null> {
       await loadSuite(file, {});
       return null;
     }
-    const whole = keys.includes("phases") ? text : JSON.stringify({ ...WHOLE, ...(value as object) });
+    const whole = keys.includes("phases") ? text : JSON.stringify({ ...BASE_PLAN, ...(value as object) });
     const plan = parsePlan(whole, place, () => 1, BUILT_IN);
     const again = parsePlan(planText(plan, BUILT_IN), "plan.yaml", () => 1, BUILT_IN);
-    return isDeepStrictEqual(again, plan) ? null : `${place}: written into a run's folder, it is another plan`;
+    return isDeepStrictEqual(again, plan) ? null : `${place}: the plan changes when it is written to a run folder and read back`;
   } catch (error) {
     return (error as Error).message;
   }
 }
 
-/** A block of records: with a header it is a history, which is judged; without, each is read. */
+/**
+ * Returns what is wrong with a block of history records, or null. A block with a header must pass the checks; others
+ * only need to parse.
+ */
 async function historyProblem({ place, text }: Block): Promise<string | null> {
   try {
     if (!text.startsWith('{"type":"history"')) {
@@ -93,20 +99,20 @@ async function historyProblem({ place, text }: Block): Promise<string | null> {
   }
 }
 
-/** Thrown where a command that was understood would begin. */
-class Understood extends Error {}
+/** Thrown to stop a command after its command line has parsed and before it does anything. */
+class Parsed extends Error {}
 
 async function commandProblem({ place, text }: Example): Promise<string | null> {
   const [program, ...argv] = wordsOf(text);
-  const said: string[] = [];
-  const note = (line: string | Uint8Array): void => void said.push(String(line).trim());
+  const errors: string[] = [];
+  const note = (line: string | Uint8Array): void => void errors.push(String(line).trim());
   try {
     if (program === "faultline") {
       const parser = await programFor(argv, () => undefined);
       parser.hook("preAction", () => {
-        throw new Understood();
+        throw new Parsed();
       });
-      silence(parser, note);
+      captureErrors(parser, note);
       await parser.parseAsync(argv, { from: "user" });
     } else if (program === "etcd-ts" && argv[0] !== "snapshot") {
       const config = parseConfig(argv, {});
@@ -114,26 +120,26 @@ async function commandProblem({ place, text }: Example): Promise<string | null> 
     } else if (program === "etcdctl-ts" || program === "etcd-ts") {
       const code = await runEtcdctl(argv, worldWithoutStore(note));
       if (code === 0) return null;
-    } else note(`${program} is no program of this package`);
+    } else note(`${program} is not a program of this package`);
   } catch (error) {
-    if (error instanceof Understood) return null;
+    if (error instanceof Parsed) return null;
     note((error as Error).message);
   }
-  return said.length === 0 ? null : `${place} ${text}: ${said[0]}`;
+  return errors.length === 0 ? null : `${place} ${text}: ${errors[0]}`;
 }
 
-function silence(command: Command, note: (line: string) => void): void {
+function captureErrors(command: Command, note: (line: string) => void): void {
   command.exitOverride().configureOutput({ writeOut: () => undefined, writeErr: () => undefined, outputError: note });
-  for (const child of command.commands) silence(child, note);
+  for (const child of command.commands) captureErrors(child, note);
 }
 
-/** Whatever reaches for the store has understood its command line. */
+/** A `World` that throws `Parsed` on any attempt to reach a store, which proves that the command line was accepted. */
 function worldWithoutStore(note: (line: string | Uint8Array) => void): World {
   const world = { name: "etcdctl", environment: {}, out: () => undefined, error: note };
   return new Proxy(world, {
     get(target, name) {
       if (name in target) return target[name as keyof typeof target];
-      throw new Understood();
+      throw new Parsed();
     },
   }) as unknown as World;
 }
@@ -153,25 +159,25 @@ async function problemsOf<Item>(
 const isYaml = ({ language }: Block): boolean => /^ya?ml$/.test(language);
 const isHistory = ({ text }: Block): boolean => text.startsWith('{"type":"');
 
-test("every plan and configuration that a page shows is read", async () => {
+test("every plan and configuration in the docs parses", async () => {
   const shown = PAGES.flatMap(({ blocks }) => blocks.filter(isYaml));
   assert.ok(shown.length > 0);
   assert.deepEqual(await problemsOf(shown, yamlProblem), []);
 });
 
-test("every history that a page shows is judged valid", async () => {
+test("every history in the docs passes the checks", async () => {
   const shown = PAGES.flatMap(({ blocks }) => blocks.filter(isHistory));
   assert.ok(shown.some(({ text }) => text.startsWith('{"type":"history"')));
   assert.deepEqual(await problemsOf(shown, historyProblem), []);
 });
 
-test("every command line that a page shows names commands and options that exist", async () => {
+test("every command line in the docs uses commands and options that exist", async () => {
   const shown = PAGES.flatMap(({ commands }) => commands);
   assert.ok(shown.length > 20);
   assert.deepEqual(await problemsOf(shown, commandProblem), []);
 });
 
-test("a wrong example is found, wherever it stands", async () => {
+test("invalid examples are detected, both inline and in code blocks", async () => {
   const { blocks, commands } = readPage(
     "p.md",
     `Call \`faultline rum quickstart\` or \`faultline run quickstart --sed 7\`, not \`faultline\`.

@@ -1,29 +1,30 @@
+/** Extracts code blocks and command lines from the project's Markdown pages. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { splitWords } from "../../src/etcdctl/txn-parse.ts";
 
-/** Something that a page shows for others to copy. */
+/** A snippet that readers of a page may copy. */
 export interface Example {
-  /** "docs/plans.md:6" */
+  /** File and line, such as "docs/plans.md:6". */
   readonly place: string;
   readonly text: string;
 }
 
 export interface Block extends Example {
-  /** As the fence names it; "" when it does not. */
+  /** The language named after the opening fence, or "" if there is none. */
   readonly language: string;
 }
 
 export interface Page {
   readonly blocks: readonly Block[];
-  /** Every call of a program of ours, in a block or between backquotes. */
+  /** Every invocation of one of this package's programs, in a code block or in inline code. */
   readonly commands: readonly Example[];
 }
 
 const FENCE = /^ *(`{3,}|~{3,}) *(\S*)/;
-const OURS = /^(?:\$ )?(?:[A-Z_]+=\S+ )*(?:npx )?(?:faultline|etcd-ts|etcdctl-ts|node dist\/src\/\S*main\.js) +\S/;
+const OUR_COMMAND = /^(?:\$ )?(?:[A-Z_]+=\S+ )*(?:npx )?(?:faultline|etcd-ts|etcdctl-ts|node dist\/src\/\S*main\.js) +\S/;
 
-/** The README and what lies under docs/. */
+/** Reads the README and every Markdown file under docs/. */
 export function readPages(): readonly Page[] {
   const docs = readdirSync("docs", { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".md"));
   return ["README.md", ...docs.map((file) => join("docs", file))].map((file) =>
@@ -41,19 +42,22 @@ export function readPage(file: string, text: string): Page {
     if (open === null && fence !== undefined) open = { fence, language: language ?? "", line: i + 1, lines: [] };
     else if (open === null) {
       for (const [, code] of content.matchAll(/`([^`]+)`/g))
-        if (OURS.test(code as string)) commands.push({ place, text: code as string });
+        if (OUR_COMMAND.test(code as string)) commands.push({ place, text: code as string });
     } else if (fence === open.fence) {
       blocks.push({ place: `${file}:${open.line}`, language: open.language, text: open.lines.join("\n") });
       open = null;
     } else {
       open.lines.push(content);
-      if (OURS.test(content.trim())) commands.push({ place, text: content.trim() });
+      if (OUR_COMMAND.test(content.trim())) commands.push({ place, text: content.trim() });
     }
   });
   return { blocks, commands };
 }
 
-/** A command line's program and its arguments, up to what belongs to the shell. Of `ts|etcd`, one or the other, the first. */
+/**
+ * Splits a command line into program and arguments, up to the first shell operator or comment. For alternatives such as
+ * `ts|etcd`, takes the first.
+ */
 export function wordsOf(command: string): readonly [program: string, ...argv: string[]] {
   const words = splitWords(command.replace(/^\$ /, ""));
   const end = words.findIndex((word) => /^(#.*|[|&;<>].*|\d>.*|\\)$/.test(word));

@@ -1,7 +1,7 @@
-/** One process of `bench:grpc`: a server or a client of one kind, told over IPC what to do. */
+/** A child process of `bench:grpc`: a server or client of one implementation, controlled over IPC. */
 import { type Client, connect } from "./clients.ts";
 import { listen } from "./servers.ts";
-import type { Ask, Reply } from "./shared.ts";
+import type { Command, Reply } from "./shared.ts";
 
 let clients: Client[] = [];
 
@@ -10,7 +10,10 @@ function cpuMicros(): number {
   return user + system;
 }
 
-/** Closed loop: each client keeps `inFlight` calls going. Resolves when the last one after `durationMs` has ended. */
+/**
+ * Closed loop: each client keeps `inFlight` calls open for `durationMs`. Resolves with the number of calls once all
+ * have ended.
+ */
 function load(inFlight: number, durationMs: number): Promise<number> {
   return new Promise((resolve) => {
     const endMs = performance.now() + durationMs;
@@ -30,18 +33,18 @@ function load(inFlight: number, durationMs: number): Promise<number> {
   });
 }
 
-async function carryOut(ask: Ask): Promise<Reply> {
-  switch (ask.ask) {
+async function execute(command: Command): Promise<Reply> {
+  switch (command.action) {
     case "listen":
-      return { port: await listen(ask.kind) };
+      return { port: await listen(command.kind) };
     case "cpu":
       return { cpuMicros: cpuMicros() };
     case "connect":
-      clients = await Promise.all(Array.from({ length: ask.connections }, () => connect(ask.kind, ask.port)));
+      clients = await Promise.all(Array.from({ length: command.connections }, () => connect(command.kind, command.port)));
       return {};
     case "load": {
       const before = cpuMicros();
-      const calls = await load(ask.inFlight, ask.durationMs);
+      const calls = await load(command.inFlight, command.durationMs);
       return { calls, cpuMicros: cpuMicros() - before };
     }
     case "disconnect":
@@ -51,7 +54,7 @@ async function carryOut(ask: Ask): Promise<Reply> {
   }
 }
 
-process.on("message", (ask: Ask) => {
-  carryOut(ask).then((reply) => process.send?.(reply));
+process.on("message", (command: Command) => {
+  execute(command).then((reply) => process.send?.(reply));
 });
 process.on("disconnect", () => process.exit(0));

@@ -1,14 +1,15 @@
+/** The three gRPC clients that `bench:grpc` compares, behind one interface. */
 import { once } from "node:events";
 import http2 from "node:http2";
 import grpc from "@grpc/grpc-js";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
-import { type Answer, frame, KEY, type Kind, RANGE } from "./shared.ts";
+import { type RangeResult, frame, KEY, type Kind, RANGE } from "./shared.ts";
 
 export interface Client {
-  /** Makes one call; `done` runs when its answer is complete and decoded. */
-  call(done: (answer: Answer) => void): void;
+  /** Makes one call. `done` runs once the response is complete and decoded. */
+  call(done: (response: RangeResult) => void): void;
   close(): void;
 }
 
@@ -31,9 +32,9 @@ async function connectOurs(port: number): Promise<Client> {
   const options = { timeoutMs: TIMEOUT_MS };
   return {
     call(done) {
-      connection.unary(RANGE, KEY, options, (error, answer) => {
+      connection.unary(RANGE, KEY, options, (error, response) => {
         if (error !== null) throw error;
-        done(answer as Answer);
+        done(response as RangeResult);
       });
     },
     close: () => connection.close(),
@@ -78,13 +79,13 @@ async function connectGrpcJs(port: number): Promise<Client> {
     client.waitForReady(Date.now() + TIMEOUT_MS, (error) => (error === undefined ? resolve() : reject(error)));
   });
   const serialize = (message: Uint8Array): Buffer => RANGE.request.encode(message) as Buffer;
-  const deserialize = (bytes: Buffer): Answer => RANGE.response.decode(bytes);
+  const deserialize = (bytes: Buffer): RangeResult => RANGE.response.decode(bytes);
   return {
     call(done) {
       const options = { deadline: Date.now() + TIMEOUT_MS };
-      client.makeUnaryRequest<Uint8Array, Answer>(RANGE.path, serialize, deserialize, KEY, options, (error, answer) => {
+      client.makeUnaryRequest<Uint8Array, RangeResult>(RANGE.path, serialize, deserialize, KEY, options, (error, response) => {
         if (error !== null) throw error;
-        done(answer as Answer);
+        done(response as RangeResult);
       });
     },
     close: () => client.close(),

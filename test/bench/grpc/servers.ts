@@ -1,3 +1,4 @@
+/** The three gRPC servers that `bench:grpc` compares. Each serves the same unary method. */
 import http2 from "node:http2";
 import type { AddressInfo } from "node:net";
 import grpc from "@grpc/grpc-js";
@@ -5,16 +6,16 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
-import { type Answer, frame, type Kind, RANGE, VALUE } from "./shared.ts";
+import { type RangeResult, frame, type Kind, RANGE, VALUE } from "./shared.ts";
 
 let revision = 0;
 
-function answer(key: Uint8Array): Answer {
+function handleRange(key: Uint8Array): RangeResult {
   revision = (revision + 1) >>> 0;
   return { revision, key, value: VALUE };
 }
 
-/** Starts a server of one kind in this process and returns its port. */
+/** Starts a server of the given implementation in this process and returns its port. */
 export function listen(kind: Kind): Promise<number> {
   switch (kind) {
     case "faultline":
@@ -28,7 +29,7 @@ export function listen(kind: Kind): Promise<number> {
 
 async function listenOurs(): Promise<number> {
   const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
-  server.unary(RANGE, answer);
+  server.unary(RANGE, handleRange);
   const listener = await nodeStreams.listen({ host: "127.0.0.1", port: 0 }, (stream) => server.accept(stream));
   return listener.address.port;
 }
@@ -41,7 +42,7 @@ function listenHttp2(): Promise<number> {
     stream.on("error", () => {});
     stream.on("end", () => {
       const request = parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
-      const message = RANGE.response.encode(answer(RANGE.request.decode(request.subarray(5))));
+      const message = RANGE.response.encode(handleRange(RANGE.request.decode(request.subarray(5))));
       stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
       stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
       stream.end(frame(message));
@@ -62,13 +63,13 @@ function listenGrpcJs(): Promise<number> {
         responseStream: false,
         requestSerialize: (message: Uint8Array) => Buffer.from(message),
         requestDeserialize: (bytes: Buffer) => RANGE.request.decode(bytes),
-        responseSerialize: (message: Answer) => RANGE.response.encode(message) as Buffer,
+        responseSerialize: (message: RangeResult) => RANGE.response.encode(message) as Buffer,
         responseDeserialize: (bytes: Buffer) => RANGE.response.decode(bytes),
       },
     },
     {
-      range: (call: grpc.ServerUnaryCall<Uint8Array, Answer>, done: grpc.sendUnaryData<Answer>) =>
-        done(null, answer(call.request)),
+      range: (call: grpc.ServerUnaryCall<Uint8Array, RangeResult>, done: grpc.sendUnaryData<RangeResult>) =>
+        done(null, handleRange(call.request)),
     },
   );
   return new Promise((resolve, reject) => {

@@ -1,7 +1,8 @@
+/** Shared by the processes of `bench:grpc`: the benchmarked method, its codecs, and the IPC messages. */
 import type { Codec, Method } from "../../../src/base/codec.ts";
 
-/** About what an etcd Range asks and answers: a 32-byte key; a header's worth of numbers, the key and a 256-byte value. */
-export interface Answer {
+/** Approximates an etcd Range response: a revision, the 32-byte key and a 256-byte value. */
+export interface RangeResult {
   readonly revision: number;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -14,7 +15,7 @@ export const VALUE: Buffer = Buffer.alloc(VALUE_BYTES, "v");
 
 const REQUEST: Codec<Uint8Array> = { encode: (message) => message, decode: (bytes) => bytes };
 
-const RESPONSE: Codec<Answer> = {
+const RESPONSE: Codec<RangeResult> = {
   encode(message) {
     const bytes = Buffer.allocUnsafe(4 + KEY_BYTES + VALUE_BYTES);
     bytes.writeUInt32BE(message.revision, 0);
@@ -31,7 +32,7 @@ const RESPONSE: Codec<Answer> = {
   },
 };
 
-export const RANGE: Method<Uint8Array, Answer> = {
+export const RANGE: Method<Uint8Array, RangeResult> = {
   path: "/bench.KV/Range",
   requestStream: false,
   responseStream: false,
@@ -42,13 +43,13 @@ export const RANGE: Method<Uint8Array, Answer> = {
 export const KINDS = ["faultline", "node:http2", "grpc-js"] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** What the benchmark's own process asks of its children, and what they answer. */
-export type Ask =
-  | { readonly ask: "listen"; readonly kind: Kind }
-  | { readonly ask: "cpu" }
-  | { readonly ask: "connect"; readonly kind: Kind; readonly port: number; readonly connections: number }
-  | { readonly ask: "load"; readonly inFlight: number; readonly durationMs: number }
-  | { readonly ask: "disconnect" };
+/** An IPC message from the benchmark's main process to a child, which responds with a `Reply`. */
+export type Command =
+  | { readonly action: "listen"; readonly kind: Kind }
+  | { readonly action: "cpu" }
+  | { readonly action: "connect"; readonly kind: Kind; readonly port: number; readonly connections: number }
+  | { readonly action: "load"; readonly inFlight: number; readonly durationMs: number }
+  | { readonly action: "disconnect" };
 
 export interface Reply {
   readonly port?: number;
@@ -56,7 +57,7 @@ export interface Reply {
   readonly calls?: number;
 }
 
-/** A length-prefixed gRPC message, for the one who does the framing by hand. */
+/** Adds gRPC's length prefix to a message, for the node:http2 client and server. */
 export function frame(message: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(5 + message.length);
   bytes[0] = 0;

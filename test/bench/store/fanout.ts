@@ -1,11 +1,11 @@
-/** One change told to a thousand watchers: events delivered for each second of server CPU. */
+/** Watch fan-out benchmark: every put is delivered to 1,000 watchers. Measures events per second of server CPU. */
 
 import { assert } from "../../../src/base/assert.ts";
 import type { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { median } from "../../../src/harness/stats/median.ts";
 import { WatchCreateRequest, WatchRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../src/proto/gen/rpc.ts";
-import type { Figure } from "./figures.ts";
+import type { Measurement } from "./measurements.ts";
 import { connectAll, load, rawMethod } from "./load.ts";
 import { PREFIX, PREFIX_END, putIn } from "./requests.ts";
 import type { BenchServer } from "./servers.ts";
@@ -16,7 +16,7 @@ export interface FanoutOptions {
   readonly theirs: BenchServer | null;
   readonly rounds: number;
   readonly durationMs: number;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 interface Shape {
@@ -26,13 +26,15 @@ interface Shape {
   readonly watchers: number;
 }
 
-/** Each 1,000 watchers: Kubernetes' API server has one watcher a stream, others many. */
+/**
+ * Both shapes have 1,000 watchers. Kubernetes' API server opens one stream per watcher; other clients share a stream.
+ */
 const SHAPES: readonly Shape[] = [
   { name: "10 connections x 100 streams x 1 watcher", connections: 10, streams: 100, watchers: 1 },
   { name: "10 connections x 1 stream x 100 watchers", connections: 10, streams: 1, watchers: 100 },
 ];
 const PUTS_IN_FLIGHT = 4;
-/** Before anything counts: a server's first seconds are its compiler's. */
+/** Rounds that are discarded, because JIT compilation dominates a server's first seconds. */
 const WARM_UP_ROUNDS = 3;
 const EVENTS_TAG = (11 << 3) | 2;
 const CREATED_TAG = (3 << 3) | 0;
@@ -40,15 +42,15 @@ const CREATED_TAG = (3 << 3) | 0;
 interface Sample {
   readonly perCpuSecond: number;
   readonly perSecond: number;
-  /** Of this process: near 1 it is itself what limits the events per second (not those per CPU second). */
+  /** CPU cores used by this process. Near 1, the client limits events per second (but not events per CPU second). */
   readonly clientCores: number;
 }
 
-export async function measureFanout(options: FanoutOptions): Promise<readonly Figure[]> {
-  const figures: Figure[] = [];
+export async function measureFanout(options: FanoutOptions): Promise<readonly Measurement[]> {
+  const measurements: Measurement[] = [];
   const programs = [options.ours, ...(options.theirs === null ? [] : [options.theirs])];
   for (const shape of SHAPES) {
-    options.say(`watch fan-out: ${shape.name}`);
+    options.log(`watch fan-out: ${shape.name}`);
     const clusters: BenchCluster[] = [];
     try {
       for (const program of programs) clusters.push(await BenchCluster.start({ program, members: 1 }));
@@ -58,12 +60,12 @@ export async function measureFanout(options: FanoutOptions): Promise<readonly Fi
           const sample = await measure(cluster, shape, options.durationMs);
           if (round >= 0) samples[i]?.push(sample);
         }
-      figures.push(...figuresOf(shape, samples[0] as Sample[], samples[1] ?? null));
+      measurements.push(...summarize(shape, samples[0] as Sample[], samples[1] ?? null));
     } finally {
       await Promise.all(clusters.map((cluster) => cluster.stop()));
     }
   }
-  return figures;
+  return measurements;
 }
 
 async function measure(cluster: BenchCluster, shape: Shape, durationMs: number): Promise<Sample> {
@@ -71,21 +73,21 @@ async function measure(cluster: BenchCluster, shape: Shape, durationMs: number):
   const watching = await connectAll(member, shape.connections);
   const writing = await connectAll(member, 1);
   try {
-    const audience = new Audience(watching, shape);
-    await audience.created();
+    const watchers = new Watchers(watching, shape);
+    await watchers.created();
     const startMs = performance.now();
     const before = cluster.cpuSeconds();
     const clientBefore = process.cpuUsage();
     const { calls } = await load(writing, PUTS_IN_FLIGHT, putIn(1), { durationMs });
-    const due = calls * shape.connections * shape.streams * shape.watchers;
-    await audience.heard(due);
-    assert(audience.events === due, "every watcher is told every put once", { due, heard: audience.events });
+    const expected = calls * shape.connections * shape.streams * shape.watchers;
+    await watchers.received(expected);
+    assert(watchers.events === expected, "every watcher receives every put exactly once", { expected, received: watchers.events });
     const cpuSeconds = cluster.cpuSeconds() - before;
     const seconds = (performance.now() - startMs) / 1000;
     const { user, system } = process.cpuUsage(clientBefore);
     return {
-      perCpuSecond: audience.events / cpuSeconds,
-      perSecond: audience.events / seconds,
+      perCpuSecond: watchers.events / cpuSeconds,
+      perSecond: watchers.events / seconds,
       clientCores: (user + system) / 1e6 / seconds,
     };
   } finally {
@@ -93,12 +95,12 @@ async function measure(cluster: BenchCluster, shape: Shape, durationMs: number):
   }
 }
 
-/** All the watchers; counts what they hear without making objects of it. */
-class Audience {
+/** Opens all the watchers and counts their events, without decoding the responses into objects. */
+class Watchers {
   events = 0;
   #created = 0;
   readonly #watchers: number;
-  #wanted: { readonly count: () => number; readonly least: number; readonly reached: () => void } | null = null;
+  #waiter: { readonly count: () => number; readonly minimum: number; readonly reached: () => void } | null = null;
 
   constructor(connections: readonly GrpcConnection[], { streams, watchers }: Shape) {
     this.#watchers = connections.length * streams * watchers;
@@ -110,7 +112,7 @@ class Audience {
         const opened = connection.stream(
           method,
           {},
-          { message: (bytes) => this.#hear(bytes), closed: () => undefined },
+          { message: (bytes) => this.#onMessage(bytes), closed: () => undefined },
         );
         for (let watcher = 0; watcher < watchers; watcher++) opened.send(request);
       }
@@ -120,24 +122,24 @@ class Audience {
     return this.#wait(() => this.#created, this.#watchers);
   }
 
-  heard(least: number): Promise<void> {
-    return this.#wait(() => this.events, least);
+  received(minimum: number): Promise<void> {
+    return this.#wait(() => this.events, minimum);
   }
 
-  #wait(count: () => number, least: number): Promise<void> {
+  #wait(count: () => number, minimum: number): Promise<void> {
     return new Promise((reached) => {
-      this.#wanted = { count, least, reached };
-      this.#look();
+      this.#waiter = { count, minimum, reached };
+      this.#resolveIfReached();
     });
   }
 
-  #look(): void {
-    if (this.#wanted === null || this.#wanted.count() < this.#wanted.least) return;
-    this.#wanted.reached();
-    this.#wanted = null;
+  #resolveIfReached(): void {
+    if (this.#waiter === null || this.#waiter.count() < this.#waiter.minimum) return;
+    this.#waiter.reached();
+    this.#waiter = null;
   }
 
-  #hear(bytes: Uint8Array): void {
+  #onMessage(bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; ) {
       const tag = bytes[at++] as number;
       if (tag === EVENTS_TAG) this.events++;
@@ -146,18 +148,18 @@ class Audience {
       let byte = 0x80;
       for (let shift = 0; byte >= 0x80; shift += 7) {
         byte = bytes[at++] as number;
-        // Lengths fit; of larger numbers only the end matters.
+        // Lengths fit in 28 bits. Larger varints only need to be skipped.
         if (shift < 28) value |= (byte & 0x7f) << shift;
       }
       if ((tag & 7) === 2) at += value;
     }
-    this.#look();
+    this.#resolveIfReached();
   }
 }
 
-function figuresOf(shape: Shape, ours: Sample[], theirs: Sample[] | null): readonly Figure[] {
-  const section = "Watch: every put told to 1,000 watchers";
-  const figure = (name: string, unit: string, of: (sample: Sample) => number, target: Figure["target"]): Figure => ({
+function summarize(shape: Shape, ours: Sample[], theirs: Sample[] | null): readonly Measurement[] {
+  const section = "Watch: every put delivered to 1,000 watchers";
+  const measurement = (name: string, unit: string, of: (sample: Sample) => number, target: Measurement["target"]): Measurement => ({
     section,
     name: `${shape.name}: ${name}`,
     unit,
@@ -166,8 +168,8 @@ function figuresOf(shape: Shape, ours: Sample[], theirs: Sample[] | null): reado
     target,
   });
   return [
-    figure("events per CPU second", "/s", ({ perCpuSecond }) => perCpuSecond, { kind: "ratio-at-least", value: 5 }),
-    figure("events", "/s", ({ perSecond }) => perSecond, null),
-    figure("the client's own CPU", "cores", ({ clientCores }) => clientCores, null),
+    measurement("events per CPU second", "/s", ({ perCpuSecond }) => perCpuSecond, { kind: "ratio-at-least", value: 5 }),
+    measurement("events", "/s", ({ perSecond }) => perSecond, null),
+    measurement("client CPU", "cores", ({ clientCores }) => clientCores, null),
   ];
 }

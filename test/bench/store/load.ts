@@ -1,4 +1,7 @@
-/** Closed-loop load of unary calls that costs next to nothing: requests are bytes that exist already, answers stay bytes. */
+/**
+ * A closed-loop generator of unary calls with minimal client overhead: requests are pre-encoded, and responses are not
+ * decoded.
+ */
 import type { Codec, Method } from "../../../src/base/codec.ts";
 import { Histogram } from "../../../src/base/histogram.ts";
 import type { GrpcConnection } from "../../../src/grpc/connection.ts";
@@ -6,38 +9,38 @@ import type { BenchMember } from "./servers.ts";
 
 const BYTES: Codec<Uint8Array> = { encode: (bytes) => bytes, decode: (bytes) => bytes };
 
-/** `method` with requests and answers left as bytes. */
+/** Returns `method` with codecs that pass requests and responses through as bytes. */
 export function rawMethod<Request, Response>(method: Method<Request, Response>): Method<Uint8Array, Uint8Array> {
   return { ...method, request: BYTES, response: BYTES };
 }
 
 export interface Calls {
   readonly method: Method<Uint8Array, Uint8Array>;
-  /** Of the next call. */
+  /** Returns the encoded request for the next call. */
   readonly next: () => Uint8Array;
 }
 
-export interface Loaded {
+export interface LoadResult {
   readonly calls: number;
   readonly seconds: number;
   readonly latency: Histogram;
 }
 
-/** So many connections to one member; closed by their owner. */
+/** Opens `count` connections to one member. The caller closes them. */
 export function connectAll(member: BenchMember, count: number): Promise<readonly GrpcConnection[]> {
   return Promise.all(Array.from({ length: count }, () => member.connect()));
 }
 
 /**
- * `inFlight` calls on each connection, each followed by the next, for `durationMs`; with `callsMax` until so many have been made.
- * Resolves when all have been answered; rejects with the first error.
+ * Keeps `inFlight` calls open on each connection until `durationMs` has passed or `callsMax` calls have started.
+ * Resolves when all have completed; rejects with the first error.
  */
 export function load(
   connections: readonly GrpcConnection[],
   inFlight: number,
   calls: Calls,
   until: { readonly durationMs: number; readonly callsMax?: number },
-): Promise<Loaded> {
+): Promise<LoadResult> {
   const { method, next } = calls;
   const latency = new Histogram();
   const startMs = performance.now();
@@ -65,7 +68,7 @@ export function load(
   });
 }
 
-/** One unary call. */
+/** Makes one unary call and resolves with its response. */
 export function call<Request, Response>(
   connection: GrpcConnection,
   method: Method<Request, Response>,

@@ -1,21 +1,23 @@
-/** A store with many keys: what filling it costs, what it holds in memory, and how soon it serves again after a stop and after a kill. */
-
+/**
+ * Benchmark of a store with many keys: the cost of filling it, its memory use, and its restart time after SIGTERM and
+ * after SIGKILL.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { RangeRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
-import type { Figure, Target } from "./figures.ts";
+import type { Measurement, Target } from "./measurements.ts";
 import { call, connectAll, load } from "./load.ts";
-import { fillFrom, PREFIX, PREFIX_END, PUTS_A_TXN } from "./requests.ts";
-import type { BenchServer } from "./servers.ts";
+import { fillFrom, PREFIX, PREFIX_END, PUTS_PER_TXN } from "./requests.ts";
+import { type BenchServer } from "./servers.ts";
 import { BenchCluster, type BenchMember } from "./servers.ts";
 
 export interface MillionOptions {
   readonly ours: BenchServer;
   readonly theirs: BenchServer | null;
   readonly keys: number;
-  /** Before memory is looked at: for what the fill has left behind to be written, and for a collector that runs by itself. */
+  /** Time to wait before reading memory use, so that pending writes are flushed and idle garbage collection runs. */
   readonly settleMs: number;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 interface Result {
@@ -31,15 +33,15 @@ interface Result {
 }
 
 const TXNS_IN_FLIGHT = 8;
-const FILL_LIMIT_MS = 30 * 60_000;
+const FILL_TIMEOUT_MS = 30 * 60_000;
 const MEBIBYTE = 1024 * 1024;
 
-export async function measureMillion(options: MillionOptions): Promise<readonly Figure[]> {
+export async function measureMillion(options: MillionOptions): Promise<readonly Measurement[]> {
   const { keys } = options;
   const ours = await measure(options.ours, options);
   const theirs = options.theirs === null ? null : await measure(options.theirs, options);
-  const section = `${keys.toLocaleString("en")} keys of 32 bytes with values of 256, one member`;
-  const figure = (name: string, unit: string, of: (result: Result) => number, target: Target | null): Figure => ({
+  const section = `${keys.toLocaleString("en")} keys (32-byte keys, 256-byte values), one member`;
+  const measurement = (name: string, unit: string, of: (result: Result) => number, target: Target | null): Measurement => ({
     section,
     name,
     unit,
@@ -47,42 +49,42 @@ export async function measureMillion(options: MillionOptions): Promise<readonly 
     theirs: theirs === null ? null : of(theirs),
     target,
   });
-  const noMore: Target = { kind: "ratio-at-most", value: 1 };
+  const atMostGoEtcd: Target = { kind: "ratio-at-most", value: 1 };
   return [
-    figure("fill, txns of 100 puts", "keys/s", ({ fillPerSecond }) => fillPerSecond, null),
-    figure("fill: server CPU a key", "us", ({ fillCpuMicros }) => fillCpuMicros, null),
-    figure("resident memory after it", "MiB", ({ filledBytes }) => filledBytes / MEBIBYTE, noMore),
-    figure("  of it no pages of files", "MiB", ({ filledAnonymousBytes }) => filledAnonymousBytes / MEBIBYTE, null),
-    figure("start-up", "s", ({ startSeconds }) => startSeconds, { kind: "at-most", value: 10 }),
-    figure("start-up: server CPU", "s", ({ startCpuSeconds }) => startCpuSeconds, null),
-    figure("start-up after a kill", "s", ({ killedStartSeconds }) => killedStartSeconds, {
+    measurement("fill, txns of 100 puts", "keys/s", ({ fillPerSecond }) => fillPerSecond, null),
+    measurement("fill: server CPU per key", "us", ({ fillCpuMicros }) => fillCpuMicros, null),
+    measurement("resident memory after fill", "MiB", ({ filledBytes }) => filledBytes / MEBIBYTE, atMostGoEtcd),
+    measurement("  of which anonymous", "MiB", ({ filledAnonymousBytes }) => filledAnonymousBytes / MEBIBYTE, null),
+    measurement("start-up", "s", ({ startSeconds }) => startSeconds, { kind: "at-most", value: 10 }),
+    measurement("start-up: server CPU", "s", ({ startCpuSeconds }) => startCpuSeconds, null),
+    measurement("start-up after SIGKILL", "s", ({ killedStartSeconds }) => killedStartSeconds, {
       kind: "at-most",
       value: 10,
     }),
-    figure("resident memory after start-up", "MiB", ({ startedBytes }) => startedBytes / MEBIBYTE, noMore),
-    figure("  of it no pages of files", "MiB", ({ startedAnonymousBytes }) => startedAnonymousBytes / MEBIBYTE, null),
+    measurement("resident memory after start-up", "MiB", ({ startedBytes }) => startedBytes / MEBIBYTE, atMostGoEtcd),
+    measurement("  of which anonymous", "MiB", ({ startedAnonymousBytes }) => startedAnonymousBytes / MEBIBYTE, null),
   ];
 }
 
-async function measure(program: BenchServer, { keys, settleMs, say }: MillionOptions): Promise<Result> {
+async function measure(program: BenchServer, { keys, settleMs, log }: MillionOptions): Promise<Result> {
   const kind = program.kind === "ts" ? "etcd-ts" : "Go etcd";
   const cluster = await BenchCluster.start({ program, members: 1 });
   try {
     const [member] = cluster.members as [BenchMember];
-    say(`${kind}: filling ${keys} keys`);
+    log(`${kind}: filling ${keys} keys`);
     const before = cluster.cpuSeconds();
     const seconds = await fill(member, keys);
     const cpuSeconds = cluster.cpuSeconds() - before;
     await delay(settleMs);
     const filled = member.memory();
-    say(`${kind}: starting again`);
+    log(`${kind}: restarting`);
     const startSeconds = await restart(member, "SIGTERM");
     const startCpuSeconds = member.cpuSeconds();
-    await holds(member, keys);
+    await assertKeyCount(member, keys);
     await delay(settleMs);
     const started = member.memory();
     const killedStartSeconds = await restart(member, "SIGKILL");
-    await holds(member, keys);
+    await assertKeyCount(member, keys);
     return {
       fillPerSecond: keys / seconds,
       fillCpuMicros: (cpuSeconds / keys) * 1e6,
@@ -99,16 +101,16 @@ async function measure(program: BenchServer, { keys, settleMs, say }: MillionOpt
   }
 }
 
-/** Returns how many seconds it took. */
+/** Writes `keys` keys and returns the elapsed time in seconds. */
 export async function fill(member: BenchMember, keys: number): Promise<number> {
   const connections = await connectAll(member, 1);
-  const limit = { durationMs: FILL_LIMIT_MS, callsMax: keys / PUTS_A_TXN };
+  const limit = { durationMs: FILL_TIMEOUT_MS, callsMax: keys / PUTS_PER_TXN };
   const { seconds } = await load(connections, TXNS_IN_FLIGHT, fillFrom(0), limit);
   for (const connection of connections) connection.close();
   return seconds;
 }
 
-/** Returns how many seconds passed until it served, from its start on. */
+/** Restarts the member. Returns the seconds from process start until it serves requests. */
 async function restart(member: BenchMember, signal: "SIGTERM" | "SIGKILL"): Promise<number> {
   await member.kill(signal);
   const startMs = performance.now();
@@ -117,11 +119,11 @@ async function restart(member: BenchMember, signal: "SIGTERM" | "SIGKILL"): Prom
   return (performance.now() - startMs) / 1000;
 }
 
-/** A benchmark of a store that lost something would be worth nothing. */
-async function holds(member: BenchMember, keys: number): Promise<void> {
+/** Throws unless the member has exactly `keys` keys: results from a store that lost data would be meaningless. */
+async function assertKeyCount(member: BenchMember, keys: number): Promise<void> {
   const connection = await member.connect();
   const request = RangeRequest.create({ key: PREFIX, rangeEnd: PREFIX_END, countOnly: true });
   const { count } = await call(connection, KV.Range, request);
   connection.close();
-  if (count !== keys) throw new Error(`${member.name} holds ${count} of ${keys} keys`);
+  if (count !== keys) throw new Error(`${member.name} has ${count} of ${keys} keys`);
 }

@@ -1,10 +1,11 @@
 /**
- * Loaded into a server before its own code (`node --import`): how long its event loop stands still. A timer is due every
- * millisecond; when it comes later, the loop was busy, or its thread waited for a core that another process had: Linux says for how
- * long. In an idle process all of it takes 10 % of a core, 6 of them the timer alone; the server itself knows nothing of it.
+ * Measures event loop pauses in a server that preloads this module (`node --import`); the server's code is unaware of
+ * it. A timer is readSchedStat every millisecond. If it fires late, either the loop was busy or its thread was waiting
+ * for a CPU, and Linux's schedstat gives the waiting time. In an idle process the meter uses 10 % of a core, the timer
+ * alone 6 %.
  *
- * Loaded as `pause-meter.js?where` it also says in which functions the longest pause was spent: a sample of the stack every half
- * millisecond, which makes pauses a little longer.
+ * Loaded as `pause-meter.js?where`, it also reports the functions in which the longest pause was spent. That samples
+ * the stack every 0.5 ms, which makes pauses slightly longer.
  */
 
 import { openSync, readSync } from "node:fs";
@@ -12,28 +13,32 @@ import { Session } from "node:inspector";
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import { callersWithin } from "./pause-profile.ts";
 
-/** Milliseconds; the answer to the message "pauses", which also begins anew. */
+/** The reply to the IPC message "pauses", which also resets the meter. All times are in milliseconds. */
 export interface Pauses {
-  /** Between two turns of the loop, by the clock: at most one millisecond more than the pause. */
+  /** The longest wall-clock gap between two timer ticks. It exceeds the pause by at most 1 ms. */
   readonly wallMs: number;
   /**
-   * The longest without the time that others took from it: for which its thread was ready to run and had no core, or for which the
-   * loop had nothing to do and was woken late, as it is where the host takes a core from the machine. Which of the two overlap is not
-   * known, so the longer one is taken off: no pause is shorter than it was. A thread that never gave up its core and neither ran nor
-   * was ready to run had its core taken by the host: that is not counted either.
+   * The longest pause, excluding delays that the process did not cause: run-queue wait, and late wake-ups of an idle
+   * loop (as when the hypervisor steals the CPU). Their overlap is unknown, so only the larger is subtracted, and a
+   * pause is never underestimated. Also excluded is steal time in which the thread neither ran, nor was runnable, nor
+   * yielded its CPU.
    */
   readonly ownMs: number;
-  /** Of that one: for how long its thread had a core. In the rest it waited, be it for the disk or for a thread that had no core. */
+  /**
+   * CPU time of the main thread during the longest pause. For the rest it waited, for example for the disk or another
+   * thread.
+   */
   readonly onCoreMs: number;
-  /** Of that one: what the collector of garbage took, and which kinds of it; it waits for helpers that may have no core either. */
+  /** Garbage collection time during the longest pause, including waits for GC helper threads that had no CPU. */
   readonly collectionMs: number;
+  /** The kind and duration of each garbage collection during the longest pause. */
   readonly collections: readonly string[];
-  /** The longest collection, wherever it was, and of which kind. */
+  /** The duration of the longest garbage collection, whether or not it fell in the longest pause. */
   readonly longestCollectionMs: number;
   readonly longestCollection: string;
-  /** How many pauses were longer than `LONG_MS`. */
+  /** Number of pauses longer than `LONG_MS`. */
   readonly longCount: number;
-  /** Where the longest one was spent; empty unless asked for. */
+  /** The functions in which the longest pause was spent. Empty unless the meter was loaded with `?where`. */
   readonly where: readonly string[];
 }
 
@@ -42,8 +47,8 @@ interface Interval {
   readonly endMs: number;
 }
 
-/** Of a thread, since it began. */
-interface Scheduled {
+/** A thread's cumulative CPU time and run-queue wait. */
+interface SchedStat {
   readonly onCoreMs: number;
   readonly waitedMs: number;
 }
@@ -55,15 +60,18 @@ interface Collection extends Interval {
 export const LONG_MS = 20;
 const EVERY_MS = 1;
 const SAMPLE_MICROS = 500;
-const TOLD_LATER_MS = 20;
-const LOOK_MAX_MS = 0.2;
-const LOOKS_MAX = 20;
-/** More of them between two questions are not told apart: the oldest are forgotten. */
+const GC_REPORT_DELAY_MS = 20;
+const READ_MAX_MS = 0.2;
+const READ_ATTEMPTS_MAX = 20;
+/** Maximum number of garbage collections kept between two reports. Beyond it, the older half is dropped. */
 const COLLECTIONS_MAX = 10_000;
-/** Of the main thread: nanoseconds on a core, nanoseconds waiting for one, and how often. */
+/**
+ * The main thread's scheduler statistics: nanoseconds on a CPU, nanoseconds in the run queue, and number of time
+ * slices.
+ */
 const SCHEDSTAT = "/proc/self/schedstat";
 const STATUS = "/proc/thread-self/status";
-/** Of a thread that runs, time on a core is counted at ticks of the kernel, 10 ms apart in the slowest: so much may not be told yet. */
+/** The longest kernel tick. A running thread's CPU time is only updated at ticks, so it can lag by this much. */
 const TICK_MS = 10;
 const KINDS: ReadonlyMap<number | undefined, string> = new Map([
   [constants.NODE_PERFORMANCE_GC_MINOR, "minor"],
@@ -76,33 +84,36 @@ const schedstat = openSync(SCHEDSTAT, "r");
 const status = openSync(STATUS, "r");
 const scratch = Buffer.alloc(4096);
 
-function scheduled(): Scheduled {
+function readSchedStat(): SchedStat {
   const length = readSync(schedstat, scratch, 0, scratch.length, 0);
   const [onCore, waited] = scratch.toString("latin1", 0, length).split(" ");
   return { onCoreMs: Number(onCore) / 1e6, waitedMs: Number(waited) / 1e6 };
 }
 
-function gaveUp(): number {
+function voluntarySwitches(): number {
   const length = readSync(status, scratch, 0, scratch.length, 0);
   return Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(scratch.toString("latin1", 0, length))?.[1]);
 }
 
-interface Moment extends Scheduled {
+interface Reading extends SchedStat {
   readonly nowMs: number;
-  /** How often the thread gave up its core, since it began. */
-  readonly gaveUp: number;
-  /** For how long the loop had nothing to do, since it began. */
+  /** The thread's cumulative number of voluntary context switches. */
+  readonly voluntarySwitches: number;
+  /** The event loop's cumulative idle time. */
   readonly idleMs: number;
 }
 
-/** Both of one moment: where the thread loses its core between the two looks, the wait would count as a pause. */
-function momentNow(): Moment {
-  for (let looks = 1; ; looks++) {
+/**
+ * Reads the clock and schedstat together. Retries if the thread was preempted in between, since that wait would count
+ * as a pause.
+ */
+function takeReading(): Reading {
+  for (let attempts = 1; ; attempts++) {
     const beforeMs = performance.now();
-    const found = scheduled();
+    const found = readSchedStat();
     const nowMs = performance.now();
-    if (nowMs - beforeMs < LOOK_MAX_MS || looks === LOOKS_MAX)
-      return { nowMs, ...found, gaveUp: gaveUp(), idleMs: performance.eventLoopUtilization().idle };
+    if (nowMs - beforeMs < READ_MAX_MS || attempts === READ_ATTEMPTS_MAX)
+      return { nowMs, ...found, voluntarySwitches: voluntarySwitches(), idleMs: performance.eventLoopUtilization().idle };
   }
 }
 
@@ -112,29 +123,29 @@ let onCoreMs = 0;
 let longCount = 0;
 let longest: Interval = { startMs: 0, endMs: 0 };
 let collections: Collection[] = [];
-let last = momentNow();
+let last = takeReading();
 
-function look(): void {
-  const moment = momentNow();
-  const passedMs = moment.nowMs - last.nowMs;
-  const ranMs = moment.onCoreMs - last.onCoreMs;
-  const heldMs = passedMs - Math.max(moment.waitedMs - last.waitedMs, moment.idleMs - last.idleMs);
-  const pauseMs = moment.gaveUp === last.gaveUp ? Math.min(heldMs, ranMs + TICK_MS) : heldMs;
+function onTick(): void {
+  const reading = takeReading();
+  const passedMs = reading.nowMs - last.nowMs;
+  const ranMs = reading.onCoreMs - last.onCoreMs;
+  const heldMs = passedMs - Math.max(reading.waitedMs - last.waitedMs, reading.idleMs - last.idleMs);
+  const pauseMs = reading.voluntarySwitches === last.voluntarySwitches ? Math.min(heldMs, ranMs + TICK_MS) : heldMs;
   if (pauseMs > LONG_MS) longCount++;
   if (pauseMs > ownMs) {
     ownMs = pauseMs;
     onCoreMs = ranMs;
-    longest = { startMs: last.nowMs, endMs: moment.nowMs };
+    longest = { startMs: last.nowMs, endMs: reading.nowMs };
   }
-  last = moment;
+  last = reading;
   wallMs = Math.max(wallMs, passedMs);
 }
 
-setInterval(look, EVERY_MS).unref();
+setInterval(onTick, EVERY_MS).unref();
 
 new PerformanceObserver((list) => {
   for (const entry of list.getEntries()) {
-    // Its type does not declare what it has beside.
+    // The type of `entry` does not declare `detail`.
     const {
       startTime: startMs,
       duration,
@@ -152,14 +163,14 @@ session?.post("Profiler.enable");
 session?.post("Profiler.setSamplingInterval", { interval: SAMPLE_MICROS });
 session?.post("Profiler.start");
 
-/** In the profiler's clock. */
+/** Converts a `performance.now()` time to the profiler's clock, in microseconds. */
 function microsOf(ms: number): number {
   return Number(process.hrtime.bigint()) / 1000 + (ms - performance.now()) * 1000;
 }
 
-function whereWas({ startMs, endMs }: Interval): readonly string[] {
+function functionsDuring({ startMs, endMs }: Interval): readonly string[] {
   let where: readonly string[] = [];
-  // A session of one's own thread answers before `post` returns.
+  // An inspector session on the same thread calls back before `post` returns.
   session?.post("Profiler.stop", (error, { profile }) => {
     if (error === null) where = callersWithin(profile, microsOf(startMs), microsOf(endMs));
   });
@@ -167,39 +178,39 @@ function whereWas({ startMs, endMs }: Interval): readonly string[] {
   return where;
 }
 
-function found(): Pauses {
+function buildReport(): Pauses {
   const within = collections.filter(({ startMs, endMs }) => startMs < longest.endMs && endMs > longest.startMs);
-  const lasted = ({ startMs, endMs }: Interval): number => endMs - startMs;
+  const durationOf = ({ startMs, endMs }: Interval): number => endMs - startMs;
   const top = collections.reduce<Collection | null>(
-    (most, each) => (most === null || lasted(each) > lasted(most) ? each : most),
+    (most, each) => (most === null || durationOf(each) > durationOf(most) ? each : most),
     null,
   );
   return {
     wallMs,
     ownMs,
     onCoreMs,
-    collectionMs: within.reduce((sum, each) => sum + lasted(each), 0),
-    collections: within.map((each) => `${each.kind} ${lasted(each).toFixed(1)}`),
-    longestCollectionMs: top === null ? 0 : lasted(top),
+    collectionMs: within.reduce((sum, each) => sum + durationOf(each), 0),
+    collections: within.map((each) => `${each.kind} ${durationOf(each).toFixed(1)}`),
+    longestCollectionMs: top === null ? 0 : durationOf(top),
     longestCollection: top?.kind ?? "none",
     longCount,
-    where: whereWas(longest),
+    where: functionsDuring(longest),
   };
 }
 
 process.on("message", (message) => {
   if (message !== "pauses") return;
-  look();
-  // Collections are told some turns of the loop later than they were.
+  onTick();
+  // Wait before replying: the observer reports garbage collections a few loop iterations after they happen.
   setTimeout(() => {
-    const answer = found();
+    const report = buildReport();
     wallMs = 0;
     ownMs = 0;
     longCount = 0;
     collections = [];
-    last = momentNow();
-    process.send?.(answer);
-  }, TOLD_LATER_MS);
+    last = takeReading();
+    process.send?.(report);
+  }, GC_REPORT_DELAY_MS);
 });
-// Whoever asks must not keep the server alive, nor end it by going away.
+// The IPC channel must not keep the server alive.
 process.channel?.unref();

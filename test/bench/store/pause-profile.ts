@@ -1,11 +1,11 @@
-/** What a CPU profile says of a stretch of time: which of the program's functions were running, callers before those they call. */
+/** Summarizes an interval of a CPU profile: which functions were on the stack, and in what share of the samples. */
 import type { Profiler, Runtime } from "node:inspector";
 
-/** Less of the samples is noise. */
+/** Functions in a smaller share of the samples are omitted as noise. */
 const SHARE_MIN = 0.1;
 const LINES_MAX = 14;
 
-/** Functions on the stack in a share of the samples, the largest share first; their own part where they did it themselves. */
+/** Returns one line per function with its total and self share of the interval's samples, largest total first. */
 export function callersWithin(profile: Profiler.Profile, fromMicros: number, toMicros: number): readonly string[] {
   const { nodes, samples = [], timeDeltas = [] } = profile;
   const parents = new Map<number, number>();
@@ -28,7 +28,7 @@ export function callersWithin(profile: Profiler.Profile, fromMicros: number, toM
     .filter(([name, times]) => times >= count * SHARE_MIN && name !== "(root)")
     .sort(([, a], [, b]) => b - a)
     .slice(0, LINES_MAX)
-    .map(([name, times]) => `${share(times, count)} (own ${share(own.get(name) ?? 0, count)}) ${name}`);
+    .map(([name, times]) => `${share(times, count)} (self ${share(own.get(name) ?? 0, count)}) ${name}`);
 }
 
 function add(counts: Map<string, number>, name: string): void {

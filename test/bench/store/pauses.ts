@@ -1,6 +1,6 @@
 /**
- * The longest pause of our server's event loop while it does what touches the whole store, and whether its cluster lost its leader over
- * it. Three members, a client that writes at a steady rate meanwhile.
+ * Measures the longest event loop pause of etcd-ts during operations on the whole store, and whether they cause a
+ * leader change. The cluster has three members, and a client writes at a steady rate throughout.
  */
 
 import { once } from "node:events";
@@ -23,7 +23,7 @@ import {
   WatchRequest,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
-import type { Figure } from "./figures.ts";
+import type { Measurement } from "./measurements.ts";
 import { call, connectAll, load, rawMethod } from "./load.ts";
 import { fill } from "./million.ts";
 import type { Pauses } from "./pause-meter.ts";
@@ -34,11 +34,11 @@ import { BenchCluster, type BenchMember } from "./servers.ts";
 export interface PausesOptions {
   readonly ours: BenchServer;
   readonly keys: number;
-  /** How long each load lasts that has no end of its own. */
+  /** Duration of the scenarios that would otherwise run forever. */
   readonly durationMs: number;
-  /** Say of each pause where it was spent: by a profile, which makes it longer. */
+  /** Whether to report the functions in which each pause was spent. Profiling makes the pauses longer. */
   readonly where: boolean;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 interface Context {
@@ -48,27 +48,27 @@ interface Context {
   readonly options: PausesOptions;
 }
 
-interface Work {
+interface Scenario {
   readonly name: string;
-  /** Whose pause counts; default: everybody's. */
+  /** The members whose pauses count. Default: all. */
   readonly watched?: (context: Context) => readonly BenchMember[];
-  /** False: its pause is printed only. */
-  readonly isJudged?: boolean;
+  /** If false, the pause is printed but not compared with `PAUSE_MAX_MS`. Default: true. */
+  readonly hasTarget?: boolean;
   readonly run: (context: Context) => Promise<unknown>;
 }
 
 const PAUSE_MAX_MS = 20;
-const COLLECTIONS_TOLD = 5;
+const COLLECTIONS_SHOWN = 5;
 const PAGE_KEYS = 10_000;
 const WRITE_EVERY_MS = 5;
-const CUT_READS = 5;
-const CUT_PAUSE_MS = 1000;
-const CUT_LIMIT_MS = 60_000;
-/** More than a leader keeps for a follower that was away, so that it needs a snapshot. */
+const ABORTED_READS = 5;
+const LOAD_AFTER_ABORT_MS = 1000;
+const FIRST_BYTES_TIMEOUT_MS = 60_000;
+/** More entries than a leader retains for a lagging follower, so that the follower needs a snapshot. */
 const MISSED_PUTS = 20_000;
-const CATCH_UP_LIMIT_MS = 300_000;
+const CATCH_UP_TIMEOUT_MS = 300_000;
 
-const WORKS: readonly Work[] = [
+const SCENARIOS: readonly Scenario[] = [
   {
     name: "puts, 1 x 100 (buffer commits)",
     run: async ({ leader, options }) => {
@@ -80,7 +80,7 @@ const WORKS: readonly Work[] = [
   { name: "count of the whole store", run: ({ leader }) => reads(leader, { countOnly: true }) },
   { name: "keys of the whole store", run: ({ leader }) => reads(leader, { keysOnly: true }) },
   { name: "whole store in one range", run: ({ leader }) => reads(leader, {}) },
-  { name: "whole store in one range, cut while it is sent", run: ({ leader }) => cutReads(leader) },
+  { name: "whole store in one range, aborted by the client", run: ({ leader }) => abortedReads(leader) },
   {
     name: "whole store sorted by value, the first 10",
     run: ({ leader }) => reads(leader, { sortTarget: 4, sortOrder: 1, limit: 10 }),
@@ -89,11 +89,11 @@ const WORKS: readonly Work[] = [
   { name: "whole store as a stream", run: ({ leader }) => rangeStream(leader) },
   { name: "HashKV on every member", run: hashEverywhere },
   { name: "watch replay of all revisions", run: ({ leader }) => replay(leader) },
-  // So that there is something to remove.
-  { name: "every tenth key again, txns of 100 puts", isJudged: false, run: rewrite },
+  // Creates old revisions for the compaction to remove.
+  { name: "overwrite a tenth of the keys, txns of 100 puts", hasTarget: false, run: rewrite },
   { name: "compaction to the newest revision", run: ({ leader }) => compact(leader) },
   {
-    name: "defragment of a follower (others)",
+    name: "defragment of a follower (pauses of the other members)",
     watched: ({ cluster, follower }) => cluster.members.filter((member) => member !== follower),
     run: ({ follower }) =>
       withConnection(follower, (connection) => call(connection, Maintenance.Defragment, DefragmentRequest.create({}))),
@@ -102,13 +102,16 @@ const WORKS: readonly Work[] = [
   { name: "sending a snapshot to a follower", watched: ({ leader }) => [leader], run: catchUp },
 ];
 
-/** One answer, and one entry of the log, each made as a whole: exempt. With many keys the leader is lost over them. */
-const WHOLE_WORKS: readonly Work[] = [
+/**
+ * Exempt from the pause target: each builds one response or applies one log entry atomically. With many keys they cost
+ * the leader its leadership.
+ */
+const EXEMPT_SCENARIOS: readonly Scenario[] = [
   { name: "whole store in one range of a txn", run: ({ leader }) => readInTxn(leader) },
   { name: "delete of the whole store", run: ({ leader }) => deleteAll(leader) },
 ];
 
-export async function measurePauses(options: PausesOptions): Promise<readonly Figure[]> {
+export async function measurePauses(options: PausesOptions): Promise<readonly Measurement[]> {
   const { ours: program, keys, where } = options;
   const cluster = await BenchCluster.start({ program, members: 3, pauses: where ? "where" : "how-long" });
   try {
@@ -116,102 +119,102 @@ export async function measurePauses(options: PausesOptions): Promise<readonly Fi
     const follower = cluster.members.find((member) => member !== leader) as BenchMember;
     const context = { cluster, leader, follower, options };
     const before = await leaderChanges(cluster);
-    const figures: Figure[] = [];
-    const filling = { name: "filling, txns of 100 puts", isJudged: false, run: () => fill(leader, keys) };
-    for (const work of [filling, ...WORKS]) figures.push(...(await measureWork(work, context)));
+    const measurements: Measurement[] = [];
+    const filling = { name: "filling, txns of 100 puts", hasTarget: false, run: () => fill(leader, keys) };
+    for (const scenario of [filling, ...SCENARIOS]) measurements.push(...(await measureScenario(scenario, context)));
     const changes = (await leaderChanges(cluster)) - before;
     const target = { kind: "at-most", value: 0 } as const;
-    figures.push({ section: SECTION, name: "leader changes", unit: "", ours: changes, theirs: null, target });
-    for (const work of WHOLE_WORKS) figures.push(await measureWhole(work, context));
-    return figures;
+    measurements.push({ section: SECTION, name: "leader changes", unit: "", ours: changes, theirs: null, target });
+    for (const scenario of EXEMPT_SCENARIOS) measurements.push(await measureExempt(scenario, context));
+    return measurements;
   } finally {
     await cluster.stop();
   }
 }
 
-const SECTION = "Longest pause of etcd-ts's event loop, three members, worst of them";
+const SECTION = "Longest pause of etcd-ts's event loop, worst of three members";
 
-async function measureWork(work: Work, context: Context): Promise<readonly Figure[]> {
-  context.options.say(`pauses: ${work.name}`);
-  const watched = work.watched?.(context) ?? context.cluster.members;
+async function measureScenario(scenario: Scenario, context: Context): Promise<readonly Measurement[]> {
+  context.options.log(`pauses: ${scenario.name}`);
+  const watched = scenario.watched?.(context) ?? context.cluster.members;
   await worstOf(watched);
   const before = machineTicks();
   const writer = new SteadyWriter(context.leader);
   try {
-    await work.run(context);
+    await scenario.run(context);
   } catch (error) {
     if (!(error instanceof GrpcError) || error.code !== StatusCode.UNIMPLEMENTED) throw error;
-    context.options.say(`pauses: ${work.name}: the server does not do that`);
+    context.options.log(`pauses: ${scenario.name}: not implemented by the server`);
     return [];
   } finally {
     await writer.end();
   }
   const worst = await worstOf(watched);
-  tell(worst, takenSince(before), context.options.say);
-  return [figureOf(work.name, worst, work.isJudged !== false)];
+  logPauses(worst, stealShareSince(before), context.options.log);
+  return [toMeasurement(scenario.name, worst, scenario.hasTarget !== false)];
 }
 
-/** Without other writes, which would fail with it. */
-async function measureWhole({ name, run }: Work, context: Context): Promise<Figure> {
+/** Measures an exempt scenario. There is no background writer, because its puts would fail when the leader is lost. */
+async function measureExempt({ name, run }: Scenario, context: Context): Promise<Measurement> {
   const { cluster, options } = context;
-  options.say(`pauses: ${name}`);
+  options.log(`pauses: ${name}`);
   await worstOf(cluster.members);
   const before = machineTicks();
   try {
     await run(context);
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
-    options.say(`  ${error.message}`);
+    options.log(`  ${error.message}`);
   }
   const worst = await worstOf(cluster.members);
-  tell(worst, takenSince(before), options.say);
-  return figureOf(name, worst, false);
+  logPauses(worst, stealShareSince(before), options.log);
+  return toMeasurement(name, worst, false);
 }
 
-function tell(
+function logPauses(
   { ownMs, onCoreMs, collections, longestCollection, longestCollectionMs, longCount, where }: Pauses,
-  takenShare: number,
-  say: PausesOptions["say"],
+  stealShare: number,
+  log: PausesOptions["log"],
 ): void {
-  const longest = `longest collection ${longestCollection} ${longestCollectionMs.toFixed(1)}`;
-  say(
-    `  ${ownMs.toFixed(1)} ms, ${onCoreMs.toFixed(1)} on a core, collectors in it [${some(collections)}]; ${longest}; ${longCount} pauses over ${PAUSE_MAX_MS} ms; the host took ${(100 * takenShare).toFixed(1)} % of the machine`,
+  const longest = `longest GC ${longestCollection} ${longestCollectionMs.toFixed(1)}`;
+  log(
+    `  ${ownMs.toFixed(1)} ms, ${onCoreMs.toFixed(1)} on CPU, GCs during it [${listCollections(collections)}]; ${longest}; ${longCount} pauses over ${PAUSE_MAX_MS} ms; CPU steal ${(100 * stealShare).toFixed(1)} %`,
   );
-  for (const line of where) say(`    ${line}`);
+  for (const line of where) log(`    ${line}`);
 }
 
-function some(collections: readonly string[]): string {
-  const more = collections.length - COLLECTIONS_TOLD;
-  return collections.slice(0, COLLECTIONS_TOLD).join() + (more > 0 ? ` and ${more} more` : "");
+function listCollections(collections: readonly string[]): string {
+  const more = collections.length - COLLECTIONS_SHOWN;
+  return collections.slice(0, COLLECTIONS_SHOWN).join() + (more > 0 ? ` and ${more} more` : "");
 }
 
-/** What a busy machine takes from the process is not its pause: judged is the rest. */
-function figureOf(name: string, { wallMs, ownMs, onCoreMs, collectionMs }: Pauses, judged: boolean): Figure {
-  const rest = `on a core ${onCoreMs.toFixed(0)}, collector ${collectionMs.toFixed(0)} of it; ${wallMs.toFixed(0)} by the clock`;
-  const target = judged ? ({ kind: "at-most", value: PAUSE_MAX_MS } as const) : null;
+/** The target applies to `ownMs`, which excludes delays caused by a busy machine. */
+function toMeasurement(name: string, { wallMs, ownMs, onCoreMs, collectionMs }: Pauses, hasTarget: boolean): Measurement {
+  const rest = `on CPU ${onCoreMs.toFixed(0)}, GC ${collectionMs.toFixed(0)}, wall clock ${wallMs.toFixed(0)}`;
+  const target = hasTarget ? ({ kind: "at-most", value: PAUSE_MAX_MS } as const) : null;
   return { section: SECTION, name: `${name} (${rest})`, unit: "ms", ours: ownMs, theirs: null, target };
 }
 
 interface Ticks {
   readonly all: number;
-  /** Of virtual cores that had work and no real core: collectors and disks wait longer then. */
-  readonly taken: number;
+  /** Steal time: a virtual CPU was runnable but had no physical CPU. It prolongs garbage collection and disk waits. */
+  readonly steal: number;
 }
 
-/** Of all cores, since the machine began. */
+/** Returns the CPU ticks of all cores since boot. */
 function machineTicks(): Ticks {
   const [, ...fields] = readFileSync("/proc/stat", "latin1").split("\n", 1).join().split(/\s+/);
-  // Behind the eighth, which is what the host took, stand parts of the first two.
+  // The eighth field is steal time. The later ones (guest time) are already included in the first two.
   const ticks = fields.slice(0, 8).map(Number);
-  return { all: ticks.reduce((sum, each) => sum + each, 0), taken: ticks[7] as number };
+  return { all: ticks.reduce((sum, each) => sum + each, 0), steal: ticks[7] as number };
 }
 
-function takenSince(before: Ticks): number {
+function stealShareSince(before: Ticks): number {
   const now = machineTicks();
-  return (now.taken - before.taken) / Math.max(1, now.all - before.all);
+  return (now.steal - before.steal) / Math.max(1, now.all - before.all);
 }
 
-/** Of the member with the longest, since it was last asked. */
+/** Resets the members' pause meters and returns the report with the longest pause. */
 async function worstOf(members: readonly BenchMember[]): Promise<Pauses> {
   const all = await Promise.all(members.map((member) => member.pauses()));
   return all.reduce((worst, each) => (each.ownMs > worst.ownMs ? each : worst));
@@ -224,7 +227,7 @@ async function leaderChanges(cluster: BenchCluster): Promise<number> {
   return sum;
 }
 
-/** One put after the other, a pause between them, as long as something else is measured. */
+/** Sends one put at a time, `WRITE_EVERY_MS` apart, in the background until `end` is called. */
 class SteadyWriter {
   #over = false;
   readonly #done: Promise<void>;
@@ -271,9 +274,12 @@ async function reads(member: BenchMember, request: Partial<RangeRequest>): Promi
   await withConnection(member, (connection) => call(connection, rawMethod(KV.Range), bytes));
 }
 
-/** Whoever asks goes away when the first bytes come, again and again: what was not sent is memory to be given back. */
-async function cutReads(member: BenchMember): Promise<void> {
-  for (let turn = 0; turn < CUT_READS; turn++) {
+/**
+ * Repeatedly requests the whole store and disconnects at the first bytes, so that the server must free the unsent
+ * response.
+ */
+async function abortedReads(member: BenchMember): Promise<void> {
+  for (let turn = 0; turn < ABORTED_READS; turn++) {
     const session = connect(member.clientUrl);
     const stream = session.request({
       ":method": "POST",
@@ -283,10 +289,10 @@ async function cutReads(member: BenchMember): Promise<void> {
     });
     const request = RangeRequest.encode(RangeRequest.create({ key: PREFIX, rangeEnd: PREFIX_END }));
     stream.end(Buffer.concat([messagePrefix(request.length), request]));
-    await once(stream, "data", { signal: AbortSignal.timeout(CUT_LIMIT_MS) });
+    await once(stream, "data", { signal: AbortSignal.timeout(FIRST_BYTES_TIMEOUT_MS) });
     session.destroy();
-    // What is left behind is collected while others are served.
-    await withConnection(member, (connection) => load([connection], 10, putIn(1000), { durationMs: CUT_PAUSE_MS }));
+    // Keep the server busy while it garbage-collects the abandoned response.
+    await withConnection(member, (connection) => load([connection], 10, putIn(1000), { durationMs: LOAD_AFTER_ABORT_MS }));
   }
 }
 
@@ -327,7 +333,7 @@ async function hashEverywhere({ cluster }: Context): Promise<void> {
     await withConnection(member, (connection) => call(connection, Maintenance.HashKV, HashKVRequest.create({})));
 }
 
-/** From the first revision to the one that is newest when it begins. */
+/** Watches from the first revision up to the one that is current at the start. */
 async function replay(member: BenchMember): Promise<void> {
   const revision = await withConnection(member, currentRevision);
   await withConnection(
@@ -390,7 +396,10 @@ async function deleteAll(member: BenchMember): Promise<void> {
   await withConnection(member, (connection) => call(connection, KV.DeleteRange, request));
 }
 
-/** The follower misses more than the leader keeps, so that it needs a snapshot; that it got one the leader's count says. */
+/**
+ * Stops the follower until it needs a snapshot, then lets it catch up. The leader's metric confirms that a snapshot was
+ * sent.
+ */
 async function catchUp({ cluster, leader, follower }: Context): Promise<void> {
   const before = await snapshotsSent(leader);
   await follower.kill("SIGTERM");
@@ -399,7 +408,7 @@ async function catchUp({ cluster, leader, follower }: Context): Promise<void> {
   );
   follower.start();
   await follower.ready();
-  const untilMs = performance.now() + CATCH_UP_LIMIT_MS;
+  const untilMs = performance.now() + CATCH_UP_TIMEOUT_MS;
   for (;;) {
     const revisions = Object.values(await cluster.revisions());
     if (revisions.every((revision) => revision !== null && revision >= (revisions[0] as number) - 100)) break;

@@ -1,4 +1,4 @@
-/** The requests of the benchmark, as bytes: keys of 32 bytes, values of 256. */
+/** The encoded requests of `bench:store`, with 32-byte keys and 256-byte values. */
 import {
   CompareResult,
   CompareTarget,
@@ -12,12 +12,12 @@ import { type Calls, rawMethod } from "./load.ts";
 
 const KEY_BYTES = 32;
 const VALUE_BYTES = 256;
-/** Below etcd's default limit of 128. */
-export const PUTS_A_TXN = 100;
+/** Stays below etcd's default `--max-txn-ops` of 128. */
+export const PUTS_PER_TXN = 100;
 
 const encoder = new TextEncoder();
 export const PREFIX: Uint8Array = encoder.encode("bench/");
-/** The first key behind all keys with that prefix. */
+/** The exclusive range end that covers all keys with `PREFIX`. */
 export const PREFIX_END: Uint8Array = encoder.encode("bench0");
 const VALUE: Uint8Array = new Uint8Array(VALUE_BYTES).fill(0x61);
 
@@ -34,13 +34,13 @@ export function readOne(serializable: boolean): Calls {
   return { method: RANGE, next: constant(RangeRequest.encode(RangeRequest.create({ key: keyAt(0), serializable }))) };
 }
 
-/** Of the first `count` keys. */
+/** A serializable range read of the first `count` keys. */
 export function readMany(count: number): Calls {
   const request = RangeRequest.create({ key: keyAt(0), rangeEnd: PREFIX_END, limit: count, serializable: true });
   return { method: RANGE, next: constant(RangeRequest.encode(request)) };
 }
 
-/** Over the first `keys` keys in turn. */
+/** Puts that cycle through the first `keys` keys (at most 1,000). */
 export function putIn(keys: number): Calls {
   const requests = Array.from({ length: Math.min(keys, 1000) }, (_, i) =>
     PutRequest.encode(PutRequest.create({ key: keyAt(i), value: VALUE })),
@@ -49,7 +49,7 @@ export function putIn(keys: number): Calls {
   return { method: PUT, next: () => requests[next++ % requests.length] as Uint8Array };
 }
 
-/** What Kubernetes' API server does to update an object: put if it is still as it was seen, else read it. */
+/** A txn shaped like a Kubernetes update: compare the mod revision, then put on success or get on failure. */
 export function compareAndPut(): Calls {
   const key = keyAt(0);
   const request = TxnRequest.create({
@@ -68,13 +68,13 @@ export function compareAndPut(): Calls {
   return { method: TXN, next: constant(TxnRequest.encode(request)) };
 }
 
-/** Puts the keys from `first` on, PUTS_A_TXN at a time, each once. */
+/** Txns that put consecutive keys starting at index `first`, `PUTS_PER_TXN` keys each. */
 export function fillFrom(first: number): Calls {
   let next = first;
   return {
     method: TXN,
     next: () => {
-      const success = Array.from({ length: PUTS_A_TXN }, () =>
+      const success = Array.from({ length: PUTS_PER_TXN }, () =>
         RequestOp.create({
           request: { kind: "requestPut", value: PutRequest.create({ key: keyAt(next++), value: VALUE }) },
         }),

@@ -1,5 +1,6 @@
-/** Clusters to be measured: ours or Go etcd, as processes of their own that talk to each other without anything between them. */
-
+/**
+ * Launches the clusters that benchmarks measure: etcd-ts or Go etcd processes that connect directly, without proxies.
+ */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -14,11 +15,11 @@ import { Cleanups, type Owner } from "../../support/owner.ts";
 import type { Pauses } from "./pause-meter.ts";
 
 const PAUSE_METER = new URL("./pause-meter.js", import.meta.url).href;
-const READY_LIMIT_MS = 300_000;
+const READY_TIMEOUT_MS = 300_000;
 const POLL_MS = 10;
-/** As Linux counts CPU time in /proc (USER_HZ). */
+/** The unit of CPU time in /proc (USER_HZ). */
 const TICK_SECONDS = 0.01;
-/** Nothing that is measured may run into the default of 2 GiB. */
+/** The backend quota, raised so that no benchmark hits the default of 2 GiB. */
 const QUOTA_BYTES = 8 * 1024 ** 3;
 
 /** This package's etcd-ts, or a Go etcd to compare it with. */
@@ -28,13 +29,13 @@ export interface ClusterOptions {
   readonly program: BenchServer;
   readonly members: number;
   readonly flags?: readonly string[];
-  /** Ours only: measure pauses of the event loop, for `BenchMember.pauses`; perhaps where they are spent, too. */
+  /** etcd-ts only: preload the pause meter for `BenchMember.pauses`. "where" also profiles the pauses. */
   readonly pauses?: "no" | "how-long" | "where";
-  /** Ours only: a CPU profile of each member, written into this folder when it stops. */
+  /** etcd-ts only: each member writes a CPU profile into this folder when it stops. */
   readonly profileDir?: string | null;
 }
 
-/** A server and what it costs. */
+/** A server process with accessors for its resource usage. */
 export class BenchMember extends ServerProcess {
   readonly name: string;
   readonly port: number;
@@ -45,28 +46,28 @@ export class BenchMember extends ServerProcess {
     this.port = options.clientPort;
   }
 
-  /** Also when it has a large store to load first. */
-  override ready(limitMs: number = READY_LIMIT_MS): Promise<void> {
-    return super.ready(limitMs);
+  /** Waits until the member serves requests. The default timeout allows for loading a large store. */
+  override ready(timeoutMs: number = READY_TIMEOUT_MS): Promise<void> {
+    return super.ready(timeoutMs);
   }
 
-  /** User and system, since its start. */
+  /** User plus system CPU time since the process started. */
   cpuSeconds(): number {
-    // The program's name, in parentheses, may contain anything.
+    // Skip the command name, which is in parentheses and may contain any character.
     const fields = this.#proc("stat")
       .replace(/^.*\) /s, "")
       .split(" ");
     return (Number(fields[11]) + Number(fields[12])) * TICK_SECONDS;
   }
 
-  /** What it holds in memory now: all of it, and the part that is not pages of files. */
+  /** The current resident set size, and the part of it that is not file-backed. */
   memory(): { readonly residentBytes: number; readonly anonymousBytes: number } {
     const status = this.#proc("status");
     const field = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(status)?.[1]) * 1024;
     return { residentBytes: field("VmRSS"), anonymousBytes: field("RssAnon") };
   }
 
-  /** A value of its metrics page, the sum where it is told by labels; null where it has none of that name. */
+  /** Scrapes /metrics once. The returned lookup sums a metric over its labels, and gives null for an unknown name. */
   async metrics(): Promise<(name: string) => number | null> {
     const text = await (await fetch(`${this.clientUrl}/metrics`)).text();
     return (name) => {
@@ -75,15 +76,15 @@ export class BenchMember extends ServerProcess {
     };
   }
 
-  /** The longest pauses of its event loop since they were last asked for. */
+  /** Returns the pause meter's report since the previous call. */
   async pauses(): Promise<Pauses> {
-    const answer = once(this.process, "message");
+    const reply = once(this.process, "message");
     this.process.send("pauses");
-    const [pauses] = (await answer) as [Pauses];
+    const [pauses] = (await reply) as [Pauses];
     return pauses;
   }
 
-  /** Its owner closes it. */
+  /** Opens a gRPC connection, which the caller must close. */
   async connect(): Promise<GrpcConnection> {
     const stream = nodeStreams.connect({ host: "127.0.0.1", port: this.port });
     const connection = new GrpcConnection(stream, { clock: nodeClock });
@@ -99,14 +100,14 @@ export class BenchMember extends ServerProcess {
   }
 }
 
-/** Owns its processes, their ports and their data until `stop`, or until this process ends, be it by a signal. */
+/** Owns the members' processes, ports and data until `stop` is called or this process exits, including by a signal. */
 export class BenchCluster {
   readonly members: readonly BenchMember[];
   readonly #endings: Cleanups;
   readonly #isProfiled: boolean;
   readonly #probes: MemberProbes;
 
-  /** Resolves when every member serves. */
+  /** Resolves when every member serves requests. */
   static async start(options: ClusterOptions): Promise<BenchCluster> {
     const endings = new Cleanups();
     const members = await makeMembers(options, endings);
@@ -137,7 +138,7 @@ export class BenchCluster {
     }
   }
 
-  /** The revision each member has applied; null where it does not answer. */
+  /** The revision that each member has applied, or null for a member that does not respond. */
   revisions(): Promise<Readonly<Record<string, number | null>>> {
     return this.#probes.revisions();
   }
@@ -148,7 +149,7 @@ export class BenchCluster {
 
   async stop(): Promise<void> {
     this.#probes.close();
-    // Only who ends by itself writes its profile.
+    // A process writes its CPU profile only if it exits gracefully.
     if (this.#isProfiled) await Promise.all(this.members.map((member) => member.kill("SIGTERM")));
     await this.#endings.run();
   }

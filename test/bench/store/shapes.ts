@@ -1,30 +1,33 @@
-/** CPU and throughput of single requests beside Go etcd's, in the shapes of the design's table. */
+/**
+ * Compares CPU per request, throughput and p99 latency with Go etcd's. A shape is a number of connections and of
+ * requests in flight on each; a cell is one kind of request in one shape.
+ */
 
 import { median } from "../../../src/harness/stats/median.ts";
-import type { Figure, Target } from "./figures.ts";
+import type { Measurement, Target } from "./measurements.ts";
 import { type Calls, connectAll, load } from "./load.ts";
-import { compareAndPut, fillFrom, PUTS_A_TXN, putIn, readMany, readOne } from "./requests.ts";
-import type { BenchServer } from "./servers.ts";
+import { compareAndPut, fillFrom, putIn, readMany, readOne, PUTS_PER_TXN } from "./requests.ts";
+import { type BenchServer } from "./servers.ts";
 import { BenchCluster } from "./servers.ts";
 
 export interface ShapesOptions {
   readonly ours: BenchServer;
-  /** Null: nothing to compare with. */
+  /** Go etcd, or null to measure etcd-ts alone. */
   readonly theirs: BenchServer | null;
   readonly members: number;
   readonly rounds: number;
-  /** Of one measurement. */
+  /** Duration of one round of one cell. */
   readonly durationMs: number;
-  /** Only cells whose names begin so; empty: all. */
+  /** Measure only the cells whose names start with one of these prefixes. An empty list selects all. */
   readonly only: readonly string[];
-  /** Not null: our members write CPU profiles of their whole lives into this folder. */
+  /** If set, the etcd-ts members write CPU profiles of their whole lifetime into this folder. */
   readonly profileDir: string | null;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 interface Cell {
   readonly name: string;
-  /** Rounds that are not counted. */
+  /** Number of warm-up rounds, which are discarded. */
   readonly warmRounds: number;
   readonly connections: number;
   readonly inFlight: number;
@@ -34,7 +37,7 @@ interface Cell {
   readonly p99: Target | null;
 }
 
-/** One measurement. */
+/** The result of one round of one cell. */
 interface Sample {
   readonly cpuMicros: number;
   readonly perSecond: number;
@@ -46,13 +49,15 @@ const SHAPES = [
   { connections: 10, inFlight: 10 },
   { connections: 100, inFlight: 1 },
 ] as const;
-const MANY = 1000;
+const RANGE_KEYS = 1000;
 const WARM_ROUNDS = 1;
 const PUT_WARM_ROUNDS = 3;
-/** How many rounds' time of puts comes before all cells: followers compile only when there is something to follow, for seconds. */
+/**
+ * Length of the initial put load, in rounds. Followers need seconds of replication traffic to finish JIT compilation.
+ */
 const FIRST_WARM_ROUNDS = 8;
 
-/** The design's targets: which of them belong to which cell. */
+/** Lists the cells with their performance targets. */
 function cellsOf(members: number): readonly Cell[] {
   const cells = SHAPES.flatMap(({ connections, inFlight }): readonly Cell[] => {
     const shape = `${connections} x ${inFlight}`;
@@ -84,23 +89,25 @@ function cellsOf(members: number): readonly Cell[] {
   const none = { connections: 10, warmRounds: WARM_ROUNDS, cpu: null, throughput: null, p99: null };
   return [
     ...cells,
-    { ...none, name: "range of 1,000, 10 x 1", inFlight: 1, calls: readMany(MANY) },
+    { ...none, name: "range of 1,000, 10 x 1", inFlight: 1, calls: readMany(RANGE_KEYS) },
     { ...none, name: "txn (compare, put), 10 x 10", inFlight: 10, calls: compareAndPut() },
   ];
 }
 
-/** Both clusters run all the time; each cell is measured on one and the other in turn, in alternating order, after rounds to warm up. */
-export async function measureShapes(options: ShapesOptions): Promise<readonly Figure[]> {
-  const { members, rounds, durationMs, only, profileDir, say } = options;
+/**
+ * Both clusters stay up throughout. After warm-up rounds, each cell is measured on both, alternating which goes first.
+ */
+export async function measureShapes(options: ShapesOptions): Promise<readonly Measurement[]> {
+  const { members, rounds, durationMs, only, profileDir, log } = options;
   const cells = cellsOf(members).filter(({ name }) => only.length === 0 || only.some((part) => name.startsWith(part)));
   const programs = [options.ours, ...(options.theirs === null ? [] : [options.theirs])];
   const clusters: BenchCluster[] = [];
   try {
     for (const program of programs) clusters.push(await BenchCluster.start({ program, members, profileDir }));
     for (const cluster of clusters) await warmUp(cluster, FIRST_WARM_ROUNDS * durationMs);
-    const figures: Figure[] = [];
+    const measurements: Measurement[] = [];
     for (const cell of cells) {
-      say(`${members} member(s): ${cell.name}`);
+      log(`${members} member(s): ${cell.name}`);
       const samples: Sample[][] = clusters.map(() => []);
       for (let round = 0; round < rounds + cell.warmRounds; round++) {
         const order = clusters.map((_, i) => (round % 2 === 0 ? i : clusters.length - 1 - i));
@@ -109,18 +116,18 @@ export async function measureShapes(options: ShapesOptions): Promise<readonly Fi
           if (round >= cell.warmRounds) samples[i]?.push(sample);
         }
       }
-      figures.push(...figuresOf(cell, members, samples[0] as Sample[], samples[1] ?? null));
+      measurements.push(...summarize(cell, members, samples[0] as Sample[], samples[1] ?? null));
     }
-    return figures;
+    return measurements;
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.stop()));
   }
 }
 
-/** Leaves the keys that ranges read. */
+/** Writes the keys that the range cells read, then runs puts for `durationMs`. */
 async function warmUp(cluster: BenchCluster, durationMs: number): Promise<void> {
   const connections = await connectAll(await cluster.leader(), 10);
-  await load(connections, 1, fillFrom(0), { durationMs: 60_000, callsMax: MANY / PUTS_A_TXN });
+  await load(connections, 1, fillFrom(0), { durationMs: 60_000, callsMax: RANGE_KEYS / PUTS_PER_TXN });
   await load(connections, 10, putIn(1), { durationMs });
   for (const connection of connections) connection.close();
 }
@@ -138,8 +145,8 @@ async function measure(cluster: BenchCluster, cell: Cell, durationMs: number): P
   }
 }
 
-function figuresOf(cell: Cell, members: number, ours: Sample[], theirs: Sample[] | null): readonly Figure[] {
-  const figure = (name: string, unit: string, of: (sample: Sample) => number, target: Target | null): Figure => ({
+function summarize(cell: Cell, members: number, ours: Sample[], theirs: Sample[] | null): readonly Measurement[] {
+  const measurement = (name: string, unit: string, of: (sample: Sample) => number, target: Target | null): Measurement => ({
     section: `${members === 1 ? "One member" : `${members} members`}, load on the leader`,
     name: `${cell.name}: ${name}`,
     unit,
@@ -148,8 +155,8 @@ function figuresOf(cell: Cell, members: number, ours: Sample[], theirs: Sample[]
     target,
   });
   return [
-    figure("server CPU", "us", ({ cpuMicros }) => cpuMicros, cell.cpu),
-    figure("throughput", "/s", ({ perSecond }) => perSecond, cell.throughput),
-    figure("p99", "ms", ({ p99Ms }) => p99Ms, cell.p99),
+    measurement("server CPU", "us", ({ cpuMicros }) => cpuMicros, cell.cpu),
+    measurement("throughput", "/s", ({ perSecond }) => perSecond, cell.throughput),
+    measurement("p99", "ms", ({ p99Ms }) => p99Ms, cell.p99),
   ];
 }

@@ -1,3 +1,4 @@
+/** Microbenchmarks of HTTP/2 frame parsing and gRPC message reassembly. */
 import type { Bench } from "tinybench";
 import { FrameParser, FrameType, writeFrameHeader } from "../../../src/grpc/frames.ts";
 import { MessageReader } from "../../../src/grpc/messages.ts";
@@ -6,7 +7,7 @@ const CALLS = 100;
 const HEADERS_BYTES = 10;
 const DATA_BYTES = 45;
 
-/** What 100 unary requests look like on a connection: HEADERS and DATA in turn. */
+/** The bytes of 100 unary requests on one connection: alternating HEADERS and DATA frames. */
 function requests(): Buffer {
   const parts: Buffer[] = [];
   for (let i = 0; i < CALLS; i++) {
@@ -37,7 +38,7 @@ export function addTasks(bench: Bench): void {
   });
   const message = Buffer.alloc(5 + 100_000);
   message.writeUInt32BE(100_000, 1);
-  bench.add("messages: gather 100 kB from frames of 16 kB", () => {
+  bench.add("messages: reassemble 100 kB from frames of 16 kB", () => {
     const reader = new MessageReader(1_000_000);
     for (let offset = 0; offset < message.length; offset += 16_384) {
       reader.push(message, offset, Math.min(message.length, offset + 16_384), { message() {} });

@@ -1,3 +1,4 @@
+/** Microbenchmarks of HPACK encoding and decoding. */
 import type { Bench } from "tinybench";
 import { HpackDecoder, HpackEncoder } from "../../../src/grpc/hpack.ts";
 
@@ -16,7 +17,10 @@ function decoder(): HpackDecoder<readonly string[]> {
   return new HpackDecoder({ tableMaxBytes: 4_096, listMaxBytes: 16_384, interpret: (fields) => fields });
 }
 
-/** Header blocks of a gRPC request: the first on a connection, a repeated one, and one whose time-out differs each time. */
+/**
+ * Covers three header blocks of a gRPC request: the first on a connection, a repeated one, and one with a varying
+ * timeout.
+ */
 export function addTasks(bench: Bench): void {
   const warm = new HpackEncoder(4_096);
   const first = encode(new HpackEncoder(4_096), "5S");
@@ -36,7 +40,7 @@ export function addTasks(bench: Bench): void {
   bench.add("hpack: decode a repeated request", () => {
     hot.decode(repeated, 0, repeated.length);
   });
-  bench.add("hpack: decode a request with a new time-out", () => {
+  bench.add("hpack: decode a request with a new timeout", () => {
     const block = varied[next++ & 1_023] as Buffer;
     hot.decode(block, 0, block.length);
   });

@@ -1,4 +1,4 @@
-/** What the store and its requests cost in CPU, a step at a time and in memory: no disk, no network, no log. */
+/** Microbenchmarks of the MVCC store and of request codecs, in memory: no disk, network or Raft log. */
 import type { Bench } from "tinybench";
 import type { Revision } from "../../../src/base/ids.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
@@ -15,16 +15,16 @@ const VALUE = new Uint8Array(256).fill(0x61);
 export function addTasks(bench: Bench): void {
   addStoreTasks(bench);
   const put = PutRequest.encode(PutRequest.create({ key: keyAt(1), value: VALUE }));
-  bench.add("messages: read a put", () => {
+  bench.add("messages: decode a put", () => {
     PutRequest.decode(put);
   });
   const range = RangeRequest.encode(RangeRequest.create({ key: keyAt(1), serializable: true }));
-  bench.add("messages: read a range", () => {
+  bench.add("messages: decode a range", () => {
     RangeRequest.decode(range);
   });
   for (const count of [1, 1000]) {
     const response = RangeResponse.create({ kvs: Array.from({ length: count }, (_, i) => keyValueAt(i)), count });
-    bench.add(`messages: write an answer of ${count} key-value(s)`, () => {
+    bench.add(`messages: encode a response with ${count} key-value(s)`, () => {
       RangeResponse.encode(response);
     });
   }
@@ -50,7 +50,7 @@ function addStoreTasks(bench: Bench): void {
   bench.add("store: put and commit", () => {
     store.put(keys[next++ % KEYS] as Uint8Array, VALUE, 0n);
     store.commit();
-    // So that the store does not grow with the number of rounds.
+    // Compact periodically, so that the store does not grow with the number of iterations.
     if (store.revision % KEYS !== 0) return;
     store.compact(store.revision);
     while (store.compactStep());

@@ -1,4 +1,4 @@
-/** What the log costs in CPU: checksums, writing a batch, reading it back. No disk. */
+/** Microbenchmarks of the WAL's CPU cost, without a disk: checksums, and encoding and decoding a batch. */
 import type { Bench } from "tinybench";
 import { crc32c } from "../../../src/base/crc32c.ts";
 import type { LogIndex, Term } from "../../../src/base/ids.ts";
