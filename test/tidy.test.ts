@@ -1,11 +1,14 @@
-/** The house's rules that no compiler knows: who may import whom (the design's table), what is banned, and that every file is used. */
+/** Project rules that the compiler cannot enforce: allowed imports between modules, banned APIs, and no unused files. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 import { test } from "node:test";
 
-/** Longest prefix wins: a folder is a room, and so is a single file named here. A room may always import itself. */
-const ROOMS = [
+/**
+ * The project's modules, each a folder or a single file. A source file belongs to the module with the longest matching
+ * prefix. Imports within a module are always allowed.
+ */
+const MODULES = [
   "src/base",
   "src/env",
   "src/env/node",
@@ -66,12 +69,12 @@ const ROOMS = [
   "src/commands",
   "src/main.ts",
 ] as const;
-type Room = (typeof ROOMS)[number];
+type Module = (typeof MODULES)[number];
 
-const ETCD_MODEL: readonly Room[] = ["src/etcd/model.ts", "src/etcd/errors.ts"];
+const ETCD_MODEL: readonly Module[] = ["src/etcd/model.ts", "src/etcd/errors.ts"];
 const ANY = "anything";
 
-const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
+const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/base": [],
   "src/env": ["src/base"],
   "src/env/node": ["src/base", "src/env"],
@@ -83,7 +86,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   "src/etcd/raft": ["src/base", ...ETCD_MODEL],
   "src/etcd/wal": ["src/base", "src/env", ...ETCD_MODEL],
   "src/etcd/backend": ["src/base", "src/env", ...ETCD_MODEL],
-  // Handed in by whoever has a real disk: only main files and tests import it.
+  // The LMDB backend needs a real disk, so the core never imports it: boot code and tests inject it.
   "src/etcd/backend/lmdb.ts": ["src/base", ...ETCD_MODEL, "src/etcd/backend", "src/etcd/backend/lmdb"],
   "src/etcd/backend/lmdb": ["src/base", ...ETCD_MODEL, "src/etcd/backend"],
   "src/etcd/bolt": ["src/base"],
@@ -96,12 +99,12 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/etcd/mvcc",
     "src/etcd/auth",
   ],
-  // A file on a real disk.
+  // Reads and writes backup files on a real disk.
   "src/etcd/backup/file.ts": ["src/etcd/backend/lmdb.ts", "src/etcd/bolt", "src/etcd/backup", "src/etcd/backup/sum.ts"],
   "src/etcd/backup/sum.ts": [],
   "src/etcd/mvcc": ["src/base", "src/proto", ...ETCD_MODEL, "src/etcd/backend"],
   "src/etcd/auth": ["src/base", "src/env", "src/proto", ...ETCD_MODEL, "src/etcd/backend", "src/etcd/mvcc"],
-  // What needs Node's crypto, and bcrypt's.
+  // The parts of auth that need Node's crypto or bcrypt.
   "src/etcd/auth/jwt": [...ETCD_MODEL, "src/etcd/auth"],
   "src/etcd/auth/passwords.ts": ETCD_MODEL,
   "src/etcd/cluster": ["src/base", "src/proto", ...ETCD_MODEL, "src/etcd/backend"],
@@ -118,7 +121,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   "src/etcd/watch": ["src/base", "src/proto", ...ETCD_MODEL, "src/etcd/mvcc"],
   "src/etcd/peer": ["src/base", "src/env", "src/proto", "src/grpc", ...ETCD_MODEL],
   "src/etcd/api": ["src/base", "src/env", "src/proto", "src/grpc", ...ETCD_MODEL],
-  // member.ts and what stands beside it: all of etcd that is not an edge.
+  // The member and its services: the rest of the server's core, which does no I/O directly.
   "src/etcd": [
     "src/base",
     "src/env",
@@ -152,7 +155,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/etcd/peer",
     "src/etcd",
   ],
-  // A backup becomes a data directory.
+  // Restores a backup into a data directory.
   "src/etcd/restore": [
     "src/base",
     "src/env",
@@ -168,14 +171,14 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/etcd/boot",
     "src/etcd",
   ],
-  // Everything put together.
+  // Wires all parts of the server together.
   "src/etcd/server": [
     "src/base",
     "src/env",
     "src/env/node",
     "src/proto",
     "src/grpc",
-    // Of another etcd that knows who founds a cluster.
+    // For discovery, which reads the initial members from another etcd.
     "src/client",
     ...ETCD_MODEL,
     "src/etcd/config",
@@ -198,7 +201,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
   ],
   "src/etcd/main.ts": ["src/etcd/server", "src/etcdctl/node.ts"],
   "src/client": ["src/base", "src/env", "src/proto", "src/grpc"],
-  // What the package exports: it hands Node's clock and streams in.
+  // The package's client entry point, which injects Node's clock and streams.
   "src/client/node.ts": ["src/base", "src/env", "src/env/node", "src/grpc", "src/client"],
   "src/etcdctl": ["src/base", "src/env", "src/proto", "src/grpc", "src/client", "src/etcd/backup/sum.ts"],
   "src/etcdctl/main.ts": ["src/etcdctl/node.ts"],
@@ -269,7 +272,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/harness/checks",
     "src/harness/metrics",
   ],
-  // The stages of a run: everything that a plan can ask for meets here.
+  // Collects the targets, faults, workloads and checks that a plan can name.
   "src/harness/registry.ts": [
     "src/harness/model",
     "src/harness/cluster",
@@ -306,7 +309,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/harness/metrics",
     "src/harness/report",
   ],
-  // Whatever runs a plan more than once.
+  // Everything that runs a plan more than once, such as suites, hunts and shrinking.
   "src/harness/series": [
     "src/harness/plugins",
     "src/harness/registry.ts",
@@ -325,7 +328,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/harness/report",
     "src/harness/run",
   ],
-  // The whole server but its edges, as it is: etcd's rooms are named where the simulator needs more of them than the member.
+  // The simulator runs the server's unmodified core, and imports the modules whose internals it inspects.
   "src/sim": [
     "src/base",
     "src/env",
@@ -353,7 +356,7 @@ const MAY_IMPORT: Readonly<Record<Room, readonly Room[] | typeof ANY>> = {
     "src/mutants/names.ts",
   ],
   "src/mutants/names.ts": [],
-  // A real server with a mutant's wraps.
+  // Starts a real server with a mutant's mutation hooks.
   "src/mutants/main.ts": ["src/mutants", "src/etcd", "src/etcd/server", "src/env/node"],
   "src/commands": ANY,
   "src/main.ts": ANY,
@@ -382,68 +385,68 @@ function sourceFiles(folder: string): SourceFile[] {
     });
 }
 
-function roomOf(path: string): Room {
-  const room = ROOMS.filter((name) => path === name || path.startsWith(`${name}/`)).sort(
+function moduleOf(path: string): Module {
+  const module = MODULES.filter((name) => path === name || path.startsWith(`${name}/`)).sort(
     (a, b) => b.length - a.length,
   )[0];
-  assert.ok(room !== undefined, `${path} lies in no room of the design's table`);
-  return room;
+  assert.ok(module !== undefined, `${path} belongs to no module: add its folder to MODULES`);
+  return module;
 }
 
-/** A relative import's file in the source tree; built URLs end in .js. */
+/** Resolves a relative import to its source file. `new URL()` specifiers name the built .js file. */
 function target(file: SourceFile, specifier: string): string {
   return normalize(join(dirname(file.path), specifier)).replace(/\.js$/, ".ts");
 }
 
 const files = sourceFiles("src");
 
-test("every import follows the table of rooms", () => {
+test("every import between modules is allowed by MAY_IMPORT", () => {
   const wrong: string[] = [];
   let checked = 0;
   for (const file of files) {
-    const room = roomOf(file.path);
-    const allowed = MAY_IMPORT[room];
+    const module = moduleOf(file.path);
+    const allowed = MAY_IMPORT[module];
     for (const specifier of file.imports) {
       if (!specifier.startsWith(".")) continue;
       checked++;
       const other = target(file, specifier);
       if (!other.startsWith("src/")) {
-        // Packages' files (package.json) are read, tests never imported.
+        // Source may refer to files outside src/, such as package.json, but never to tests.
         if (other.startsWith("test/")) wrong.push(`${file.path} imports a test: ${specifier}`);
         continue;
       }
-      const otherRoom = roomOf(other);
-      if (otherRoom === room || allowed === ANY || allowed.includes(otherRoom)) continue;
-      wrong.push(`${file.path} (${room}) must not import ${other} (${otherRoom})`);
+      const otherModule = moduleOf(other);
+      if (otherModule === module || allowed === ANY || allowed.includes(otherModule)) continue;
+      wrong.push(`${file.path} (${module}) must not import ${other} (${otherModule})`);
     }
   }
-  assert.ok(checked > 100, `the rule saw imports (${checked})`);
+  assert.ok(checked > 100, `too few imports were found (${checked})`);
   assert.deepEqual(wrong, []);
 });
 
-/** Packages and Node's own modules belong at the edges; the server's core and the checks touch neither. */
-const MODULES: readonly { readonly rooms: RegExp; readonly allowed: RegExp }[] = [
-  { rooms: /^src\/(base|proto|client|grpc)$/, allowed: /^$/ },
-  { rooms: /^src\/env$/, allowed: /^$/ },
+/** Restricts imports of npm packages and Node built-ins, which keeps the server's core and the checks free of I/O. */
+const EXTERNAL_IMPORTS: readonly { readonly modules: RegExp; readonly allowed: RegExp }[] = [
+  { modules: /^src\/(base|proto|client|grpc)$/, allowed: /^$/ },
+  { modules: /^src\/env$/, allowed: /^$/ },
   {
-    rooms:
+    modules:
       /^src\/etcd\/(model\.ts|errors\.ts|raft|wal|backend|bolt|backup|mvcc|auth|lease|apply|watch|peer)$|^src\/etcd$/,
     allowed: /^$/,
   },
-  { rooms: /^src\/etcd\/backend\/lmdb(\.ts)?$/, allowed: /^(lmdb|node:(fs|fs\/promises|timers\/promises|zlib))$/ },
-  { rooms: /^src\/etcd\/auth\/jwt$/, allowed: /^(jose|node:crypto)$/ },
-  { rooms: /^src\/etcd\/auth\/passwords\.ts$/, allowed: /^bcrypt$/ },
-  { rooms: /^src\/etcd\/backup\/file\.ts$/, allowed: /^node:fs(\/promises)?$/ },
-  { rooms: /^src\/etcd\/backup\/sum\.ts$|^src\/etcd\/cluster$/, allowed: /^node:crypto$/ },
-  { rooms: /^src\/etcd\/api$/, allowed: /^(prom-client|node:crypto)$/ },
-  { rooms: /^src\/etcd\/config$/, allowed: /^yaml$/ },
-  { rooms: /^src\/harness\/(checks|metrics|model)$|^src\/(sim|mutants)$/, allowed: /^$/ },
+  { modules: /^src\/etcd\/backend\/lmdb(\.ts)?$/, allowed: /^(lmdb|node:(fs|fs\/promises|timers\/promises|zlib))$/ },
+  { modules: /^src\/etcd\/auth\/jwt$/, allowed: /^(jose|node:crypto)$/ },
+  { modules: /^src\/etcd\/auth\/passwords\.ts$/, allowed: /^bcrypt$/ },
+  { modules: /^src\/etcd\/backup\/file\.ts$/, allowed: /^node:fs(\/promises)?$/ },
+  { modules: /^src\/etcd\/backup\/sum\.ts$|^src\/etcd\/cluster$/, allowed: /^node:crypto$/ },
+  { modules: /^src\/etcd\/api$/, allowed: /^(prom-client|node:crypto)$/ },
+  { modules: /^src\/etcd\/config$/, allowed: /^yaml$/ },
+  { modules: /^src\/harness\/(checks|metrics|model)$|^src\/(sim|mutants)$/, allowed: /^$/ },
 ];
 
-test("the pure rooms import no package and no module of Node's", () => {
+test("pure modules import only their allowed npm packages and Node built-ins", () => {
   const wrong: string[] = [];
   for (const file of files) {
-    const rule = MODULES.find((candidate) => candidate.rooms.test(roomOf(file.path)));
+    const rule = EXTERNAL_IMPORTS.find((candidate) => candidate.modules.test(moduleOf(file.path)));
     if (rule === undefined) continue;
     for (const specifier of file.imports)
       if (!specifier.startsWith(".") && !rule.allowed.test(specifier)) wrong.push(`${file.path} imports ${specifier}`);
@@ -473,11 +476,11 @@ const BANS: readonly Ban[] = [
     where: /^src\/(?:commands|index|harness\/(?!cluster\/targets\/))/,
     instead: "the target's capabilities, or isExternal",
   },
-  { pattern: /\bMath\.random\(/, where: /^src\//, instead: "a seeded Prng handed in" },
+  { pattern: /\bMath\.random\(/, where: /^src\//, instead: "an injected, seeded Prng" },
   {
     pattern: /\bMath\.random\(|\brandomInt\(/,
     where: /^test\/.*\.test\.ts$/,
-    instead: "a fixed seed: no test fails by chance",
+    instead: "a fixed seed, so that the test is deterministic",
   },
   {
     pattern: /\bprocess\.exit\(/,
@@ -485,11 +488,11 @@ const BANS: readonly Ban[] = [
     instead: "returning an exit code to main",
   },
   { pattern: /\b(?:TODO|FIXME|XXX)\b/, where: /^src\//, instead: "doing it, or an issue" },
-  { pattern: /\bas any\b|: any\b|<any>/, where: /^src\//, instead: "unknown and a check" },
+  { pattern: /\bas any\b|: any\b|<any>/, where: /^src\//, instead: "unknown and a type guard" },
   { pattern: /@ts-ignore|@ts-nocheck/, where: /^(src|test)\/(?!tidy)/, instead: "the right type" },
 ];
 
-test("banned words have replacements", () => {
+test("no code uses a banned API or marker", () => {
   const wrong: string[] = [];
   for (const file of [...files, ...sourceFiles("test")]) {
     for (const ban of BANS) {
@@ -513,7 +516,7 @@ test("no file is dead: each is an entry point or imported by another", () => {
   assert.deepEqual(dead, []);
 });
 
-test("property tests make long lists: they take fast-check as test/support has set it", () => {
+test("property tests import fast-check through test/support, which configures it to generate long lists", () => {
   const bare = sourceFiles("test").filter((file) => file.imports.includes("fast-check"));
   assert.deepEqual(
     bare.map((file) => file.path),
@@ -521,7 +524,7 @@ test("property tests make long lists: they take fast-check as test/support has s
   );
 });
 
-test("files fit in a head", () => {
+test("no hand-written source file exceeds 600 lines", () => {
   const long = files
     .filter((file) => !file.path.includes("/gen/"))
     .map((file) => ({ path: file.path, lines: file.text.split("\n").length }))

@@ -16,7 +16,7 @@ jobs:
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: what-was-kept
+          name: failed-runs
           path: |
             /tmp/faultline-maintenance-*-kept
             reports/drawn

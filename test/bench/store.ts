@@ -86,7 +86,8 @@ async function main(): Promise<void> {
     for (const members of smoke ? [3] : flags.members.split(",").map(Number))
       measurements.push(...(await measureShapes({ ...common, members, durationMs, only: flags.cell, profileDir })));
   }
-  if (parts.includes("watch")) measurements.push(...(await measureFanout({ ...common, durationMs: smoke ? 100 : 1500 })));
+  if (parts.includes("watch"))
+    measurements.push(...(await measureFanout({ ...common, durationMs: smoke ? 100 : 1500 })));
   if (parts.includes("keys"))
     measurements.push(...(await measureMillion({ ...common, keys, settleMs: smoke ? 200 : 5000 })));
   if (parts.includes("pauses"))

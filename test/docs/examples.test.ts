@@ -74,7 +74,9 @@ async function yamlProblem({ place, text }: Block): Promise<string | null> {
     const whole = keys.includes("phases") ? text : JSON.stringify({ ...BASE_PLAN, ...(value as object) });
     const plan = parsePlan(whole, place, () => 1, BUILT_IN);
     const again = parsePlan(planText(plan, BUILT_IN), "plan.yaml", () => 1, BUILT_IN);
-    return isDeepStrictEqual(again, plan) ? null : `${place}: the plan changes when it is written to a run folder and read back`;
+    return isDeepStrictEqual(again, plan)
+      ? null
+      : `${place}: the plan changes when it is written to a run folder and read back`;
   } catch (error) {
     return (error as Error).message;
   }

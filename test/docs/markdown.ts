@@ -22,7 +22,8 @@ export interface Page {
 }
 
 const FENCE = /^ *(`{3,}|~{3,}) *(\S*)/;
-const OUR_COMMAND = /^(?:\$ )?(?:[A-Z_]+=\S+ )*(?:npx )?(?:faultline|etcd-ts|etcdctl-ts|node dist\/src\/\S*main\.js) +\S/;
+const OUR_COMMAND =
+  /^(?:\$ )?(?:[A-Z_]+=\S+ )*(?:npx )?(?:faultline|etcd-ts|etcdctl-ts|node dist\/src\/\S*main\.js) +\S/;
 
 /** Reads the README and every Markdown file under docs/. */
 export function readPages(): readonly Page[] {

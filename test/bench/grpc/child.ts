@@ -40,7 +40,9 @@ async function execute(command: Command): Promise<Reply> {
     case "cpu":
       return { cpuMicros: cpuMicros() };
     case "connect":
-      clients = await Promise.all(Array.from({ length: command.connections }, () => connect(command.kind, command.port)));
+      clients = await Promise.all(
+        Array.from({ length: command.connections }, () => connect(command.kind, command.port)),
+      );
       return {};
     case "load": {
       const before = cpuMicros();

@@ -5,7 +5,7 @@ import grpc from "@grpc/grpc-js";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
-import { type RangeResult, frame, KEY, type Kind, RANGE } from "./shared.ts";
+import { frame, KEY, type Kind, RANGE, type RangeResult } from "./shared.ts";
 
 export interface Client {
   /** Makes one call. `done` runs once the response is complete and decoded. */
@@ -83,10 +83,17 @@ async function connectGrpcJs(port: number): Promise<Client> {
   return {
     call(done) {
       const options = { deadline: Date.now() + TIMEOUT_MS };
-      client.makeUnaryRequest<Uint8Array, RangeResult>(RANGE.path, serialize, deserialize, KEY, options, (error, response) => {
-        if (error !== null) throw error;
-        done(response as RangeResult);
-      });
+      client.makeUnaryRequest<Uint8Array, RangeResult>(
+        RANGE.path,
+        serialize,
+        deserialize,
+        KEY,
+        options,
+        (error, response) => {
+          if (error !== null) throw error;
+          done(response as RangeResult);
+        },
+      );
     },
     close: () => client.close(),
   };

@@ -6,7 +6,7 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
-import { type RangeResult, frame, type Kind, RANGE, VALUE } from "./shared.ts";
+import { frame, type Kind, RANGE, type RangeResult, VALUE } from "./shared.ts";
 
 let revision = 0;
 

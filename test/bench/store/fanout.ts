@@ -5,8 +5,8 @@ import type { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { median } from "../../../src/harness/stats/median.ts";
 import { WatchCreateRequest, WatchRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../src/proto/gen/rpc.ts";
-import type { Measurement } from "./measurements.ts";
 import { connectAll, load, rawMethod } from "./load.ts";
+import type { Measurement } from "./measurements.ts";
 import { PREFIX, PREFIX_END, putIn } from "./requests.ts";
 import type { BenchServer } from "./servers.ts";
 import { BenchCluster } from "./servers.ts";
@@ -81,7 +81,10 @@ async function measure(cluster: BenchCluster, shape: Shape, durationMs: number):
     const { calls } = await load(writing, PUTS_IN_FLIGHT, putIn(1), { durationMs });
     const expected = calls * shape.connections * shape.streams * shape.watchers;
     await watchers.received(expected);
-    assert(watchers.events === expected, "every watcher receives every put exactly once", { expected, received: watchers.events });
+    assert(watchers.events === expected, "every watcher receives every put exactly once", {
+      expected,
+      received: watchers.events,
+    });
     const cpuSeconds = cluster.cpuSeconds() - before;
     const seconds = (performance.now() - startMs) / 1000;
     const { user, system } = process.cpuUsage(clientBefore);
@@ -159,7 +162,12 @@ class Watchers {
 
 function summarize(shape: Shape, ours: Sample[], theirs: Sample[] | null): readonly Measurement[] {
   const section = "Watch: every put delivered to 1,000 watchers";
-  const measurement = (name: string, unit: string, of: (sample: Sample) => number, target: Measurement["target"]): Measurement => ({
+  const measurement = (
+    name: string,
+    unit: string,
+    of: (sample: Sample) => number,
+    target: Measurement["target"],
+  ): Measurement => ({
     section,
     name: `${shape.name}: ${name}`,
     unit,
@@ -168,7 +176,10 @@ function summarize(shape: Shape, ours: Sample[], theirs: Sample[] | null): reado
     target,
   });
   return [
-    measurement("events per CPU second", "/s", ({ perCpuSecond }) => perCpuSecond, { kind: "ratio-at-least", value: 5 }),
+    measurement("events per CPU second", "/s", ({ perCpuSecond }) => perCpuSecond, {
+      kind: "ratio-at-least",
+      value: 5,
+    }),
     measurement("events", "/s", ({ perSecond }) => perSecond, null),
     measurement("client CPU", "cores", ({ clientCores }) => clientCores, null),
   ];

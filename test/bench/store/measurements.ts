@@ -35,7 +35,15 @@ export function measurementsTable(measurements: readonly Measurement[]): string 
     const ratio = theirs === null ? "" : (ours / theirs).toFixed(2);
     const met = meetsTarget(measurement);
     const verdict = met === null ? "" : met ? "PASS" : "FAIL";
-    rows.push([name, unit, formatNumber(ours), theirs === null ? "" : formatNumber(theirs), ratio, targetText(target), verdict]);
+    rows.push([
+      name,
+      unit,
+      formatNumber(ours),
+      theirs === null ? "" : formatNumber(theirs),
+      ratio,
+      targetText(target),
+      verdict,
+    ]);
   }
   return formatTable(rows);
 }

@@ -5,11 +5,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { RangeRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
-import type { Measurement, Target } from "./measurements.ts";
 import { call, connectAll, load } from "./load.ts";
+import type { Measurement, Target } from "./measurements.ts";
 import { fillFrom, PREFIX, PREFIX_END, PUTS_PER_TXN } from "./requests.ts";
-import { type BenchServer } from "./servers.ts";
-import { BenchCluster, type BenchMember } from "./servers.ts";
+import { BenchCluster, type BenchMember, type BenchServer } from "./servers.ts";
 
 export interface MillionOptions {
   readonly ours: BenchServer;
@@ -41,7 +40,12 @@ export async function measureMillion(options: MillionOptions): Promise<readonly 
   const ours = await measure(options.ours, options);
   const theirs = options.theirs === null ? null : await measure(options.theirs, options);
   const section = `${keys.toLocaleString("en")} keys (32-byte keys, 256-byte values), one member`;
-  const measurement = (name: string, unit: string, of: (result: Result) => number, target: Target | null): Measurement => ({
+  const measurement = (
+    name: string,
+    unit: string,
+    of: (result: Result) => number,
+    target: Target | null,
+  ): Measurement => ({
     section,
     name,
     unit,

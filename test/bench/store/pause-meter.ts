@@ -113,7 +113,12 @@ function takeReading(): Reading {
     const found = readSchedStat();
     const nowMs = performance.now();
     if (nowMs - beforeMs < READ_MAX_MS || attempts === READ_ATTEMPTS_MAX)
-      return { nowMs, ...found, voluntarySwitches: voluntarySwitches(), idleMs: performance.eventLoopUtilization().idle };
+      return {
+        nowMs,
+        ...found,
+        voluntarySwitches: voluntarySwitches(),
+        idleMs: performance.eventLoopUtilization().idle,
+      };
   }
 }
 

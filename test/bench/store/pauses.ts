@@ -23,8 +23,8 @@ import {
   WatchRequest,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
-import type { Measurement } from "./measurements.ts";
 import { call, connectAll, load, rawMethod } from "./load.ts";
+import type { Measurement } from "./measurements.ts";
 import { fill } from "./million.ts";
 import type { Pauses } from "./pause-meter.ts";
 import { fillFrom, PREFIX, PREFIX_END, putIn } from "./requests.ts";
@@ -189,7 +189,11 @@ function listCollections(collections: readonly string[]): string {
 }
 
 /** The target applies to `ownMs`, which excludes delays caused by a busy machine. */
-function toMeasurement(name: string, { wallMs, ownMs, onCoreMs, collectionMs }: Pauses, hasTarget: boolean): Measurement {
+function toMeasurement(
+  name: string,
+  { wallMs, ownMs, onCoreMs, collectionMs }: Pauses,
+  hasTarget: boolean,
+): Measurement {
   const rest = `on CPU ${onCoreMs.toFixed(0)}, GC ${collectionMs.toFixed(0)}, wall clock ${wallMs.toFixed(0)}`;
   const target = hasTarget ? ({ kind: "at-most", value: PAUSE_MAX_MS } as const) : null;
   return { section: SECTION, name: `${name} (${rest})`, unit: "ms", ours: ownMs, theirs: null, target };
@@ -292,7 +296,9 @@ async function abortedReads(member: BenchMember): Promise<void> {
     await once(stream, "data", { signal: AbortSignal.timeout(FIRST_BYTES_TIMEOUT_MS) });
     session.destroy();
     // Keep the server busy while it garbage-collects the abandoned response.
-    await withConnection(member, (connection) => load([connection], 10, putIn(1000), { durationMs: LOAD_AFTER_ABORT_MS }));
+    await withConnection(member, (connection) =>
+      load([connection], 10, putIn(1000), { durationMs: LOAD_AFTER_ABORT_MS }),
+    );
   }
 }
 

@@ -4,11 +4,10 @@
  */
 
 import { median } from "../../../src/harness/stats/median.ts";
-import type { Measurement, Target } from "./measurements.ts";
 import { type Calls, connectAll, load } from "./load.ts";
-import { compareAndPut, fillFrom, putIn, readMany, readOne, PUTS_PER_TXN } from "./requests.ts";
-import { type BenchServer } from "./servers.ts";
-import { BenchCluster } from "./servers.ts";
+import type { Measurement, Target } from "./measurements.ts";
+import { compareAndPut, fillFrom, PUTS_PER_TXN, putIn, readMany, readOne } from "./requests.ts";
+import { BenchCluster, type BenchServer } from "./servers.ts";
 
 export interface ShapesOptions {
   readonly ours: BenchServer;
@@ -146,7 +145,12 @@ async function measure(cluster: BenchCluster, cell: Cell, durationMs: number): P
 }
 
 function summarize(cell: Cell, members: number, ours: Sample[], theirs: Sample[] | null): readonly Measurement[] {
-  const measurement = (name: string, unit: string, of: (sample: Sample) => number, target: Target | null): Measurement => ({
+  const measurement = (
+    name: string,
+    unit: string,
+    of: (sample: Sample) => number,
+    target: Target | null,
+  ): Measurement => ({
     section: `${members === 1 ? "One member" : `${members} members`}, load on the leader`,
     name: `${cell.name}: ${name}`,
     unit,
