@@ -1,38 +1,42 @@
+/** Checks that authorized users are never rejected and that unauthenticated clients always are. */
 import { Operations } from "../history/operations.ts";
 import { exemptMembers } from "../model/exempt.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { count, Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 
-/** What etcd says to somebody who may not do what he asks, or is not the one he says he is. Everybody who is asked may, and is. */
-const REFUSALS = [
+/**
+ * etcd's authorization and authentication errors. Every user of a plan is authorized, so these are always violations.
+ */
+const AUTH_ERRORS = [
   "etcdserver: permission denied",
   "etcdserver: authentication failed, invalid user ID or password",
 ] as const;
-/** As an observation has it. */
+/** The values that an `observed` event stores for each member. */
 const SERVED = "served";
 const REFUSED = "refused";
 
 /**
- * Users, their rights, and that anybody has to log in are part of the replicated state, and all of it was there before the first request. So no
- * member may refuse one of the plan's users at any time, nor serve a stranger's linearizable read: neither after a restart nor on a new disk.
+ * Users, roles and the auth setting are replicated state that was set up before the first request. So no member may
+ * ever reject one of the plan's users or serve an unauthenticated linearizable read, even after a restart or on a new
+ * disk.
  */
 export const AUTH: CheckKind = {
   name: "auth",
-  label: "Users",
+  label: "Authentication",
   description:
-    "Users are never refused what they may do, and in the end no member serves anybody who has not logged in.",
-  whenEmpty: "No request of a user was answered",
+    "Authorized requests are never rejected, and after the faults no member serves an unauthenticated client.",
+  whenEmpty: "No authenticated request succeeded",
   whyNotApplicable: ({ clients: { users = 0 } }) =>
-    users > 0 ? null : "without users (clients.users) there is nothing to judge",
+    users > 0 ? null : "requires users (clients.users)",
   needsEvents: true,
   needsFinalReads: true,
   async observe(members) {
-    const said = Object.entries(await members.servesUnauthenticated()).map(
+    const responses = Object.entries(await members.servesUnauthenticated()).map(
       ([name, serves]) => [name, serves === null ? null : serves ? SERVED : REFUSED] as const,
     );
-    const texts = said.map(([name, answer]) => `${name} ${answer ?? "does not say"}`);
-    return { members: Object.fromEntries(said), text: `somebody who has not logged in: ${texts.join("; ")}` };
+    const texts = responses.map(([name, response]) => `${name} ${response ?? "no response"}`);
+    return { members: Object.fromEntries(responses), text: `unauthenticated read: ${texts.join("; ")}` };
   },
   check({ operations, events }) {
     const findings = new Findings();
@@ -42,26 +46,26 @@ export const AUTH: CheckKind = {
     for (let row = 0; row < all.length; row++) {
       if (all.isOk(row)) {
         if (all.phase.get(row) !== final) served++;
-      } else if (REFUSALS.some((refusal) => all.reason(row).includes(refusal))) {
+      } else if (AUTH_ERRORS.some((error) => all.reason(row).includes(error))) {
         const operation = all.record(row);
-        findings.add(`${operation.member} refused a user who may: ${all.reason(row)}`, [operation], operation.endNs);
+        findings.add(`${operation.member} rejected an authorized user: ${all.reason(row)}`, [operation], operation.endNs);
       }
     }
-    const looks = events.filter((event) => event.kind === "observed").filter(({ check }) => check === AUTH.name);
-    for (const { members, atNs } of looks)
-      for (const [name, answer] of Object.entries(members))
-        if (answer === SERVED) findings.add(`${name} served somebody who had not logged in`, [], atNs);
-    const last = looks.at(-1);
-    // Only who looks for strangers has users: a history by itself does not say.
+    const observations = events.filter((event) => event.kind === "observed").filter(({ check }) => check === AUTH.name);
+    for (const { members, atNs } of observations)
+      for (const [name, response] of Object.entries(members))
+        if (response === SERVED) findings.add(`${name} served an unauthenticated client`, [], atNs);
+    const last = observations.at(-1);
+    // Without the observation it is unknown whether auth was enabled: a history alone does not record that.
     if (last === undefined)
-      return findings.result(AUTH, 0, "unknown", `${count(findings.total, "request")} of users refused.`);
+      return findings.result(AUTH, 0, "unknown", `${count(findings.total, "authorized request")} rejected.`);
     const exempt = exemptMembers(events, Object.keys(last.members));
-    const asked = Object.entries(last.members).flatMap(([name, answer]) => (exempt.includes(name) ? [] : [answer]));
-    const refused = `${count(asked.filter((answer) => answer === REFUSED).length, "member")} refused a stranger`;
+    const required = Object.entries(last.members).flatMap(([name, response]) => (exempt.includes(name) ? [] : [response]));
+    const refused = `${count(required.filter((response) => response === REFUSED).length, "member")} rejected an unauthenticated client`;
     const summary =
       findings.total > 0
-        ? `${count(findings.total, "wrong answer")} about who may do what.`
-        : `${count(served, "request")} of users were served; ${refused}.`;
-    return findings.result(AUTH, served, asked.includes(null) ? "unknown" : "valid", summary);
+        ? `${count(findings.total, "access control violation")}.`
+        : `${count(served, "authorized request")} served; ${refused}.`;
+    return findings.result(AUTH, served, required.includes(null) ? "unknown" : "valid", summary);
   },
 };

@@ -1,3 +1,4 @@
+/** The list of built-in checks. */
 import { AUTH } from "./auth.ts";
 import { CONVERGED } from "./converged.ts";
 import { HASHES } from "./hashes.ts";
@@ -9,7 +10,6 @@ import { LOCK } from "./lock.ts";
 import { SERIALIZABLE } from "./serializable.ts";
 import { WATCH } from "./watch/watch.ts";
 
-/** Every promise that a plan can ask about. */
 export const CHECK_KINDS: readonly CheckKind[] = [
   LINEARIZABLE,
   SERIALIZABLE,

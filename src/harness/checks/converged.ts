@@ -1,3 +1,4 @@
+/** Checks that the cluster converges after the faults, and that no acknowledged write was lost. */
 import { Operations } from "../history/operations.ts";
 import type { RunEvent } from "../model/events.ts";
 import { exemptMembers } from "../model/exempt.ts";
@@ -12,14 +13,14 @@ import type { CheckKind } from "./kind.ts";
 export interface ConvergedOptions {
   readonly initialRevision: number;
   readonly members: readonly string[];
-  /** False when others write to the store too: then revisions go on moving. */
+  /** False if other clients write to the store too, so that its revision keeps advancing. */
   readonly exclusive?: boolean;
 }
 
 export const CONVERGED: CheckKind = {
   name: "converged",
-  label: "Agreement after the fault",
-  description: "After the faults every member reaches the same revision, and no acknowledged write is missing.",
+  label: "Convergence",
+  description: "After the faults every member reaches the same revision, and no acknowledged write is lost.",
   whenEmpty: "No write was acknowledged",
   whyNotApplicable: lacksWrites,
   needsEvents: true,
@@ -29,9 +30,9 @@ export const CONVERGED: CheckKind = {
 };
 
 /**
- * After the faults are healed the cluster must come back: every member reaches the same revision (where others write, too: that
- * of the last acknowledged write), and reads of the phase "final" show, for every key, its last acknowledged write or something
- * later. Unknown when a member was down, nobody waited for convergence, or a key with acknowledged writes was not read at the end.
+ * After the faults have healed, every member must reach the same revision (in a shared store: at least that of the last
+ * acknowledged write), and the final reads must return each key's last acknowledged write or a later one. Inconclusive
+ * if a member was down, the run did not wait for convergence, or a written key had no final read.
  */
 export function checkConverged(
   records: Operations | readonly OperationRecord[],
@@ -42,7 +43,7 @@ export function checkConverged(
   const findings = new Findings();
   const exclusive = options.exclusive ?? true;
   const { phase, revision, texts } = facts.operations;
-  // A fence for lagging watchers is written after the members have reported their revisions.
+  // Ignore the marker write for lagging watchers: it comes after the members have reported their revisions.
   const last = facts.rows
     .filter((row) => texts.phases.text(phase.get(row)) !== FINAL_PHASE)
     .reduce((newest, row) => Math.max(newest, revision.get(row)), options.initialRevision);
@@ -51,21 +52,24 @@ export function checkConverged(
   const members = options.members.filter((member) => !exempt.includes(member));
   const doubts = [checkMembers(events, members, exempt, needed, findings), checkFinalReads(facts, findings)];
   const doubt = members.length === 0 ? null : (doubts.find((text) => text !== null) ?? null);
-  const who = exempt.length === 0 ? "All members" : `All members but ${exempt.join(", ")}, which refused to start,`;
+  const who = exempt.length === 0 ? "All members" : `All members except ${exempt.join(", ")}, which refused to start,`;
   const writes = facts.owners.length;
-  const broken = findings.total > 0 ? `The cluster did not come back whole: ${findings.earliest()[0]?.text}.` : null;
+  const failure = findings.total > 0 ? `The cluster did not recover correctly: ${findings.earliest()[0]?.text}.` : null;
   return findings.result(
     CONVERGED,
     writes,
     doubt === null ? "valid" : "unknown",
-    broken ??
+    failure ??
       doubt ??
       (members.length === 0 ? NO_QUORUM : null) ??
       `${who} reached ${exclusive ? "the same revision" : `rev ${last}`} and ${count(writes, "acknowledged write")} survived.`,
   );
 }
 
-/** Why it cannot be told, or null. `needed`: what every member has to reach; null when they all have to show the same. */
+/**
+ * Checks the members' final revisions. Returns why the check is inconclusive, or null. `needed` is the revision that
+ * every member must reach, or null if their revisions must be equal.
+ */
 function checkMembers(
   events: readonly RunEvent[],
   members: readonly string[],
@@ -83,16 +87,16 @@ function checkMembers(
       break;
     }
   }
-  if (final === null) return "Nobody waited for the members to converge.";
-  const said = Object.entries(final.revisions).filter(([name, revision]) => revision >= 0 && !exempt.includes(name));
-  const silent = members.filter((member) => !said.some(([name]) => name === member));
-  const shown = said.map(([member, revision]) => `${member} rev ${revision}`);
-  const revisions = said.map(([, revision]) => revision);
-  const apart = needed === null ? new Set(revisions).size > 1 : revisions.some((revision) => revision < needed);
+  if (final === null) return "The run did not wait for the members to converge.";
+  const reported = Object.entries(final.revisions).filter(([name, revision]) => revision >= 0 && !exempt.includes(name));
+  const unresponsive = members.filter((member) => !reported.some(([name]) => name === member));
+  const shown = reported.map(([member, revision]) => `${member} rev ${revision}`);
+  const revisions = reported.map(([, revision]) => revision);
+  const diverged = needed === null ? new Set(revisions).size > 1 : revisions.some((revision) => revision < needed);
   if (down.size > 0) return `${[...down].join(", ")} was down when the members should have converged.`;
-  if (silent.length > 0 && !apart) return `${silent.join(", ")} did not say what revision it had reached.`;
-  if (apart && final.progressing === true) return `The members were still catching up: ${shown.join(", ")}.`;
-  if (!apart) return final.converged ? null : "The members did not say in time that they had converged.";
+  if (unresponsive.length > 0 && !diverged) return `${unresponsive.join(", ")} did not report a revision.`;
+  if (diverged && final.progressing === true) return `The members were still catching up: ${shown.join(", ")}.`;
+  if (!diverged) return final.converged ? null : "Timed out waiting for the members to converge.";
   const what = needed === null ? "the same revision" : `rev ${needed}`;
   findings.add(`the members did not all reach ${what}: ${shown.join(", ")}`, [], final.atNs);
   return null;
@@ -120,7 +124,7 @@ function checkFinalReads(facts: StoreFacts, findings: Findings): string | null {
 function checkSurvived(last: number, read: number, facts: StoreFacts, findings: Findings): void {
   const { operations } = facts;
   const { startNs, endNs, revision, modRevision, key, value } = operations;
-  // A write that was not over before the read began may come after it.
+  // A write that overlaps the read may be ordered after it.
   if (endNs.get(last) >= startNs.get(read)) return;
   const isDelete = operations.isDelete(last);
   const written = revision.get(last);
@@ -132,13 +136,13 @@ function checkSurvived(last: number, read: number, facts: StoreFacts, findings: 
   const [operation, write] = [operations.record(read), operations.record(last)];
   const shown = content(write.request.key, operations.observed(read));
   findings.add(
-    `${answeredWith(operation, revision.get(read))} at the end and was shown ${shown}: acknowledged rev ${written}, ${describe(write)}, is lost`,
+    `${answeredWith(operation, revision.get(read))} after the load and saw ${shown}: acknowledged rev ${written}, ${describe(write)}, was lost`,
     [operation, write],
     operation.startNs,
   );
 }
 
-/** Once the members have converged and nobody writes, all of them show the same. */
+/** Final reads of one key at the same revision must agree, whichever member served them. */
 function checkSame(reads: Rows, operations: Operations, findings: Findings): void {
   const { revision, key, texts } = operations;
   const [first] = reads;
@@ -148,7 +152,7 @@ function checkSame(reads: Rows, operations: Operations, findings: Findings): voi
   if (other === undefined) return;
   const [one, another] = [operations.record(first), operations.record(other)];
   findings.add(
-    `at the end, at the same revision, ${one.member} showed ${shown(first)} and ${another.member} ${shown(other)}`,
+    `final reads at the same revision disagree: ${one.member} returned ${shown(first)} and ${another.member} returned ${shown(other)}`,
     [one, another],
     another.startNs,
   );

@@ -1,3 +1,4 @@
+/** Checks that all members hold the same data, by comparing their HashKV results. */
 import { Operations } from "../history/operations.ts";
 import { exemptMembers } from "../model/exempt.ts";
 import { compactionOf, hashesDiverge } from "../model/hashes.ts";
@@ -7,24 +8,24 @@ import { rowsWhere } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
 
 /**
- * Members that have applied the same log hold the same data. Reads see a difference only in the keys that they read, and this sees it in
- * all of them, with all revisions that are kept.
+ * Members that have applied the same log must hold the same data. Reads only detect divergence in the keys that they
+ * touch; the hash covers all keys and all uncompacted revisions.
  */
 export const HASHES: CheckKind = {
   name: "hashes",
-  label: "The same data on every member",
+  label: "Data hashes",
   description:
-    "All members' data have the same hash (HashKV) at one revision: after the faults, and whenever a fault compares them.",
+    "All members have the same HashKV at the same revision, after the faults and whenever a fault compares them.",
   whenEmpty: "No write was acknowledged",
   whyNotApplicable: lacksWrites,
   needsEvents: true,
   async observe(members) {
     const revisions = Object.values(await members.revisions()).filter((revision) => revision !== null);
-    if (revisions.length === 0) return { members: {}, text: "no member said a revision at which to compare hashes" };
+    if (revisions.length === 0) return { members: {}, text: "no member reported a revision at which to compare hashes" };
     const revision = Math.min(...revisions);
-    const said = await members.hashes(revision);
-    const texts = Object.entries(said).map(([name, hash]) => `${name} ${hash ?? "does not say"}`);
-    return { members: said, text: `hashes at revision ${revision}: ${texts.join("; ")}` };
+    const byMember = await members.hashes(revision);
+    const texts = Object.entries(byMember).map(([name, hash]) => `${name} ${hash ?? "no response"}`);
+    return { members: byMember, text: `hashes at revision ${revision}: ${texts.join("; ")}` };
   },
   check({ operations, events, header }) {
     const findings = new Findings();
@@ -32,15 +33,15 @@ export const HASHES: CheckKind = {
     const writes = rowsWhere(all.length, (row) => !all.isGet(row) && all.isOk(row)).length;
     const readings = events.filter((event) => event.kind === "observed").filter(({ check }) => check === HASHES.name);
     const last = readings.at(-1);
-    if (last === undefined) return findings.result(HASHES, writes, "unknown", "Nobody asked the members for hashes.");
-    // Also those of a moment at which a fault has seen a difference: that members agree again in the end does not undo it.
+    if (last === undefined) return findings.result(HASHES, writes, "unknown", "The run did not collect the members' hashes.");
+    // Includes hashes that a fault compared during the run: a divergence counts even if the members agree again later.
     for (const { members, text, atNs } of readings)
       if (hashesDiverge(members)) findings.add(`members hold different data: ${text}`, [], atNs);
     if (findings.total > 0) return findings.result(HASHES, writes, "valid", "Members hold different data.");
     const exempt = exemptMembers(events, header.members);
     const members = header.members.filter((member) => !exempt.includes(member));
     if (members.length === 0) return findings.result(HASHES, writes, "valid", NO_QUORUM);
-    const silent = members.filter((member) => (last.members[member] ?? null) === null);
+    const unresponsive = members.filter((member) => (last.members[member] ?? null) === null);
     const compactions = new Set(
       Object.values(last.members).flatMap((hash) => (hash === null ? [] : compactionOf(hash))),
     );
@@ -49,11 +50,11 @@ export const HASHES: CheckKind = {
         HASHES,
         writes,
         "unknown",
-        "Members were asked while a compaction was on its way to them.",
+        "The hashes are not comparable: a compaction had not reached all members yet.",
       );
-    if (silent.length > 0)
-      return findings.result(HASHES, writes, "unknown", `${silent.join(", ")} did not say a hash.`);
-    const whole = `${count(members.length, "member")} after ${count(writes, "acknowledged write")}`;
-    return findings.result(HASHES, writes, "valid", `One hash on ${whole}.`);
+    if (unresponsive.length > 0)
+      return findings.result(HASHES, writes, "unknown", `${unresponsive.join(", ")} did not report a hash.`);
+    const scope = `${count(members.length, "member")} after ${count(writes, "acknowledged write")}`;
+    return findings.result(HASHES, writes, "valid", `Equal hashes on ${scope}.`);
   },
 };

@@ -21,7 +21,7 @@ import type { Budget } from "./linearizable/partitions.ts";
 export interface CheckKind extends CheckSpec {
   /** The check's heading in the report. */
   readonly label: string;
-  /** Says what was missing when there was nothing to check: "No write was acknowledged". */
+  /** The reason to show when there was nothing to check: "No write was acknowledged". */
   readonly whenEmpty?: string;
   /** The rules that `CheckResult.rules` can name. If absent, the check is a single rule. */
   readonly rules?: readonly string[];
@@ -31,7 +31,9 @@ export interface CheckKind extends CheckSpec {
   readonly needsFinalReads?: true;
   /** Checks the history; it must be synchronous and deterministic. If it throws, the check is inconclusive. */
   check(history: RunTables, options: CheckOptions): CheckResult | CheckReport;
-  /** Queries the members once all faults have healed and they have converged. The result becomes an `observed` event. */
+  /**
+   * Queries the members once all faults have healed and they have converged. The result becomes an `observed` event.
+   */
   observe?(members: ObservedMembers): Promise<Observation>;
 }
 
@@ -44,7 +46,7 @@ export interface CheckReport {
   readonly summary?: string;
 }
 
-/** What `observe` may ask the members. A member that does not respond has null. */
+/** The queries that `observe` can send to the members. The result is null for a member that does not respond. */
 export interface ObservedMembers {
   revisions(): Promise<Readonly<Record<string, number | null>>>;
   servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;

@@ -1,20 +1,21 @@
+/** Checks that no lease expires before its acknowledged TTL has passed. */
 import type { LeaseRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { lacksLoad } from "../plan/checks.ts";
 import { count, duration, Findings, moment } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 
-/** A lease that the store said it does not know, though it had acknowledged to keep it for longer. */
+/** A lease that the store reported as not found before its acknowledged TTL had passed. */
 export interface BrokenLease {
   readonly lease: string;
-  /** The grant or keepalive whose acknowledgement was broken: the last one before the loss, if that was broken. */
+  /** The violated grant or keepalive: preferably the last one before the loss. */
   readonly acknowledged: LeaseRecord;
-  /** The first answer that did not know it. */
+  /** The first response that reported the lease as not found. */
   readonly gone: LeaseRecord;
 }
 
-/** What the records say of one lease. */
-interface Life {
+/** The acknowledged grant and keepalives of one lease, and the first response that did not find it. */
+interface LeaseHistory {
   readonly acknowledged: LeaseRecord[];
   gone: LeaseRecord | null;
 }
@@ -22,86 +23,89 @@ interface Life {
 export const LEASE: CheckKind = {
   name: "lease",
   label: "Leases",
-  description: "No lease ends before its time to live has passed since its last acknowledged keepalive was asked for.",
+  description: "No lease expires within its TTL of the start of its last acknowledged keepalive.",
   whenEmpty: "No keepalive was acknowledged",
   whyNotApplicable: (plan) => lacksLoad(plan, "leases"),
   check: ({ leases }, { leases: planned }) => checkLease(leases, { planned }),
 };
 
 /**
- * No lease whose grant or keepalive was acknowledged is gone before its time. The store has renewed it at some moment after the
- * request began, and a lease that is gone stays gone; so every answer that does not know the lease comes later than that beginning
- * plus the time to live that was acknowledged. Whatever order requests overlapped in, one answer before that is a contradiction.
+ * The store renews a lease at some time after the request starts, and an expired lease never returns. So a "not found"
+ * response must come later than the start of every acknowledged grant or keepalive plus its TTL, however the requests
+ * overlapped.
  *
- * Time is the client's; the store's clock is taken to run at the same rate. Nobody revokes the leases of a run. What a time-to-live
- * says of a lease that is there promises nothing: it may be any member's view. Invalid when a lease broke the rule, unknown when
- * fewer leases were granted than planned or no keepalive was acknowledged.
+ * Times are the client's; the store's clock is assumed to run at the same rate. A run never revokes its leases. The
+ * remaining TTL that a time-to-live request reports guarantees nothing, since it may be any member's view. Inconclusive
+ * if fewer leases were granted than planned, or no keepalive was acknowledged.
  */
 export function checkLease(records: readonly LeaseRecord[], options: { readonly planned: number }): CheckResult {
   const findings = new Findings();
-  const lives = livesOf(records);
-  for (const broken of brokenLeases(records)) findings.add(sentence(broken), [], broken.gone.endNs);
+  const histories = historiesOf(records);
+  for (const broken of brokenLeases(records)) findings.add(findingText(broken), [], broken.gone.endNs);
   let granted = 0;
-  let kept = 0;
+  let keepalives = 0;
   let gone = 0;
-  for (const life of lives.values()) {
-    if (life.gone !== null) gone++;
-    for (const { action } of life.acknowledged)
+  for (const history of histories.values()) {
+    if (history.gone !== null) gone++;
+    for (const { action } of history.acknowledged)
       if (action === "grant") granted++;
-      else kept++;
+      else keepalives++;
   }
   const early = findings.total === 0 ? "none" : findings.total.toLocaleString("en-US");
   const summary =
-    `${count(granted, "lease")} granted, ${count(kept, "keepalive")} acknowledged; ` +
-    `${count(gone, "lease")} gone, ${early} of them before the time that had been acknowledged.`;
-  return findings.result(LEASE, kept, granted < options.planned ? "unknown" : "valid", summary);
+    `${count(granted, "lease")} granted, ${count(keepalives, "keepalive")} acknowledged; ` +
+    `${count(gone, "lease")} expired, ${early} of them early.`;
+  return findings.result(LEASE, keepalives, granted < options.planned ? "unknown" : "valid", summary);
 }
 
-/** The leases that were gone before their time, in the order of their loss. */
+/** The leases that expired early, in order of expiry. */
 export function brokenLeases(records: readonly LeaseRecord[]): readonly BrokenLease[] {
   const broken: BrokenLease[] = [];
-  for (const [lease, { acknowledged, gone }] of livesOf(records)) {
+  for (const [lease, { acknowledged, gone }] of historiesOf(records)) {
     if (gone === null) continue;
     const before = latest(acknowledged.filter((record) => record.endNs <= gone.endNs));
-    const promise = before !== null && gone.endNs < untilNs(before) ? before : latest(acknowledged);
-    if (promise !== null && gone.endNs < untilNs(promise)) broken.push({ lease, acknowledged: promise, gone });
+    const renewal = before !== null && gone.endNs < untilNs(before) ? before : latest(acknowledged);
+    if (renewal !== null && gone.endNs < untilNs(renewal)) broken.push({ lease, acknowledged: renewal, gone });
   }
   return broken.sort((a, b) => a.gone.endNs - b.gone.endNs);
 }
 
-/** Until when an acknowledged grant or keepalive keeps the lease alive, at least. */
+/** The time until which an acknowledged grant or keepalive guarantees that the lease is alive. */
 export function untilNs({ startNs, outcome }: LeaseRecord): number {
   return startNs + (outcome.kind === "ok" ? outcome.ttlSeconds * 1e9 : 0);
 }
 
-function livesOf(records: readonly LeaseRecord[]): ReadonlyMap<string, Life> {
-  const lives = new Map<string, Life>();
+function historiesOf(records: readonly LeaseRecord[]): ReadonlyMap<string, LeaseHistory> {
+  const histories = new Map<string, LeaseHistory>();
   for (const record of records) {
     if (record.outcome.kind !== "ok") continue;
-    let life = lives.get(record.lease);
-    if (life === undefined) {
-      life = { acknowledged: [], gone: null };
-      lives.set(record.lease, life);
+    let history = histories.get(record.lease);
+    if (history === undefined) {
+      history = { acknowledged: [], gone: null };
+      histories.set(record.lease, history);
     }
     const { ttlSeconds } = record.outcome;
-    const asked = record.action === "time-to-live";
-    if (asked ? ttlSeconds < 0 : ttlSeconds <= 0) {
-      if (life.gone === null || record.endNs < life.gone.endNs) life.gone = record;
-    } else if (!asked) life.acknowledged.push(record);
+    const isQuery = record.action === "time-to-live";
+    if (isQuery ? ttlSeconds < 0 : ttlSeconds <= 0) {
+      if (history.gone === null || record.endNs < history.gone.endNs) history.gone = record;
+    } else if (!isQuery) history.acknowledged.push(record);
   }
-  return lives;
+  return histories;
 }
 
 function latest(records: readonly LeaseRecord[]): LeaseRecord | null {
   return records.reduce<LeaseRecord | null>((a, b) => (a === null || untilNs(b) > untilNs(a) ? b : a), null);
 }
 
-/** "lease 7d27 was gone at 29.402 s (n3), 2.7 s before its time: n2 acknowledged its keepalive called at 29.112 s with 3 s to live". */
-function sentence({ lease, acknowledged, gone }: BrokenLease): string {
+/**
+ * For example: "lease 7d27 was gone at 29.402 s (n3), 2.7 s early: n2 acknowledged its keepalive called at 29.112 s
+ * with a TTL of 3 s".
+ */
+function findingText({ lease, acknowledged, gone }: BrokenLease): string {
   const early = duration(untilNs(acknowledged) - gone.endNs);
   const ttl = acknowledged.outcome.kind === "ok" ? acknowledged.outcome.ttlSeconds : 0;
   return (
-    `lease ${lease} was gone at ${moment(gone.endNs)} (${gone.member}), ${early} before its time: ${acknowledged.member} ` +
-    `acknowledged its ${acknowledged.action} called at ${moment(acknowledged.startNs)} with ${ttl} s to live`
+    `lease ${lease} was gone at ${moment(gone.endNs)} (${gone.member}), ${early} early: ${acknowledged.member} ` +
+    `acknowledged its ${acknowledged.action} called at ${moment(acknowledged.startNs)} with a TTL of ${ttl} s`
   );
 }

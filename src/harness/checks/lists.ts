@@ -1,8 +1,9 @@
+/** Checks multi-key reads (ranges, pages, streams and counts) and their interaction with compaction. */
 import { Operations } from "../history/operations.ts";
 import type { CompactionRecord, ListRecord, OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { asksFor, lacksLoad } from "../plan/checks.ts";
-import { content, count, describe, Findings, moment } from "./findings.ts";
+import { anomalies, content, count, describe, Findings, moment } from "./findings.ts";
 import { StoreFacts } from "./index/key-writes.ts";
 import { rowsWhere } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
@@ -10,30 +11,30 @@ import { Acknowledged } from "./linearizable/acknowledged.ts";
 
 export interface ListsOptions {
   readonly initialRevision: number;
-  /** Others than these compactions' authors compacted, too. Absent: nobody did. */
+  /** Whether compactions occurred that the history does not record. Default: false. */
   readonly othersCompact?: boolean;
 }
 
 type Ok = Extract<ListRecord["outcome"], { kind: "ok" }>;
 
-/** etcd's own words; the reason in the history has the code before them. */
+/** etcd's error messages. The reason in the history has the gRPC status as a prefix. */
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 const FUTURE = "etcdserver: mvcc: required revision is a future revision";
 
 export const LISTS: CheckKind = {
   name: "lists",
   label: "Lists and compaction",
-  description: "Ranges over many keys show one revision each, and only what was compacted is refused.",
-  whenEmpty: "No list was answered",
+  description: "Every multi-key read returns a consistent snapshot, and only compacted revisions are rejected as compacted.",
+  whenEmpty: "No list request succeeded",
   whyNotApplicable: (plan) => (asksFor(plan, "look-back") ? null : lacksLoad(plan, "kubernetes")),
   check: ({ operations, lists = [], compactions = [], header: { initialRevision } }, { othersCompact }) =>
     checkLists(operations, lists, compactions, { initialRevision, othersCompact }),
 };
 
 /**
- * Ranges over many keys, in pages, as streams or as counts: each shows the store as it was at one revision, the one asked for or, where
- * none was, one that is not older than anything acknowledged before it was asked. What was compacted is refused in etcd's words, from
- * the moment a compaction is acknowledged; nothing else is; and nobody sees a revision that is still to come.
+ * Each list must return a snapshot at one revision: the requested one, or else one at least as new as every response
+ * before the request. Once a compaction is acknowledged, earlier revisions must fail with etcd's "compacted" error, and
+ * no others may. A future revision must never be served.
  */
 export function checkLists(
   records: Operations | readonly OperationRecord[],
@@ -58,12 +59,12 @@ export function checkLists(
   for (const list of [...lists].sort((a, b) => a.startNs - b.startNs)) {
     const wrong = (text: string): void => findings.add(`${nameOf(list)} ${text}`, [], list.startNs);
     const newest = newestForLists(list.startNs);
-    const refusal = refusalOf(list.outcome);
-    if (refusal !== null) {
+    const rejection = rejectionOf(list.outcome);
+    if (rejection !== null) {
       judged++;
-      // What others compacted nobody here can tell.
-      if (refusal === "future" || options.othersCompact !== true)
-        checkRefusal(list, refusal, newest, compactions, wrong);
+      // With unrecorded compactions, a "compacted" error cannot be checked.
+      if (rejection === "future" || options.othersCompact !== true)
+        checkRejection(list, rejection, newest, compactions, wrong);
     } else if (list.outcome.kind === "ok") {
       judged++;
       checkRevision(list, list.outcome, newest, compactions, wrong);
@@ -73,8 +74,8 @@ export function checkLists(
   const newestForCompactions = newestBefore();
   for (const compaction of [...compactions].sort((a, b) => a.startNs - b.startNs)) {
     const newest = newestForCompactions(compaction.startNs);
-    const isTheirs = options.othersCompact === true && refusalOf(compaction.outcome) === "compacted";
-    if (!isTheirs) checkCompaction(compaction, newest, compactions, findings);
+    const isUnrecorded = options.othersCompact === true && rejectionOf(compaction.outcome) === "compacted";
+    if (!isUnrecorded) checkCompaction(compaction, newest, compactions, findings);
   }
   const done = compactions.filter(({ outcome }) => outcome.kind === "ok").length;
   const scope = `${count(judged, "list")}, ${count(done, "compaction")}`;
@@ -83,8 +84,8 @@ export function checkLists(
     judged,
     "valid",
     findings.total > 0
-      ? `${scope}: ${count(findings.total, "contradiction")}.`
-      : `${scope}: each showed one revision, whole, and only what was compacted was refused.`,
+      ? `${scope}: ${anomalies(findings.total)}.`
+      : `${scope}: every list was a consistent snapshot, and only compacted revisions were rejected.`,
   );
 }
 
@@ -95,18 +96,18 @@ function checkRevision(
   compactions: readonly CompactionRecord[],
   wrong: (text: string) => void,
 ): void {
-  // Of a stream the header tells what was read, which may be as old as was asked for.
+  // A stream's header has the revision that was read, which may be the old one that was requested.
   const isOldStream = request.stream && revision === request.revision;
   if (revision < newest && !isOldStream) wrong(`read rev ${revision} after rev ${newest} had been acknowledged`);
-  if (request.revision > revision) wrong(`was answered, but the store was at rev ${revision}`);
-  const forgotten = compactions.find(
+  if (request.revision > revision) wrong(`succeeded, but the store was at rev ${revision}`);
+  const compacted = compactions.find(
     ({ outcome, endNs, revision: to }) => outcome.kind === "ok" && endNs < startNs && to > request.revision,
   );
-  if (request.revision > 0 && forgotten !== undefined)
-    wrong(`was answered, but a compaction to rev ${forgotten.revision} had ended at ${moment(forgotten.endNs)}`);
+  if (request.revision > 0 && compacted !== undefined)
+    wrong(`succeeded, but a compaction to rev ${compacted.revision} had ended at ${moment(compacted.endNs)}`);
 }
 
-/** The answer as of its revision: in order, within its limits, and neither more nor less than the store can have held. */
+/** Checks that the result is sorted, within the request's range and limit, and matches the store at its revision. */
 function checkContent(
   list: ListRecord,
   outcome: Ok,
@@ -119,52 +120,52 @@ function checkContent(
   const at = request.revision > 0 ? request.revision : outcome.revision;
   const { values } = facts.operations.texts;
   let previous = "";
-  const shown = new Set<string>();
+  const returned = new Set<string>();
   for (const kv of kvs) {
-    if (kv.key < request.from || kv.key >= request.to) wrong(`was shown ${kv.key}, which lies outside it`);
-    if (previous !== "" && kv.key <= previous) wrong(`was shown ${kv.key} after ${previous}`);
+    if (kv.key < request.from || kv.key >= request.to) wrong(`returned ${kv.key}, which is outside its range`);
+    if (previous !== "" && kv.key <= previous) wrong(`returned ${kv.key} after ${previous}`);
     previous = kv.key;
-    shown.add(kv.key);
-    if (kv.modRevision > at) wrong(`was shown ${content(kv.key, kv)}, later than rev ${at}`);
+    returned.add(kv.key);
+    if (kv.modRevision > at) wrong(`returned ${content(kv.key, kv)}, later than rev ${at}`);
     const key = keys.get(kv.key) ?? Number.NaN;
     const author = facts.author(key, values.code(kv.value), kv.modRevision);
     if (author.kind !== "known" && author.kind !== "unknown")
-      wrong(`was shown ${content(kv.key, kv)}: nobody wrote that`);
+      wrong(`returned ${content(kv.key, kv)}, which was never written`);
     const last = facts.lastWrite(key, at);
     if (last >= 0 && (facts.revisions[last] as number) > kv.modRevision)
-      wrong(`was shown ${content(kv.key, kv)}, but by rev ${at} ${writeAt(last, facts)}`);
+      wrong(`returned ${content(kv.key, kv)}, but by rev ${at} ${writeAt(last, facts)}`);
   }
-  if (request.limit > 0 && kvs.length > request.limit) wrong(`was shown ${kvs.length} keys`);
+  if (request.limit > 0 && kvs.length > request.limit) wrong(`returned ${kvs.length} keys, more than its limit`);
   if (request.countOnly ? kvs.length > 0 || more : more !== (request.limit > 0 && outcome.count > kvs.length))
-    wrong(`was shown ${kvs.length} of ${outcome.count} keys and that there are ${more ? "" : "no "}more`);
-  checkCount(list, outcome, at, facts, keys, shown, wrong);
+    wrong(`returned ${kvs.length} of ${outcome.count} keys with more = ${more}`);
+  checkCount(list, outcome, at, facts, keys, returned, wrong);
 }
 
-/** Keys that must have been there, and those that may have been: `shown` and the count lie between. */
+/** Checks the returned keys and the count against the keys that must have existed and those that may have. */
 function checkCount(
   { request, endNs }: ListRecord,
   { count: counted, more, kvs }: Ok,
   at: number,
   facts: StoreFacts,
   keys: Keys,
-  shown: ReadonlySet<string>,
+  returned: ReadonlySet<string>,
   wrong: (text: string) => void,
 ): void {
-  // Behind the last key of a page begins the next page.
+  // Keys after the last one of a page belong to the next page.
   const end = more ? `${kvs.at(-1)?.key ?? ""}\0` : request.to;
-  let least = 0;
-  let most = 0;
+  let min = 0;
+  let max = 0;
   for (const [key, code] of keys) {
     if (key < request.from || key >= request.to) continue;
     const { isSure, isPossible, last } = presenceOf(code, at, endNs, facts);
-    if (isSure) least++;
-    if (isPossible) most++;
-    if (isSure && !request.countOnly && key < end && !shown.has(key))
-      wrong(`was shown no ${key}, but ${writeAt(last, facts)}`);
+    if (isSure) min++;
+    if (isPossible) max++;
+    if (isSure && !request.countOnly && key < end && !returned.has(key))
+      wrong(`omitted ${key}, but ${writeAt(last, facts)}`);
   }
-  if (counted < least || counted > most)
+  if (counted < min || counted > max)
     wrong(
-      `was told of ${count(counted, "key")}; at rev ${at} there were ${least === most ? least : `${least} to ${most}`}`,
+      `counted ${count(counted, "key")}, but at rev ${at} there were ${min === max ? min : `${min} to ${max}`}`,
     );
 }
 
@@ -186,29 +187,29 @@ function presenceOf(
   };
 }
 
-/** "rev 812 was client 7's put of ..." */
+/** Describes the write at a position: "rev 812 was client 7's put of ...". */
 function writeAt(place: number, { operations, rows, revisions }: StoreFacts): string {
   return `rev ${revisions[place]} was ${describe(operations.record(rows[place] as number))}`;
 }
 
-function checkRefusal(
+function checkRejection(
   { request, endNs }: ListRecord,
-  refusal: "compacted" | "future",
+  rejection: "compacted" | "future",
   newest: number,
   compactions: readonly CompactionRecord[],
   wrong: (text: string) => void,
 ): void {
-  if (refusal === "future") {
-    if (request.revision <= newest) wrong(`was refused as still to come, but rev ${newest} had been acknowledged`);
+  if (rejection === "future") {
+    if (request.revision <= newest) wrong(`was rejected as a future revision, but rev ${newest} had been acknowledged`);
     return;
   }
   const isNewest = request.revision === 0;
-  // A stream stays at the revision of its first part, the newest of that time, and is refused like others when that is compacted on the way.
+  // A stream reads at the revision that was current when it began, and fails if that revision is compacted meanwhile.
   const read = isNewest ? newest : request.revision;
   const cause = compactions.some(
     ({ outcome, startNs, revision }) => outcome.kind !== "failed" && startNs <= endNs && revision > read,
   );
-  if ((isNewest && !request.stream) || !cause) wrong("was refused as compacted, but nobody had compacted that far");
+  if ((isNewest && !request.stream) || !cause) wrong("was rejected as compacted, but no compaction had reached that revision");
 }
 
 function checkCompaction(
@@ -223,24 +224,24 @@ function checkCompaction(
   if (outcome.kind === "ok") {
     const before = others.find((other) => other.outcome.kind === "ok" && other.endNs < startNs);
     if (before !== undefined)
-      findings.add(`${name} was taken, after one to rev ${before.revision} had ended`, [], startNs);
+      findings.add(`${name} succeeded after a compaction to rev ${before.revision} had ended`, [], startNs);
   } else if (outcome.kind === "failed") {
-    const refused = refusalOf(outcome);
+    const rejection = rejectionOf(outcome);
     const cause = others.some((other) => other.outcome.kind !== "failed" && other.startNs <= endNs);
-    if (refused === "compacted" && !cause)
-      findings.add(`${name} was refused as compacted, but nobody had compacted that far`, [], startNs);
-    if (refused === "future" && revision <= newest)
-      findings.add(`${name} was refused as still to come, but rev ${newest} had been acknowledged`, [], startNs);
+    if (rejection === "compacted" && !cause)
+      findings.add(`${name} was rejected as compacted, but no compaction had reached that revision`, [], startNs);
+    if (rejection === "future" && revision <= newest)
+      findings.add(`${name} was rejected as a future revision, but rev ${newest} had been acknowledged`, [], startNs);
   }
 }
 
-function refusalOf(outcome: ListRecord["outcome"] | CompactionRecord["outcome"]): "compacted" | "future" | null {
+function rejectionOf(outcome: ListRecord["outcome"] | CompactionRecord["outcome"]): "compacted" | "future" | null {
   if (outcome.kind !== "failed") return null;
   if (outcome.reason.endsWith(COMPACTED)) return "compacted";
   return outcome.reason.endsWith(FUTURE) ? "future" : null;
 }
 
-/** Every key that anybody wrote, or tried to, in order; each with its number in the operations' columns. */
+/** Every key with an attempted write, sorted, mapped to its column code. */
 type Keys = ReadonlyMap<string, number>;
 
 function keysOf(operations: Operations): Keys {
@@ -252,7 +253,7 @@ function keysOf(operations: Operations): Keys {
 
 function nameOf({ request, member, startNs }: ListRecord): string {
   const what = request.countOnly ? "the count" : request.stream ? "the stream" : "the list";
-  const limit = request.limit > 0 ? `, at most ${request.limit}` : "";
+  const limit = request.limit > 0 ? `, limit ${request.limit}` : "";
   const revision = request.revision > 0 ? ` at rev ${request.revision}` : "";
   return `${what} from ${request.from}${limit}${revision} (${member}, called at ${moment(startNs)})`;
 }

@@ -1,7 +1,8 @@
+/** Checks mutual exclusion and FIFO order in etcd's Lock service. */
 import type { LeaseRecord, LockRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { lacksLoad } from "../plan/checks.ts";
-import { count, Findings, moment } from "./findings.ts";
+import { anomalies, count, Findings, moment } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { untilNs } from "./lease.ts";
 
@@ -9,61 +10,63 @@ export const LOCK: CheckKind = {
   name: "lock",
   label: "Locks",
   description:
-    "A lock is given only to the first in line while its lease lives, and never to two whose leases are certainly alive.",
-  whenEmpty: "No lock was given whose line could be read",
+    "A lock is granted only to the first waiter, only while its lease is alive, and never to two holders with live leases.",
+  whenEmpty: "No granted lock's wait queue could be read",
   whyNotApplicable: (plan) => lacksLoad(plan, "locks"),
   check: ({ locks = [], leases }) => checkLocks(locks, leases),
 };
 
 /**
- * A lock of etcd is a key with the lease of whoever asks for it, and belongs to the oldest key of its name. So at the revision that the
- * answer names its key was there, and none before it: if it was not, its lease had ended, for nobody else deletes it. That needs no clock.
+ * An etcd lock is a key attached to the requester's lease, and is held by the oldest key under the lock's name. So at
+ * the revision of a successful response, the requester's key must exist and be first in the wait queue. If it is
+ * missing, its lease had expired, since nothing else deletes it. This rule needs no clock.
  *
- * Two holders at once break the promise, too, whatever they were told of the line: both from the answer until they begin to unlock, or
- * until the time to live has passed since the last acknowledged keepalive was asked for. Time is the client's; the store's clock is taken
- * to run at the same rate. Whose line could not be read, and who may have lost its lease, is not accused.
+ * Two simultaneous holders are also a violation, whatever the queue showed. A client certainly holds the lock from the
+ * response until it starts to unlock, or until one TTL after the start of its last acknowledged keepalive. Times are
+ * the client's; the store's clock is assumed to run at the same rate. Nothing is reported for a queue that could not be
+ * read or a lease that may have expired.
  */
 export function checkLocks(records: readonly LockRecord[], leases: readonly LeaseRecord[]): CheckResult {
   const findings = new Findings();
-  const given = records.filter(({ action, outcome }) => action === "lock" && outcome.kind === "ok");
-  const lines = new Map(records.filter(({ action }) => action === "line").map((record) => [record.lease, record]));
+  const granted = records.filter(({ action, outcome }) => action === "lock" && outcome.kind === "ok");
+  const queues = new Map(records.filter(({ action }) => action === "line").map((record) => [record.lease, record]));
   let judged = 0;
-  for (const lock of given) {
-    const outcome = lines.get(lock.lease)?.outcome;
+  for (const lock of granted) {
+    const outcome = queues.get(lock.lease)?.outcome;
     if (outcome?.kind !== "ok") continue;
     judged++;
-    const wrong = problemOf(lock.lease, outcome.line ?? []);
-    if (wrong !== null) findings.add(`${nameOf(lock)} at rev ${outcome.revision}, ${wrong}`, [], lock.endNs);
+    const problem = problemOf(lock.lease, outcome.line ?? []);
+    if (problem !== null) findings.add(`${nameOf(lock)} at rev ${outcome.revision}, ${problem}`, [], lock.endNs);
   }
-  for (const [first, second] of heldTogether(given, records, leases))
+  for (const [first, second] of heldTogether(granted, records, leases))
     findings.add(
-      `${nameOf(second.lock)}, while lease ${first.lock.lease} held it, alive until ${moment(first.untilNs)} at least`,
+      `${nameOf(second.lock)}, while lease ${first.lock.lease} still held it and was alive until at least ${moment(first.untilNs)}`,
       [],
       second.lock.endNs,
     );
-  const wrong = findings.total === 0 ? "each to the first in line" : count(findings.total, "contradiction");
-  return findings.result(LOCK, judged, "valid", `${count(given.length, "lock")} given: ${wrong}.`);
+  const result = findings.total === 0 ? "each to the first waiter" : anomalies(findings.total);
+  return findings.result(LOCK, judged, "valid", `${count(granted.length, "lock")} granted: ${result}.`);
 }
 
 function problemOf(lease: string, line: readonly string[]): string | null {
-  if (!line.includes(lease)) return "where it was not in line any more: its lease had ended";
-  return line[0] === lease ? null : `where lease ${line[0]} was before it`;
+  if (!line.includes(lease)) return "where it was no longer in the wait queue: its lease had expired";
+  return line[0] === lease ? null : `where lease ${line[0]} was ahead of it in the wait queue`;
 }
 
-/** "locks/k/0 was given to lease a1 by n2 at 14.203 s". */
+/** Describes an acquisition: "locks/k/0 was granted to lease a1 by n2 at 14.203 s". */
 function nameOf({ name, lease, member, endNs }: LockRecord): string {
-  return `${name} was given to lease ${lease} by ${member} at ${moment(endNs)}`;
+  return `${name} was granted to lease ${lease} by ${member} at ${moment(endNs)}`;
 }
 
-/** A lock that was certainly held from its answer until then. */
+/** A lock that was certainly held from its response until `untilNs`. */
 interface Hold {
   readonly lock: LockRecord;
   readonly untilNs: number;
 }
 
-/** Each hold that began during another of the same name, behind that. */
+/** Pairs of overlapping holds of the same lock, the earlier one first. */
 function heldTogether(
-  given: readonly LockRecord[],
+  granted: readonly LockRecord[],
   records: readonly LockRecord[],
   leases: readonly LeaseRecord[],
 ): readonly (readonly [Hold, Hold])[] {
@@ -74,7 +77,7 @@ function heldTogether(
   for (const { action, lease, startNs } of records)
     if (action === "unlock") ends.set(lease, Math.min(ends.get(lease) ?? 0, startNs));
   const longest = new Map<string, Hold>();
-  return [...given]
+  return [...granted]
     .sort((a, b) => a.endNs - b.endNs)
     .flatMap((lock) => {
       const hold = { lock, untilNs: ends.get(lock.lease) ?? 0 };

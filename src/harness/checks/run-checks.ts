@@ -1,3 +1,4 @@
+/** Runs the checks over a run's history and combines their results into a verdict. */
 import { Operations } from "../history/operations.ts";
 import { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -16,51 +17,54 @@ import { combine, guarded, type VerdictInput } from "./verdict.ts";
 export interface RunChecksOptions {
   /** Default: the built-in checks. */
   readonly kinds?: readonly CheckKind[];
-  /** Names of the catalogue; one that it does not know stays without a result. */
+  /** Names of the checks to run. An unknown name gets no result, which is inconclusive. */
   readonly checks: readonly string[];
-  /** Nobody planned these checks: those that find nothing to judge are left out. Absent: each is owed an answer. */
+  /**
+   * True if no plan asked for these checks, so those with nothing to check are omitted. Default: each needs a
+   * result.
+   */
   readonly unplanned?: boolean;
   readonly windows: readonly StalenessWindow<WindowSummary["name"]>[];
-  /** Absent: there are none. */
+  /** The named intervals for which staleness is reported. Default: none. */
   readonly stretches?: readonly StalenessWindow[];
   readonly interruptedBy: VerdictInput["interruptedBy"];
-  /** Why having passed decides nothing, beside what the events say; absent: no reason. */
+  /** Reasons, besides those in the events, why the run cannot pass even if all checks do. */
   readonly doubts?: readonly string[];
-  /** Milliseconds on any clock that does not go back. */
+  /** A monotonic clock in milliseconds. */
   readonly nowMs: () => number;
-  /** Time for each of the two searches, after which they say unknown. */
+  /** Timeout of each check's search, after which it is inconclusive. */
   readonly limitMs?: number;
   readonly steps?: number;
-  /** Leases the plan holds. */
+  /** Number of leases that the plan holds. */
   readonly leases?: number;
-  /** Faults compacted, too. */
+  /** Whether a fault compacted the store without a history record. */
   readonly othersCompact?: boolean;
-  /** Absent for a history without its run, which does not say when faults were active. */
+  /** Absent for a standalone history, which does not record when faults were active. */
   readonly liveness?: LivenessOptions;
 }
 
-const LIMIT_MS = 20_000;
-/** And for each operation of the run: a long history is no hard one. */
-const LIMIT_EACH_MS = 0.01;
+const SEARCH_TIMEOUT_MS = 20_000;
+/** Extra search time per operation, so that a history does not time out merely for being long. */
+const TIMEOUT_PER_OPERATION_MS = 0.01;
 
-/** Runs the planned checks over a run's records and says what follows. */
+/** Runs the named checks over a run's records and returns the verdict, before thresholds. */
 export function runChecks(all: RunRecords | RunTables, options: RunChecksOptions): Verdict {
   const operations = Operations.of(all.operations);
   const watchEvents = WatchEvents.of(all.watchEvents, operations.texts);
-  const records = { ...all, operations, watchEvents, events: owedEvents(all.events) };
+  const records = { ...all, operations, watchEvents, events: usableEvents(all.events) };
   const { initialRevision, exclusive = true } = records.header;
   const reads = staleness(operations);
-  const judgeAll = (): VerdictKind => {
+  const checkWholeHistory = (): VerdictKind => {
     if (!operations.hasSerializable()) return "unknown";
-    // One stale read is proof; only without any has the whole history to be looked at.
+    // One stale read already disproves linearizability, without checking the whole history.
     if (reads.revisions.some((behind) => behind > 0)) return "invalid";
     const { budget } = checkOptions(options, operations.length);
-    const asked = { initialRevision, exclusive, budget, serializableToo: true, verdictOnly: true };
-    return guarded("linearizable", options.nowMs, () => checkLinearizable(operations, asked)).verdict;
+    const wholeHistory = { initialRevision, exclusive, budget, serializableToo: true, verdictOnly: true };
+    return guarded("linearizable", options.nowMs, () => checkLinearizable(operations, wholeHistory)).verdict;
   };
   let known: VerdictKind | null = null;
   const serializableAsLinearizable = (): VerdictKind => {
-    known ??= judgeAll();
+    known ??= checkWholeHistory();
     return known;
   };
   const isAllInOrder = (): boolean => serializableAsLinearizable() === "valid";
@@ -90,26 +94,29 @@ export function runChecks(all: RunRecords | RunTables, options: RunChecksOptions
   });
 }
 
-/** Where the harness itself broke (its proxy died, say) nobody could come back or catch up, so that they waited in vain tells nothing. */
-function owedEvents(events: readonly RunEvent[]): readonly RunEvent[] {
+/**
+ * Drops the convergence events if the harness itself failed (its proxy died, for example): members could not catch up,
+ * so that they did not proves nothing.
+ */
+function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
   if (!events.some((event) => event.kind === "harness-broke")) return events;
   return events.filter((event) => event.kind !== "converged" && event.kind !== "watchers-waited");
 }
 
 function doubtOf(event: RunEvent): string[] {
-  if (event.kind === "fault-unproven") return [`fault ${event.fault} was not proven`];
+  if (event.kind === "fault-unproven") return [`fault ${event.fault} could not be verified`];
   return event.kind === "harness-broke" ? [event.reason] : [];
 }
 
 function checkOptions(options: RunChecksOptions, operations: number): Omit<CheckOptions, "isAllInOrder"> {
   const {
     nowMs,
-    limitMs = LIMIT_MS + operations * LIMIT_EACH_MS,
+    limitMs = SEARCH_TIMEOUT_MS + operations * TIMEOUT_PER_OPERATION_MS,
     steps = DEFAULT_STEPS,
     leases = 1,
     othersCompact = false,
   } = options;
-  // A long history takes its time before anything is searched: that is not the search's.
+  // The timeout starts at the first poll, so that indexing a long history does not count against the search.
   let startedMs: number | null = null;
   const expired = (): boolean => {
     startedMs ??= nowMs();

@@ -1,9 +1,10 @@
+/** Checks serializable reads: they may be stale, but must be consistent and monotonic per session. */
 import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { asksForAny } from "../plan/checks.ts";
-import { answered as answeredWith, count, describe, Findings, moment } from "./findings.ts";
+import { anomalies, answered as answeredWith, count, describe, Findings, moment } from "./findings.ts";
 import { StoreFacts } from "./index/key-writes.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
@@ -11,9 +12,9 @@ import { ContentCheck } from "./linearizable/read-contents.ts";
 
 export interface SerializableOptions {
   readonly initialRevision: number;
-  /** False when others write to the store too, and did so before the first operation. */
+  /** False if other clients write to the store too, including before the first operation. */
   readonly exclusive?: boolean;
-  /** As `CheckOptions` have it; absent: not known. */
+  /** True if the whole history is already known to be linearizable; see `CheckOptions`. */
   readonly isAllInOrder?: boolean;
 }
 
@@ -21,8 +22,8 @@ export const SERIALIZABLE: CheckKind = {
   name: "serializable",
   label: "Serializable reads",
   description:
-    "Serializable reads may be old but not wrong, and never go back for a client that stays with its member.",
-  whenEmpty: "No serializable read was answered",
+    "Serializable reads may be stale, but match the store at their revision and are monotonic for each client and member.",
+  whenEmpty: "No serializable read succeeded",
   whyNotApplicable: () => null,
   isIdle: (plan) => !asksForAny(plan, ({ serializable }) => serializable),
   check: ({ operations, header: { initialRevision, exclusive = true } }, { isAllInOrder }) =>
@@ -30,9 +31,9 @@ export const SERIALIZABLE: CheckKind = {
 };
 
 /**
- * Serializable reads may be old but not wrong: each shows its key as of its own revision, that revision had begun to be written
- * before the read ended, and a client that stays with a member never sees that member's revision go back, over reconnects
- * and restarts too.
+ * Each serializable read must return its key as of the read's own revision, and the write of that revision must have
+ * started before the read ended. A client must never see one member's revision decrease, even across reconnects and
+ * restarts.
  */
 export function checkSerializable(
   records: Operations | readonly OperationRecord[],
@@ -44,10 +45,10 @@ export function checkSerializable(
   const reads = rowsWhere(operations.length, (row) => operations.isOk(row) && operations.isSerializable(row));
   if (options.isAllInOrder !== true) {
     const contents = new ContentCheck(facts, findings);
-    const canHaveMade = options.exclusive === false ? null : makers(facts);
+    const isReachable = options.exclusive === false ? null : reachability(facts);
     for (const read of reads) {
       contents.judge(read);
-      checkRevisionBegun(read, facts, canHaveMade, findings);
+      checkRevisionBegun(read, facts, isReachable, findings);
     }
   }
   const sessions = checkSessions(operations, reads, findings);
@@ -57,16 +58,16 @@ export function checkSerializable(
     reads.length,
     "valid",
     findings.total > 0
-      ? `${scope}: ${count(findings.total, "contradiction")}.`
-      : `${scope} showed the store as it was at their revisions, and no session went back.`,
+      ? `${scope}: ${anomalies(findings.total)}.`
+      : `${scope}: all consistent with their revisions, and monotonic.`,
   );
 }
 
-/** Whether the writes that had begun by a moment can have brought the store to a revision. */
-type CanHaveMade = (revision: number, ns: number) => boolean;
+/** Whether the writes that had started by `ns` can have advanced the store to `revision`. */
+type IsReachable = (revision: number, ns: number) => boolean;
 
-/** Each revision that no acknowledged write claims takes a write of unknown outcome. */
-function makers(facts: StoreFacts): CanHaveMade {
+/** Each revision that no acknowledged write claims needs one write of unknown outcome. */
+function reachability(facts: StoreFacts): IsReachable {
   const known = facts.claims();
   const begun = numbersOf(facts.unknownWrites, (row) => facts.operations.startNs.get(row));
   return (revision, ns) => {
@@ -75,11 +76,11 @@ function makers(facts: StoreFacts): CanHaveMade {
   };
 }
 
-/** `canHaveMade` null: others write, too. */
+/** Checks that the read's revision existed by its end. `isReachable` is null if the store has other writers. */
 function checkRevisionBegun(
   read: number,
   facts: StoreFacts,
-  canHaveMade: CanHaveMade | null,
+  isReachable: IsReachable | null,
   findings: Findings,
 ): void {
   const { operations, initialRevision } = facts;
@@ -90,33 +91,33 @@ function checkRevisionBegun(
     findings.add(`${answeredWith(operation, revision)}, ${text}`, [operation, ...others], operation.startNs);
   };
   if (revision < initialRevision) {
-    // A member may not have caught up with what others had written before the run began: that is old, not wrong.
-    if (canHaveMade !== null) wrong(`below the store's first, ${initialRevision}`);
+    // In a shared store, a member may lag behind writes from before the run. That is stale, not a violation.
+    if (isReachable !== null) wrong(`below the store's initial revision ${initialRevision}`);
     return;
   }
   if (revision === initialRevision) return;
-  const ended = (): string => `the read had ended at ${moment(endNs.get(read))}`;
+  const ended = (): string => `the read ended at ${moment(endNs.get(read))}`;
   const write = facts.ownerRow(revision);
   if (write >= 0 && startNs.get(write) > endNs.get(read)) {
     const operation = operations.record(write);
-    wrong(`but that is ${describe(operation)}: ${ended()}`, operation);
+    wrong(`but that revision belongs to ${describe(operation)}, and ${ended()}`, operation);
     return;
   }
-  if (canHaveMade === null || canHaveMade(revision, endNs.get(read))) return;
-  wrong(`but the writes that had begun cannot have made that many revisions: ${ended()}`);
+  if (isReachable === null || isReachable(revision, endNs.get(read))) return;
+  wrong(`but too few writes had started to reach that revision when ${ended()}`);
 }
 
-/** What one client was answered by one member. */
+/** The responses that one client received from one member. */
 interface Session {
-  /** Its first answer with the highest revision so far; -1: none yet. */
+  /** Row of the first response with the highest revision so far, or -1. */
   newest: number;
   revision: number;
-  isJudged: boolean;
+  hasReads: boolean;
 }
 
 /**
- * Every answer of a member is given from what it has applied: for each client and member a serializable read sees no less. Returns how
- * many sessions had such reads.
+ * Checks monotonic reads. A member responds from its applied state, so a serializable read must not return a lower
+ * revision than an earlier response of that member to the same client. Returns the number of sessions with such reads.
  */
 function checkSessions(operations: Operations, reads: Rows, findings: Findings): number {
   const { startNs, endNs, revision } = operations;
@@ -127,20 +128,20 @@ function checkSessions(operations: Operations, reads: Rows, findings: Findings):
   let judged = 0;
   for (const row of sortedBy(reads, (each) => startNs.get(each))) {
     for (; next < byEnd.length && endNs.get(byEnd[next] as number) < startNs.get(row); next++) {
-      const answer = byEnd[next] as number;
-      const session = sessionOf(answer);
-      if (revision.get(answer) <= session.revision) continue;
-      session.newest = answer;
-      session.revision = revision.get(answer);
+      const response = byEnd[next] as number;
+      const session = sessionOf(response);
+      if (revision.get(response) <= session.revision) continue;
+      session.newest = response;
+      session.revision = revision.get(response);
     }
     const session = sessionOf(row);
-    if (!session.isJudged) judged++;
-    session.isJudged = true;
+    if (!session.hasReads) judged++;
+    session.hasReads = true;
     if (session.revision <= revision.get(row)) continue;
     const [read, other] = [operations.record(row), operations.record(session.newest)];
-    const shown = `the same client had been shown rev ${session.revision} by ${read.member}`;
+    const earlier = `the same client had already seen rev ${session.revision} from ${read.member}`;
     findings.add(
-      `${answeredWith(read, revision.get(row))}, but ${shown} at ${moment(other.endNs)}`,
+      `${answeredWith(read, revision.get(row))}, but ${earlier} at ${moment(other.endNs)}`,
       [read, other],
       read.startNs,
     );
@@ -156,7 +157,7 @@ function sessionsOf({ client, member }: Operations): (row: number) => Session {
       own = [];
       sessions.set(client.get(row), own);
     }
-    own[member.get(row)] ??= { newest: -1, revision: -1, isJudged: false };
+    own[member.get(row)] ??= { newest: -1, revision: -1, hasReads: false };
     return own[member.get(row)] as Session;
   };
 }

@@ -1,17 +1,18 @@
+/** Measures how stale serializable reads were, in time and in revisions. */
 import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { StalenessSummary } from "../model/verdict.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "./index/rows.ts";
 
-/** A time of the run, [startNs, endNs). */
+/** A named time range [startNs, endNs) of the run. */
 export interface StalenessWindow<Name extends string = string> {
   readonly name: Name;
   readonly startNs: number;
   readonly endNs: number;
 }
 
-/** Serializable reads in the order of their calls, and by how much each lagged: both 0 where it was fresh. */
+/** Serializable reads by start time, and how far each lagged. Both lags are 0 for a fresh read. */
 interface Lags {
   readonly operations: Operations;
   readonly reads: Rows;
@@ -19,7 +20,10 @@ interface Lags {
   readonly revisions: Float64Array;
 }
 
-/** How far each serializable read lagged: one is stale when some operation had returned a higher revision before the read was called. */
+/**
+ * Computes each serializable read's lag. A read is stale if any operation had returned a higher revision before it
+ * started.
+ */
 export function staleness(records: Operations | readonly OperationRecord[]): Lags {
   const operations = Operations.of(records);
   const { startNs, revision } = operations;
@@ -33,17 +37,17 @@ export function staleness(records: Operations | readonly OperationRecord[]): Lag
   const revisions = new Float64Array(reads.length);
   let known = 0;
   for (let i = 0; i < reads.length; i++) {
-    const [calledNs, shown] = [startNs.get(reads[i] as number), revision.get(reads[i] as number)];
+    const [calledNs, returned] = [startNs.get(reads[i] as number), revision.get(reads[i] as number)];
     while (known < rises.atNs.length && (rises.atNs[known] as number) < calledNs) known++;
-    const newest = rises.revisions[known - 1] ?? shown;
-    if (newest <= shown) continue;
-    revisions[i] = newest - shown;
-    behindNs[i] = calledNs - (rises.atNs[partitionPoint(rises.revisions, (each) => each <= shown)] as number);
+    const newest = rises.revisions[known - 1] ?? returned;
+    if (newest <= returned) continue;
+    revisions[i] = newest - returned;
+    behindNs[i] = calledNs - (rises.atNs[partitionPoint(rises.revisions, (each) => each <= returned)] as number);
   }
   return { operations, reads, behindNs, revisions };
 }
 
-/** A row for each window (by the read's call) and member that answered a read there, in that order. Windows may overlap. */
+/** Summarizes the lags per window (by the read's start) and member, in that order. Windows may overlap. */
 export function stalenessIn<Name extends string>(
   { operations, reads, behindNs, revisions }: Lags,
   windows: readonly StalenessWindow<Name>[],
@@ -68,7 +72,7 @@ export function stalenessIn<Name extends string>(
   });
 }
 
-/** When the highest revision known to anybody rose, and to what: both ascending. */
+/** The times at which the highest acknowledged revision rose, and its new values. Both are ascending. */
 function risesOf(
   { endNs, revision }: Operations,
   answered: Rows,

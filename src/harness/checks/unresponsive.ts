@@ -1,12 +1,13 @@
+/** Finds the phases in which the store served almost no requests. */
 import type { Operations } from "../history/operations.ts";
 import type { RunEvent } from "../model/events.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import type { UnresponsivePhase } from "../model/verdict.ts";
 
-/** Of the requests of a phase, fewer than this were answered. */
-const SILENT_SHARE = 0.1;
+/** A phase is unresponsive if less than this fraction of its requests succeeded. */
+const SUCCESS_RATE_MIN = 0.1;
 
-/** The phases of the load in which nearly nothing was answered, in the order of their beginnings. */
+/** The load phases with no requests or almost no successes, in order of start. */
 export function silentPhases(operations: Operations, events: readonly RunEvent[]): UnresponsivePhase[] {
   const phases = new Map<string, { requests: number; answered: number; readonly reasons: Map<string, number> }>();
   const tallyOf = (phase: string) => {
@@ -26,7 +27,7 @@ export function silentPhases(operations: Operations, events: readonly RunEvent[]
   }
   phases.delete(FINAL_PHASE);
   return [...phases].flatMap(([phase, { requests, answered, reasons }]) => {
-    if (requests > 0 && answered >= requests * SILENT_SHARE) return [];
+    if (requests > 0 && answered >= requests * SUCCESS_RATE_MIN) return [];
     const [reason = ""] = [...reasons].sort(([, a], [, b]) => b - a)[0] ?? [];
     return [{ phase, requests, answered, reason }];
   });

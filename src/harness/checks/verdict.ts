@@ -1,4 +1,4 @@
-/** Turns the results of a run's checks, and what else happened in it, into its verdict and outcome. */
+/** Combines the results of a run's checks with its crashes, signals and liveness into its verdict and outcome. */
 import type { StopSignal } from "../model/events.ts";
 import {
   decideOutcome,
@@ -21,26 +21,26 @@ import {
 
 export interface VerdictInput {
   readonly run: string;
-  /** What the plan asked for: a check without a result counts as unknown. */
+  /** The checks that the plan requires. One without a result is inconclusive. */
   readonly planned: readonly CheckName[];
   readonly checks: readonly CheckResult[];
   readonly silentPhases: readonly UnresponsivePhase[];
   readonly staleness: readonly StalenessSummary[];
   readonly stretchStaleness?: readonly StalenessSummary<string>[];
   readonly serializableAsLinearizable: VerdictKind;
-  /** The signal that cut the run short; null when it ran to its end. */
+  /** The signal that interrupted the run; null if it completed. */
   readonly interruptedBy: StopSignal | null;
-  /** Members that ended by themselves: whatever the checks say, such a build is not available. */
+  /** Members that crashed. A crash fails the run whatever the checks found. */
   readonly crashed: readonly string[];
-  /** What they said last. */
+  /** The crash signatures. */
   readonly crashReasons?: readonly string[];
-  /** Why having passed decides nothing: a fault without effect, a harness that broke. */
+  /** Reasons why the run cannot pass, such as a fault without effect or a failure of the harness. */
   readonly doubts: readonly string[];
-  /** Whether the store served requests while no fault was active; absent for a history without its run. */
+  /** The result of the liveness check; absent for a standalone history. */
   readonly liveness?: readonly Evidence[];
 }
 
-/** Invalid wins over unknown wins over valid; nothing at all is unknown. */
+/** The worst verdict: `invalid`, then `unknown`, then `valid`. An empty list is `unknown`. */
 export function worstOf(verdicts: readonly VerdictKind[]): VerdictKind {
   if (verdicts.includes("invalid")) return "invalid";
   return verdicts.length === 0 || verdicts.includes("unknown") ? "unknown" : "valid";
@@ -49,7 +49,7 @@ export function worstOf(verdicts: readonly VerdictKind[]): VerdictKind {
 /** The verdict of a run before its thresholds are applied. */
 export function combine(input: VerdictInput): Verdict {
   const missing = input.planned.filter((name) => !input.checks.some((result) => result.check === name));
-  const checks = [...input.checks, ...missing.map((name) => undecided(name, "It was planned and did not run."))];
+  const checks = [...input.checks, ...missing.map((name) => inconclusive(name, "The check was planned but did not run."))];
   const kinds = checks.map((result) => result.verdict);
   const verdict = worstOf(input.doubts.length > 0 ? [...kinds, "unknown"] : kinds);
   const interrupted = input.interruptedBy !== null;
@@ -73,7 +73,7 @@ export function combine(input: VerdictInput): Verdict {
   };
 }
 
-/** Runs a check and fills in how long it took; one that throws has decided nothing: unknown, never valid. */
+/** Runs a check and records its duration. A check that throws is inconclusive. */
 export function guarded(check: CheckName, nowMs: () => number, run: () => CheckResult): CheckResult {
   const startedMs = nowMs();
   const result = attempt(check, run);
@@ -84,15 +84,15 @@ function attempt(check: CheckName, run: () => CheckResult): CheckResult {
   try {
     return run();
   } catch (error) {
-    return undecided(check, `The check itself failed: ${error instanceof Error ? error.message : String(error)}`);
+    return inconclusive(check, `The check itself failed: ${error instanceof Error ? error.message : String(error)}`);
   }
 }
 
-function undecided(check: CheckName, summary: string): CheckResult {
+function inconclusive(check: CheckName, summary: string): CheckResult {
   return { check, verdict: "unknown", summary, findings: [], findingsTotal: 0, tookMs: 0 };
 }
 
-/** The verdict with more evidence, and the outcome, headline and exit code that then follow. */
+/** Adds evidence to a verdict, and recomputes its outcome, headline and exit code. */
 export function amendVerdict(verdict: Verdict, more: readonly Evidence[]): Verdict {
   return { ...verdict, ...decided(withEvidence(verdict.outcome, more), verdict.checks) };
 }
@@ -103,16 +103,16 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
     return names.length === 0 ? "" : `${words}: ${names.join(", ")}`;
   };
   const { status, reasons, exitCode } = outcome;
-  // What stayed undecided beside a failure is mostly its consequence: it is listed, but not in the headline.
+  // Inconclusive results next to a failure are usually caused by it, so they are left out of the headline.
   const others = reasons.filter(
     ({ subject, kind }) =>
       !checks.some(({ check }) => checkSubject(check) === subject) && (status !== "FAIL" || kind !== "inconclusive"),
   );
   const sentences = [
-    naming("A promise was broken", "invalid"),
+    naming("Consistency violation", "invalid"),
     headlineOf({ ...outcome, reasons: others }, ""),
-    status === "INCONCLUSIVE" ? naming("Not decided", "unknown") : "",
-    status === "PASS" ? naming("Every promise was kept", "valid") : "",
+    status === "INCONCLUSIVE" ? naming("Inconclusive checks", "unknown") : "",
+    status === "PASS" ? naming("All checks passed", "valid") : "",
   ];
   return { outcome, headline: sentences.filter((text) => text !== "").join(". "), exitCode };
 }
@@ -122,7 +122,7 @@ function checkEvidence({ check, verdict, summary }: CheckResult): Evidence {
   if (verdict === "valid") return { subject, kind: "pass", summary };
   return verdict === "invalid"
     ? { subject, kind: "violation", summary: `Consistency violation (${check}): ${summary}` }
-    : { subject, kind: "inconclusive", summary: `Not decided (${check}): ${summary}` };
+    : { subject, kind: "inconclusive", summary: `Inconclusive (${check}): ${summary}` };
 }
 
 function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interruptedBy }: VerdictInput): Evidence[] {
@@ -131,7 +131,7 @@ function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interrupted
   const evidence: Evidence[] = [
     ...(crashed.length > 0 ? [{ subject, kind: "crash", summary: crash } as const] : []),
     ...interruptEvidence(subject, interruptedBy),
-    ...doubts.map((doubt) => ({ subject, kind: "inconclusive", summary: `Not decided: ${doubt}` }) as const),
+    ...doubts.map((doubt) => ({ subject, kind: "inconclusive", summary: `Inconclusive: ${doubt}` }) as const),
   ];
   return evidence.length > 0 ? evidence : [{ subject, kind: "pass", summary: "No member crashed" }];
 }

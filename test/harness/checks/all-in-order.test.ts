@@ -1,4 +1,4 @@
-/** What is known of all operations together need not be found out of a part of them again: both ways say the same. */
+/** Skipping the checks' own work when the whole history is linearizable must not change their results. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -10,7 +10,7 @@ import { simulate } from "./simulated.ts";
 
 const SHAPE = { operations: 150, keys: 4, clients: 5, members: 1, watchers: 0, unknown: 4, writes: 30 };
 
-test("where all operations took effect in one order, so did those that promised it, and no session went back", () => {
+test("for a fully linearizable history, the shortcut gives the same results as the full checks", () => {
   let inOrder = 0;
   fc.assert(
     fc.property(fc.nat(), fc.constantFrom(5, 50), (seed, serializable) => {
@@ -25,5 +25,5 @@ test("where all operations took effect in one order, so did those that promised 
       assert.deepEqual(checkSerializable(columns, known), checkSerializable(columns, { initialRevision }));
     }),
   );
-  assert.ok(inOrder > runs(100) / 10, `${inOrder} were in order`);
+  assert.ok(inOrder > runs(100) / 10, `${inOrder} were linearizable`);
 });

@@ -1,3 +1,4 @@
+/** The auth check. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AUTH } from "../../../src/harness/checks/auth.ts";
@@ -13,8 +14,11 @@ const OPTIONS = {
   isAllInOrder: () => false,
 };
 
-/** Of one acknowledged put and one that was refused so, with what members said to a stranger. */
-async function judged(reason: string, serves: Readonly<Record<string, boolean | null>>): Promise<string> {
+/**
+ * Checks a history of one successful put and one that failed with `reason`. `serves`: whether each member served an
+ * unauthenticated read.
+ */
+async function verdictOf(reason: string, serves: Readonly<Record<string, boolean | null>>): Promise<string> {
   const unused = async (): Promise<never> => assert.fail();
   const observed = await AUTH.observe?.({
     revisions: unused,
@@ -35,12 +39,12 @@ async function judged(reason: string, serves: Readonly<Record<string, boolean | 
 const LATE = "unavailable: the connection was closed";
 const DENIED = "permission denied: etcdserver: permission denied";
 
-test("who may is never refused, and a stranger always is", async () => {
-  assert.equal(await judged(LATE, { n1: false, n2: false }), "valid");
-  assert.equal(await judged(DENIED, { n1: false }), `invalid: n1 refused a user who may: ${DENIED}`);
-  assert.equal(await judged(LATE, { n1: false, n2: true }), "invalid: n2 served somebody who had not logged in");
+test("rejecting an authorized user or serving an unauthenticated client is a violation", async () => {
+  assert.equal(await verdictOf(LATE, { n1: false, n2: false }), "valid");
+  assert.equal(await verdictOf(DENIED, { n1: false }), `invalid: n1 rejected an authorized user: ${DENIED}`);
+  assert.equal(await verdictOf(LATE, { n1: false, n2: true }), "invalid: n2 served an unauthenticated client");
 });
 
-test("a member that does not say whom it serves decides nothing", async () => {
-  assert.equal(await judged(LATE, { n1: false, n2: null }), "unknown");
+test("a member that does not respond makes the check inconclusive", async () => {
+  assert.equal(await verdictOf(LATE, { n1: false, n2: null }), "unknown");
 });

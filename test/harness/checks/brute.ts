@@ -1,8 +1,9 @@
+/** A brute-force linearizability checker, the reference for the optimized search. */
 import type { KnownOperation, Model } from "../../../src/harness/checks/linearizable/wgl.ts";
 
 /**
- * The slow twin: tries every order of all known operations and of every subset of the unknown ones, with no memory and no
- * pruning but the definition of real time: whatever returned before another was called comes first.
+ * Tries every order of the known operations and of every subset of the unknown ones. No memoization, and no pruning
+ * except real time: an operation that returned before another was called comes first.
  */
 export function linearizableByTryingAll<State, Input>(
   model: Model<State, Input>,

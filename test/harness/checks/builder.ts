@@ -1,3 +1,4 @@
+/** A builder for hand-written histories. */
 import type {
   ObservedKeyValue,
   OperationOutcome,
@@ -8,7 +9,7 @@ import type {
   WatchSelection,
 } from "../../../src/harness/model/history.ts";
 
-/** Where and when a hand-made operation happened; times in milliseconds. */
+/** The client, member, phase and times (in milliseconds) of an operation. */
 export interface Where {
   readonly at: readonly [startMs: number, endMs: number];
   readonly client?: number;
@@ -16,12 +17,12 @@ export interface Where {
   readonly phase?: string;
 }
 
-/** An answer's revision, or what became of an operation without an answer. */
+/** The revision of a successful response, or else the operation's outcome. */
 export type Fate = number | "failed" | "unknown";
 
 const MS = 1e6;
 
-/** Writes histories by hand, one line an operation. Ids count from 0 in the order of the lines. */
+/** Builds a history with one call per operation. Ids count from 0 in call order. */
 export class HistoryBuilder {
   readonly operations: OperationRecord[] = [];
   readonly watchEvents: WatchEventRecord[] = [];
@@ -34,7 +35,7 @@ export class HistoryBuilder {
     }));
   }
 
-  /** Deletes the key and puts it. */
+  /** A transaction that deletes the key and puts it again. */
   rewrite(key: string, value: string, fate: Fate, where: Where): this {
     return this.#add({ kind: "put", key, value, form: "rewrite" }, where, fate, (revision) => ({
       kind: "ok",
@@ -62,7 +63,7 @@ export class HistoryBuilder {
     return this.#watcher(watcher, "progress", revision, atMs, response === undefined ? {} : { response });
   }
 
-  /** `value` null: a delete. */
+  /** A watch event; a delete if `value` is null. */
   event(
     watcher: number,
     key: string,

@@ -1,6 +1,6 @@
 /**
- * Whatever a correct store may answer, no check refutes it: a release waits for these verdicts. FAULTLINE_SEED=new FAULTLINE_RUNS=100
- * looks at many others.
+ * No false positives: no check reports a violation for any history of a correct store. Set FAULTLINE_SEED=new
+ * FAULTLINE_RUNS=100 to try many more.
  */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
@@ -33,8 +33,8 @@ function shapeOf(prng: Prng, operations: number): Shape {
   };
 }
 
-/** The run was cut short at that moment: nobody heard what was under way, and nobody waited for anything. */
-function cut(records: RunRecords, atNs: number): RunRecords {
+/** The history of a run interrupted at `atNs`: requests in flight have unknown outcomes, and there is no final wait. */
+function truncated(records: RunRecords, atNs: number): RunRecords {
   const isOver = ({ endNs }: { readonly endNs: number }): boolean => endNs <= atNs;
   const hadCome = (record: { readonly atNs: number }): boolean => record.atNs <= atNs;
   const operations = records.operations
@@ -53,7 +53,7 @@ function cut(records: RunRecords, atNs: number): RunRecords {
   };
 }
 
-/** As others write histories, and as older versions did: without what may be left out. */
+/** The history without its optional fields, as other tools and older versions write it. */
 function bare(records: RunRecords): RunRecords {
   return {
     ...records,
@@ -62,7 +62,7 @@ function bare(records: RunRecords): RunRecords {
   };
 }
 
-function judged(records: RunRecords): {
+function resultsOf(records: RunRecords): {
   readonly findings: readonly Finding[];
   readonly kinds: readonly VerdictKind[];
 } {
@@ -71,17 +71,17 @@ function judged(records: RunRecords): {
   return { findings: checks.flatMap(({ findings }) => findings), kinds: checks.map(({ verdict }) => verdict) };
 }
 
-test("no check refutes what a correct store answered, heard to the end, in part, or written down with less", () => {
+test("no check reports a correct store's history, whether complete, truncated or without optional fields", () => {
   let decided = 0;
   const property = fc.property(fc.nat(), fc.integer({ min: 1, max: 60 }), leaseScene, (seed, operations, lease) => {
     const prng = new Prng(seed);
     const records = { ...simulate(prng, shapeOf(prng, operations)), leases: simulateLease(lease) };
-    const whole = judged(records);
+    const whole = resultsOf(records);
     deepEqual(whole.findings, []);
     decided += whole.kinds.filter((kind) => kind === "valid").length;
-    deepEqual(judged(bare(records)).findings, []);
-    deepEqual(judged(cut(records, prng.pick(records.operations).endNs)).findings, []);
+    deepEqual(resultsOf(bare(records)).findings, []);
+    deepEqual(resultsOf(truncated(records, prng.pick(records.operations).endNs)).findings, []);
   });
   fc.assert(property, { numRuns: 300 });
-  equal(decided > runs(300) * 4, true, `of six checks ${decided / runs(300)} decided something`);
+  equal(decided > runs(300) * 4, true, `only ${decided / runs(300)} of six checks passed on average`);
 });

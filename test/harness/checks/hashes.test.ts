@@ -1,3 +1,4 @@
+/** The check that compares the members' hashes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HASHES } from "../../../src/harness/checks/hashes.ts";
@@ -17,49 +18,49 @@ const OPTIONS = {
   isAllInOrder: () => false,
 };
 
-/** The verdict on what members said when they were asked. */
-async function judged(said: MemberHashes, records = put, earlier: readonly RunEvent[] = []): Promise<string> {
+/** The verdict and findings when the members report these hashes. */
+async function verdictOf(hashes: MemberHashes, records = put, earlier: readonly RunEvent[] = []): Promise<string> {
   const members = {
     revisions: async () => ({ n1: 9, n2: 8, n3: null }),
     servesUnauthenticated: async () => ({}),
-    hashes: async () => said,
+    hashes: async () => hashes,
   };
   const observed = await HASHES.observe?.(members);
   assert.ok(observed !== undefined);
   const events = [...earlier, { atNs: 5, kind: "observed", check: "hashes", ...observed }] as const;
   const operations = Operations.of(records);
-  const tables = { header: { members: Object.keys(said) }, operations, events } as unknown as RunTables;
+  const tables = { header: { members: Object.keys(hashes) }, operations, events } as unknown as RunTables;
   const { verdict, findings } = HASHES.check(tables, OPTIONS) as CheckResult;
   return [verdict, ...findings.map(({ text }) => text)].join(": ");
 }
 
-test("members hold the same data, or it is said who holds what, or nothing is decided", async () => {
-  assert.equal(await judged({ n1: "a, compacted at 3", n2: "a, compacted at 3" }), "valid");
+test("equal hashes pass, different ones fail and are listed, and missing or incomparable ones are inconclusive", async () => {
+  assert.equal(await verdictOf({ n1: "a, compacted at 3", n2: "a, compacted at 3" }), "valid");
   assert.equal(
-    await judged({ n1: "a", n2: "b" }),
+    await verdictOf({ n1: "a", n2: "b" }),
     "invalid: members hold different data: hashes at revision 8: n1 a; n2 b",
   );
-  assert.equal(await judged({ n1: "a", n2: null }), "unknown");
-  // One has heard of a compaction that the other is yet to hear of: nobody is accused.
-  assert.equal(await judged({ n1: "a, compacted at 3", n2: "b, compacted at 4" }), "unknown");
-  assert.equal(await judged({ n1: "a", n2: "a" }, []), "unknown");
+  assert.equal(await verdictOf({ n1: "a", n2: null }), "unknown");
+  // A compaction has reached only one member, so the hashes are not comparable.
+  assert.equal(await verdictOf({ n1: "a, compacted at 3", n2: "b, compacted at 4" }), "unknown");
+  assert.equal(await verdictOf({ n1: "a", n2: "a" }, []), "unknown");
 });
 
-test("members that held different data for a while did so, whatever they say in the end", async () => {
+test("a divergence during the run is a violation even if the final hashes agree", async () => {
   const reading = (members: MemberHashes): RunEvent => {
     return { atNs: 3, kind: "observed", check: "hashes", members, text: "hashes at revision 5" };
   };
   const alike = { n1: "a, compacted at 3", n2: "a, compacted at 3" };
-  // Two of them can be compared, and the third with nobody.
+  // n2 and n3 are comparable; n1 has a different compact revision.
   const apart = reading({ n1: "b, compacted at 2", n2: "c, compacted at 3", n3: "d, compacted at 3" });
-  assert.equal(await judged(alike, put, [apart]), "invalid: members hold different data: hashes at revision 5");
+  assert.equal(await verdictOf(alike, put, [apart]), "invalid: members hold different data: hashes at revision 5");
   const incomparable = reading({ n1: "b, compacted at 2", n2: "c, compacted at 3", n3: null });
-  assert.equal(await judged(alike, put, [incomparable]), "valid");
+  assert.equal(await verdictOf(alike, put, [incomparable]), "valid");
 });
 
 test("a member that refused to start need not report a hash, and the others must still agree", async () => {
   const refused = [{ atNs: 1, kind: "member-refused", member: "n3" }] as const;
-  assert.equal(await judged({ n1: "a", n2: "a", n3: null }, put, refused), "valid");
-  assert.equal(await judged({ n1: "a", n2: null, n3: null }, put, refused), "unknown");
-  assert.match(await judged({ n1: "a", n2: "b", n3: null }, put, refused), /^invalid/);
+  assert.equal(await verdictOf({ n1: "a", n2: "a", n3: null }, put, refused), "valid");
+  assert.equal(await verdictOf({ n1: "a", n2: null, n3: null }, put, refused), "unknown");
+  assert.match(await verdictOf({ n1: "a", n2: "b", n3: null }, put, refused), /^invalid/);
 });

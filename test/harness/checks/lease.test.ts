@@ -1,3 +1,4 @@
+/** The lease check, on hand-written histories and against a brute-force reference. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { brokenLeases, checkLease } from "../../../src/harness/checks/lease.ts";
@@ -13,23 +14,23 @@ function verdict(...records: readonly LeaseRecord[]): string {
   return checkLease([granted, ...records], { planned: 1 }).verdict;
 }
 
-test("a lease that is gone before its acknowledged time breaks a promise, and the finding says who promised what", () => {
+test("a lease that expires within its acknowledged TTL is a violation, and the finding names the keepalive", () => {
   const result = checkLease([granted, record("keepalive", 3, 3.2, 4), record("keepalive", 5, 5.1, 0)], { planned: 1 });
   assert.equal(result.verdict, "invalid");
   assert.equal(result.findingsTotal, 1);
   assert.match(
     result.findings[0]?.text ?? "",
-    /^lease a1 was gone at 5\.100 s \(n1\), 1\.9 s before its time: n1 acknowledged its keepalive called at 3\.000 s with 4 s to live$/,
+    /^lease a1 was gone at 5\.100 s \(n1\), 1\.9 s early: n1 acknowledged its keepalive called at 3\.000 s with a TTL of 4 s$/,
   );
-  assert.match(result.summary, /1 lease gone, 1 of them before the time/);
+  assert.match(result.summary, /1 lease expired, 1 of them early/);
 });
 
-test("a lease that is gone after its acknowledged time, counted from the call, has just run out", () => {
+test("a lease may expire one TTL after the start of its last keepalive", () => {
   assert.equal(verdict(record("keepalive", 3, 3.2, 4), record("keepalive", 7, 7.001, 0)), "valid");
   assert.equal(verdict(record("keepalive", 3, 3.2, 4), record("keepalive", 6.9, 6.999, 0)), "invalid");
 });
 
-test("a keepalive of unknown outcome promises nothing", () => {
+test("a keepalive of unknown outcome guarantees nothing", () => {
   assert.equal(
     verdict(record("keepalive", 1, 1, 4), record("keepalive", 4, 6, "unknown"), record("keepalive", 6, 6.1, 0)),
     "valid",
@@ -40,28 +41,28 @@ test("a keepalive of unknown outcome promises nothing", () => {
   );
 });
 
-test("an answer that does not know the lease and one that has renewed it cannot overlap within the time to live", () => {
-  // Renewed at some moment of 2..6, so alive until 6 at least; gone at some moment of 3..5.
+test("a not-found response that overlaps a successful keepalive is a violation if it ends within the TTL", () => {
+  // Renewed at some time in 2..6, so alive until at least 6; but expired at some time in 3..5.
   assert.equal(verdict(record("keepalive", 2, 6, 4), record("keepalive", 3, 5, 0)), "invalid");
-  // The answer that does not know it may be as late as 7.
+  // The "not found" may have been produced as late as 7.
   assert.equal(verdict(record("keepalive", 2, 6, 4), record("keepalive", 3, 7, 0)), "valid");
 });
 
-test("a lease that is kept alive after it was gone breaks a promise", () => {
+test("renewing a lease after it expired is a violation", () => {
   assert.equal(verdict(record("keepalive", 8, 8.1, 0), record("keepalive", 9, 9.1, 4)), "invalid");
 });
 
-test("a time-to-live of 0 is a lease with less than a second left, -1 one that is gone", () => {
+test("a time-to-live of 0 means under a second left, and -1 means expired", () => {
   assert.equal(verdict(record("keepalive", 1, 1, 4), record("time-to-live", 2, 2.1, 0)), "valid");
   assert.equal(verdict(record("keepalive", 1, 1, 4), record("time-to-live", 2, 2.1, -1)), "invalid");
 });
 
-test("nothing was put to the test without a keepalive, or with fewer leases than planned", () => {
+test("the check is inconclusive without a keepalive, or with fewer leases than planned", () => {
   assert.equal(verdict(), "unknown");
   assert.equal(checkLease([granted, record("keepalive", 1, 1, 4)], { planned: 2 }).verdict, "unknown");
 });
 
-test("a store that keeps its leases is never accused, however its answers overlap", () => {
+test("a correct store is never reported, however its responses overlap", () => {
   fc.assert(
     fc.property(scene, (scene) => {
       const records = simulateLease(scene);
@@ -71,7 +72,7 @@ test("a store that keeps its leases is never accused, however its answers overla
   );
 });
 
-test("a store that drops a live lease is accused exactly when no moments of renewal and loss explain the answers", () => {
+test("a store that drops a live lease is reported exactly when no renewal and expiry times explain the responses", () => {
   fc.assert(
     fc.property(scene, (scene) => {
       const records = simulateLease(scene, scene.dropMs);
@@ -82,8 +83,8 @@ test("a store that drops a live lease is accused exactly when no moments of rene
 });
 
 /**
- * The slow twin: is there one moment of loss such that every acknowledged renewal can have happened before it and had run out by
- * it, and every answer that does not know the lease can have been given after it? Only answers' ends are worth trying.
+ * Brute-force reference: whether there is an expiry time such that every acknowledged renewal can have run out by it,
+ * and every "not found" can have come after it. Only the end times of responses need to be tried.
  */
 function explicable(records: readonly LeaseRecord[]): boolean {
   const ok = records.flatMap((each) => (each.outcome.kind === "ok" ? [{ ...each, ttl: each.outcome.ttlSeconds }] : []));
@@ -100,13 +101,14 @@ function explicable(records: readonly LeaseRecord[]): boolean {
   );
 }
 
-test("a store that drops a live lease is accused whenever its holder hears of it in time", () => {
+test("a store that drops a live lease is reported whenever the client sees the loss within the TTL", () => {
   fc.assert(
     fc.property(scene, fc.integer({ min: 0, max: 900 }), (scene, afterMs) => {
-      const told = simulateLease({ ...scene, requests: scene.requests.map((each) => ({ ...each, ask: false })) });
-      const renewed = told.filter(({ outcome }) => outcome.kind === "ok" && outcome.ttlSeconds > 0);
+      const responses = simulateLease({ ...scene, requests: scene.requests.map((each) => ({ ...each, ask: false })) });
+      const renewed = responses.filter(({ outcome }) => outcome.kind === "ok" && outcome.ttlSeconds > 0);
       const last = renewed.at(-1) as LeaseRecord;
-      // Dropped right after the last renewal; the answer that says so comes less than the time to live after that renewal's call.
+      // The lease is dropped right after its last renewal, and "not found" arrives within one TTL of that renewal's
+      // start.
       const heardS = last.startNs / S + (scene.ttlSeconds * afterMs) / 1000;
       const records = [...renewed, record("keepalive", Math.max(0, heardS - 0.001), heardS, 0)];
       assert.equal(brokenLeases(records).length, 1);

@@ -1,4 +1,4 @@
-/** Lists show one revision, whole; what is compacted is refused and nothing else. Judged against stores replayed by hand, and broken ones. */
+/** The lists check: snapshots and compaction errors, against a simple reference store and faulty results. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLists } from "../../../src/harness/checks/lists.ts";
@@ -29,16 +29,16 @@ function compaction(atMs: number, revision: number, outcome: CompactionRecord["o
   return { type: "compaction", member: "n1", revision, startNs: atMs * MS, endNs: (atMs + 0.5) * MS, outcome };
 }
 
-/** Writes one after the other, the n-th at millisecond 2n, and what the store held at each revision. */
-interface Story {
+/** A sequential history, with write n at millisecond 2n, and the store's contents at each revision. */
+interface Scenario {
   readonly builder: HistoryBuilder;
   readonly states: readonly (readonly Kv[])[];
 }
 
 type Step = { readonly key: number; readonly deletion: boolean };
 
-/** Revision r is in `states[r]`; 1 is the empty store. */
-function tell(steps: readonly Step[]): Story {
+/** Applies the steps. `states[r]` is the store at revision r; revision 1 is the empty store. */
+function replay(steps: readonly Step[]): Scenario {
   const builder = new HistoryBuilder();
   const held = new Map<string, Kv>();
   const states: (readonly Kv[])[] = [[], []];
@@ -62,43 +62,43 @@ function tell(steps: readonly Step[]): Story {
   return { builder, states };
 }
 
-function shown(kvs: readonly Kv[], revision: number, limit = 0): Ok {
+function resultOf(kvs: readonly Kv[], revision: number, limit = 0): Ok {
   const cut = limit === 0 ? kvs : kvs.slice(0, limit);
   return { kind: "ok", revision, count: kvs.length, more: cut.length < kvs.length, kvs: cut };
 }
 
-function verdictOf(story: Story, lists: readonly ListRecord[], compactions: readonly CompactionRecord[] = []) {
-  return checkLists(story.builder.operations, lists, compactions, { initialRevision: 1 });
+function verdictOf(scenario: Scenario, lists: readonly ListRecord[], compactions: readonly CompactionRecord[] = []) {
+  return checkLists(scenario.builder.operations, lists, compactions, { initialRevision: 1 });
 }
 
 const steps = fc.array(fc.record({ key: fc.nat(6), deletion: fc.boolean() }), { minLength: 4, maxLength: 40 });
 const AFTER = 1000;
 
-test("every list of a correct store is taken, at any revision, in pages, as a count", () => {
+test("every list of a correct store is accepted: at any revision, in pages, as a count", () => {
   fc.assert(
     fc.property(steps, fc.nat(), fc.integer({ min: 1, max: 4 }), (written, pick, limit) => {
-      const story = tell(written);
-      const newest = story.states.length - 1;
+      const scenario = replay(written);
+      const newest = scenario.states.length - 1;
       const revision = 1 + (pick % newest);
-      const kvs = story.states[revision] as readonly Kv[];
-      const page = shown(kvs, newest, limit);
+      const kvs = scenario.states[revision] as readonly Kv[];
+      const page = resultOf(kvs, newest, limit);
       const rest = kvs.slice(limit);
       const lists = [
-        list(AFTER, { revision }, shown(kvs, newest)),
+        list(AFTER, { revision }, resultOf(kvs, newest)),
         list(AFTER, { revision, limit }, page),
-        list(AFTER, { revision, countOnly: true }, { ...shown(kvs, newest), kvs: [], more: false }),
-        list(AFTER, {}, shown(story.states[newest] as readonly Kv[], newest)),
-        ...(rest.length > 0 ? [list(AFTER, { revision, from: `${page.kvs.at(-1)?.key}\0` }, shown(rest, newest))] : []),
+        list(AFTER, { revision, countOnly: true }, { ...resultOf(kvs, newest), kvs: [], more: false }),
+        list(AFTER, {}, resultOf(scenario.states[newest] as readonly Kv[], newest)),
+        ...(rest.length > 0 ? [list(AFTER, { revision, from: `${page.kvs.at(-1)?.key}\0` }, resultOf(rest, newest))] : []),
       ];
-      const { verdict, findings } = verdictOf(story, lists);
+      const { verdict, findings } = verdictOf(scenario, lists);
       assert.equal(verdict, "valid", findings[0]?.text);
     }),
   );
 });
 
-test("a list that lacks a key, has one too many, an old or a foreign value, or the wrong order, count or end is found", () => {
+test("a missing or extra key, or a wrong value, order, count, more flag or revision is reported", () => {
   const swap = (kvs: readonly Kv[]): readonly Kv[] => [kvs[1] as Kv, kvs[0] as Kv, ...kvs.slice(2)];
-  const sins: Readonly<Record<string, (right: Ok) => Ok>> = {
+  const mutations: Readonly<Record<string, (right: Ok) => Ok>> = {
     "a key is missing": (right) => ({ ...right, kvs: right.kvs.slice(1), count: right.count - 1 }),
     "a key too many": (right) => ({
       ...right,
@@ -106,53 +106,53 @@ test("a list that lacks a key, has one too many, an old or a foreign value, or t
       count: right.count + 1,
     }),
     "another value": (right) => ({ ...right, kvs: [{ ...(right.kvs[0] as Kv), value: "x" }, ...right.kvs.slice(1)] }),
-    "an order of its own": (right) => ({ ...right, kvs: swap(right.kvs) }),
+    "a wrong order": (right) => ({ ...right, kvs: swap(right.kvs) }),
     "a count too high": (right) => ({ ...right, count: right.count + 1, more: false }),
-    "more, where there is none": (right) => ({ ...right, more: true }),
+    "a wrong more flag": (right) => ({ ...right, more: true }),
     "an old revision": (right) => ({ ...right, revision: right.revision - 1 }),
   };
   fc.assert(
-    fc.property(steps, fc.constantFrom(...Object.keys(sins)), (written, sin) => {
-      const story = tell([...written, { key: 7, deletion: false }, { key: 8, deletion: false }]);
-      const newest = story.states.length - 1;
-      const right = shown(story.states[newest] as readonly Kv[], newest);
-      const wrong = (sins[sin] as (right: Ok) => Ok)(right);
-      assert.equal(verdictOf(story, [list(AFTER, {}, wrong)]).verdict, "invalid", sin);
+    fc.property(steps, fc.constantFrom(...Object.keys(mutations)), (written, mutation) => {
+      const scenario = replay([...written, { key: 7, deletion: false }, { key: 8, deletion: false }]);
+      const newest = scenario.states.length - 1;
+      const right = resultOf(scenario.states[newest] as readonly Kv[], newest);
+      const wrong = (mutations[mutation] as (right: Ok) => Ok)(right);
+      assert.equal(verdictOf(scenario, [list(AFTER, {}, wrong)]).verdict, "invalid", mutation);
     }),
   );
 });
 
-test("a list shows what was written by its revision and nothing later", () => {
-  const story = tell([
+test("a list must return exactly the state at its revision", () => {
+  const scenario = replay([
     { key: 1, deletion: false },
     { key: 1, deletion: false },
     { key: 2, deletion: false },
   ]);
-  const [, , first, second] = story.states as readonly (readonly Kv[])[];
-  assert.equal(verdictOf(story, [list(AFTER, { revision: 2 }, shown(first as Kv[], 4))]).verdict, "valid");
-  assert.equal(verdictOf(story, [list(AFTER, { revision: 2 }, shown(second as Kv[], 4))]).verdict, "invalid");
-  assert.equal(verdictOf(story, [list(AFTER, { revision: 3 }, shown(first as Kv[], 4))]).verdict, "invalid");
+  const [, , first, second] = scenario.states as readonly (readonly Kv[])[];
+  assert.equal(verdictOf(scenario, [list(AFTER, { revision: 2 }, resultOf(first as Kv[], 4))]).verdict, "valid");
+  assert.equal(verdictOf(scenario, [list(AFTER, { revision: 2 }, resultOf(second as Kv[], 4))]).verdict, "invalid");
+  assert.equal(verdictOf(scenario, [list(AFTER, { revision: 3 }, resultOf(first as Kv[], 4))]).verdict, "invalid");
 });
 
-test("writes of unknown outcome may show in a list or not", () => {
-  const story = tell([{ key: 1, deletion: false }]);
-  story.builder.put("k2", "maybe", "unknown", { at: [10, 11] });
-  story.builder.delete("k1", 1, "unknown", { at: [10, 11] });
-  const one = (story.states[2] as readonly Kv[])[0] as Kv;
+test("writes of unknown outcome may or may not appear in a list", () => {
+  const scenario = replay([{ key: 1, deletion: false }]);
+  scenario.builder.put("k2", "maybe", "unknown", { at: [10, 11] });
+  scenario.builder.delete("k1", 1, "unknown", { at: [10, 11] });
+  const one = (scenario.states[2] as readonly Kv[])[0] as Kv;
   const two: Kv = { key: "k2", value: "maybe", createRevision: 3, modRevision: 3, version: 1 };
   for (const kvs of [[one], [one, two], [two], []])
-    assert.equal(verdictOf(story, [list(AFTER, {}, shown(kvs, 4))]).verdict, "valid", JSON.stringify(kvs));
-  const early = list(5, {}, shown([one, two], 3));
-  assert.equal(verdictOf(story, [{ ...early, endNs: 6 * MS }]).verdict, "invalid", "not before it was called");
+    assert.equal(verdictOf(scenario, [list(AFTER, {}, resultOf(kvs, 4))]).verdict, "valid", JSON.stringify(kvs));
+  const early = list(5, {}, resultOf([one, two], 3));
+  assert.equal(verdictOf(scenario, [{ ...early, endNs: 6 * MS }]).verdict, "invalid", "a write cannot appear before it started");
 });
 
-test("below an acknowledged compaction a list is refused; above it, or before it, it is not", () => {
-  const story = tell([
+test("a list must be rejected below an acknowledged compaction, and only there", () => {
+  const scenario = replay([
     { key: 1, deletion: false },
     { key: 1, deletion: false },
     { key: 1, deletion: false },
   ]);
-  const right = shown(story.states[2] as readonly Kv[], 4);
+  const right = resultOf(scenario.states[2] as readonly Kv[], 4);
   const refused = { kind: "failed", reason: COMPACTED } as const;
   const done = compaction(100, 3, { kind: "ok" });
   const cases: readonly (readonly [ListRecord, CompactionRecord, "valid" | "invalid"])[] = [
@@ -163,41 +163,42 @@ test("below an acknowledged compaction a list is refused; above it, or before it
     [list(50, { revision: 2 }, refused), done, "invalid"],
     [list(AFTER, { revision: 3 }, refused), done, "invalid"],
     [list(AFTER, {}, refused), done, "invalid"],
-    // A stream of the newest revision may last until that is compacted, and no older one's compaction excuses it.
+    // A stream at the current revision may fail if that revision is compacted meanwhile, but not for an older
+    // compaction.
     [list(AFTER, { stream: true }, refused), compaction(AFTER, 5, { kind: "ok" }), "valid"],
     [list(AFTER, { stream: true }, refused), compaction(AFTER, 4, { kind: "ok" }), "invalid"],
     [list(AFTER, { revision: 2 }, refused), compaction(100, 3, { kind: "unknown", reason: "" }), "valid"],
     [list(AFTER, { revision: 2 }, refused), compaction(100, 3, { kind: "failed", reason: COMPACTED }), "invalid"],
   ];
-  for (const [i, [asked, compacted, verdict]] of cases.entries())
-    assert.equal(verdictOf(story, [asked], [compacted]).verdict, verdict, `case ${i}`);
+  for (const [i, [request, compacted, verdict]] of cases.entries())
+    assert.equal(verdictOf(scenario, [request], [compacted]).verdict, verdict, `case ${i}`);
 });
 
-test("a revision that was acknowledged is no future one, one that was not is", () => {
-  const story = tell([{ key: 1, deletion: false }]);
+test("only an unacknowledged revision may be rejected as a future revision, and it must be", () => {
+  const scenario = replay([{ key: 1, deletion: false }]);
   const refused = { kind: "failed", reason: FUTURE } as const;
-  assert.equal(verdictOf(story, [list(AFTER, { revision: 2 }, refused)]).verdict, "invalid");
-  assert.equal(verdictOf(story, [list(AFTER, { revision: 3 }, refused)]).verdict, "valid");
-  const right = shown(story.states[2] as readonly Kv[], 2);
-  assert.equal(verdictOf(story, [list(AFTER, { revision: 3 }, right)]).verdict, "invalid");
+  assert.equal(verdictOf(scenario, [list(AFTER, { revision: 2 }, refused)]).verdict, "invalid");
+  assert.equal(verdictOf(scenario, [list(AFTER, { revision: 3 }, refused)]).verdict, "valid");
+  const right = resultOf(scenario.states[2] as readonly Kv[], 2);
+  assert.equal(verdictOf(scenario, [list(AFTER, { revision: 3 }, right)]).verdict, "invalid");
 });
 
-test("of two compactions to one revision the second is refused, and none is without cause", () => {
-  const story = tell([{ key: 1, deletion: false }]);
-  const asked = list(AFTER, {}, shown(story.states[2] as readonly Kv[], 2));
+test("a repeated compaction must be rejected, and a first one must not", () => {
+  const scenario = replay([{ key: 1, deletion: false }]);
+  const request = list(AFTER, {}, resultOf(scenario.states[2] as readonly Kv[], 2));
   const first = compaction(10, 2, { kind: "ok" });
   const refused = compaction(20, 2, { kind: "failed", reason: COMPACTED });
-  assert.equal(verdictOf(story, [asked], [first, refused]).verdict, "valid");
-  assert.equal(verdictOf(story, [asked], [first, compaction(20, 2, { kind: "ok" })]).verdict, "invalid");
-  assert.equal(verdictOf(story, [asked], [refused]).verdict, "invalid");
+  assert.equal(verdictOf(scenario, [request], [first, refused]).verdict, "valid");
+  assert.equal(verdictOf(scenario, [request], [first, compaction(20, 2, { kind: "ok" })]).verdict, "invalid");
+  assert.equal(verdictOf(scenario, [request], [refused]).verdict, "invalid");
 });
 
-test("without any answered list nothing is decided", () => {
-  assert.equal(verdictOf(tell([]), []).verdict, "unknown");
+test("the check is inconclusive without any list", () => {
+  assert.equal(verdictOf(replay([]), []).verdict, "unknown");
 });
 
-test("where others compact, too, it is nobody's fault that something is compacted", () => {
-  const { builder } = tell([{ key: 1, deletion: false }]);
+test("with unrecorded compactions, a compacted error is not a violation", () => {
+  const { builder } = replay([{ key: 1, deletion: false }]);
   const lists = [list(AFTER, { revision: 1 }, { kind: "failed", reason: COMPACTED })];
   const verdict = (othersCompact: boolean): string =>
     checkLists(builder.operations, lists, [], { initialRevision: 1, othersCompact }).verdict;

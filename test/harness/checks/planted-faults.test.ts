@@ -1,4 +1,4 @@
-/** One wrong answer in the history of a store that is correct otherwise is found by the check whose business it is. */
+/** No false negatives: one anomaly planted in a correct store's history is found by the responsible check. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -27,16 +27,16 @@ const SHAPE = {
   lists: 20,
 };
 
-/** The history with the fault in it, once for each place that there is for it. */
+/** Returns one function for each place where the anomaly fits, which builds the history with the anomaly there. */
 type Planting = (right: Simulated) => readonly (() => Simulated)[];
 
-/** An operation with its answer, on a key that no write of unknown outcome can have changed: what it held is known. */
-interface Sure {
+/** A successful operation on a key without writes of unknown outcome, so that the key's state is certain. */
+interface Certain {
   readonly operation: OperationRecord;
   readonly response: OperationResponse;
 }
 
-function sureIn({ operations }: Simulated): Sure[] {
+function certainIn({ operations }: Simulated): Certain[] {
   const doubtful = new Set(
     operations.flatMap(({ request, outcome }) =>
       request.kind !== "get" && outcome.kind === "unknown" ? [request.key] : [],
@@ -48,14 +48,14 @@ function sureIn({ operations }: Simulated): Sure[] {
   });
 }
 
-/** Something else in the place of an operation, at each place where `change` knows what. */
-function instead(change: (sure: Sure, all: readonly Sure[]) => Partial<OperationRecord> | null): Planting {
+/** Alters one operation, at each place where `change` returns an alteration. */
+function altering(change: (certain: Certain, all: readonly Certain[]) => Partial<OperationRecord> | null): Planting {
   return (right) => {
-    const all = sureIn(right);
-    return all.flatMap((sure) => {
-      const by = change(sure, all);
+    const all = certainIn(right);
+    return all.flatMap((certain) => {
+      const by = change(certain, all);
       if (by === null) return [];
-      const planted = (each: OperationRecord): OperationRecord => (each === sure.operation ? { ...each, ...by } : each);
+      const planted = (each: OperationRecord): OperationRecord => (each === certain.operation ? { ...each, ...by } : each);
       return [() => ({ ...right, operations: right.operations.map(planted) })];
     });
   };
@@ -65,37 +65,37 @@ function answer(response: OperationResponse): Partial<OperationRecord> {
   return { outcome: { kind: "ok", response } };
 }
 
-interface Sight {
+interface ObservedWrite {
   readonly read: OperationRecord;
   readonly revision: number;
   readonly kv: ObservedKeyValue;
-  /** What it shows: acknowledged before it began. */
+  /** The write that the read returned, acknowledged before the read started. */
   readonly write: OperationRecord;
 }
 
-/** Another answer to a read of this mode, or to one of those at the end. */
+/** Alters the response to a read of this mode, or to a final read. */
 function misread(
   mode: "linearizable" | "serializable" | "final",
-  answerOf: (sight: Sight) => { readonly revision?: number; readonly kv?: ObservedKeyValue | null },
+  alter: (observed: ObservedWrite) => { readonly revision?: number; readonly kv?: ObservedKeyValue | null },
 ): Planting {
-  return instead(({ operation: read, response }, all) => {
+  return altering(({ operation: read, response }, all) => {
     const { request, phase } = read;
     if (request.kind !== "get" || response.kind !== "get" || response.kv === null) return null;
     if (mode === "final" ? phase !== FINAL_PHASE : request.serializable !== (mode === "serializable")) return null;
     const { revision, kv } = response;
     const write = all.find((other) => other.response.kind === "put" && other.response.revision === kv.modRevision);
     if (write === undefined || write.operation.endNs >= read.startNs) return null;
-    return answer({ ...response, ...answerOf({ read, revision, kv, write: write.operation }) });
+    return answer({ ...response, ...alter({ read, revision, kv, write: write.operation }) });
   });
 }
 
-/** Another answer to a range that shows some of the keys. */
-function mislist(answerOf: (right: Extract<ListRecord["outcome"], { kind: "ok" }>) => object): Planting {
+/** Alters the response to a list that returned at least one key. */
+function mislist(alter: (right: Extract<ListRecord["outcome"], { kind: "ok" }>) => object): Planting {
   return (right) =>
     right.lists.flatMap((list) => {
       const { outcome, request } = list;
       if (outcome.kind !== "ok" || outcome.kvs.length === 0 || request.stream) return [];
-      const wrong: ListRecord = { ...list, outcome: { ...outcome, ...answerOf(outcome) } };
+      const wrong: ListRecord = { ...list, outcome: { ...outcome, ...alter(outcome) } };
       return [() => ({ ...right, lists: right.lists.map((each) => (each === list ? wrong : each)) })];
     });
 }
@@ -104,39 +104,39 @@ const PLANTED: Readonly<Partial<Record<CheckName, Readonly<Record<string, Planti
   linearizable: {
     "a stale read": misread("linearizable", ({ kv }) => ({ revision: kv.modRevision - 1, kv: null })),
     "a lost write": misread("linearizable", () => ({ kv: null })),
-    "a value that nobody wrote": misread("linearizable", ({ kv }) => ({ kv: { ...kv, value: "phantom" } })),
+    "a value that was never written": misread("linearizable", ({ kv }) => ({ kv: { ...kv, value: "phantom" } })),
     "a wrong version": misread("linearizable", ({ kv }) => ({ kv: { ...kv, version: kv.version + 1 } })),
     "a wrong mod revision": misread("linearizable", ({ kv }) => ({ kv: { ...kv, modRevision: kv.modRevision - 1 } })),
     "a revision from the future": misread("linearizable", ({ revision }) => ({ revision: revision + 1000 })),
-    "a read of what was not yet written": instead(({ operation, response }, all) => {
+    "a read of what was not yet written": altering(({ operation, response }, all) => {
       if (operation.request.kind !== "get" || operation.request.serializable || response.kind !== "get") return null;
       const write = all.find(
         (other) => other.response.kind === "put" && other.response.revision === response.kv?.modRevision,
       );
       return write === undefined ? null : { startNs: write.operation.startNs - 2, endNs: write.operation.startNs - 1 };
     }),
-    "two writes of one revision": instead(({ response }, all) => {
+    "two writes of one revision": altering(({ response }, all) => {
       const other = all.find((each) => each.response.kind === "put" && each.response.revision > response.revision);
       return response.kind !== "put" || other === undefined
         ? null
         : answer({ ...response, revision: other.response.revision });
     }),
-    "a write though its comparison failed": instead(({ operation: { request }, response }) => {
+    "a write although its comparison was false": altering(({ operation: { request }, response }) => {
       if (request.kind !== "put" || request.condition === undefined || response.kind !== "put") return null;
       return { request: { ...request, condition: { ...request.condition, equals: request.condition.equals + 1 } } };
     }),
-    "a refusal though the comparison held": instead(({ operation: { request }, response }) => {
+    "a failed comparison that was true": altering(({ operation: { request }, response }) => {
       if (request.kind !== "get" || request.condition === undefined || response.kind !== "get") return null;
       const held = request.condition.target === "version" ? response.kv?.version : response.kv?.modRevision;
       return { request: { ...request, condition: { ...request.condition, equals: held ?? 0 } } };
     }),
   },
   serializable: {
-    "a value that nobody wrote": misread("serializable", ({ kv }) => ({ kv: { ...kv, value: "phantom" } })),
-    "a revision that nobody had begun to write": misread("serializable", ({ revision }) => ({
+    "a value that was never written": misread("serializable", ({ kv }) => ({ kv: { ...kv, value: "phantom" } })),
+    "a revision whose write had not started": misread("serializable", ({ revision }) => ({
       revision: revision + 1000,
     })),
-    "a member that goes back": instead(({ operation, response }, all) => {
+    "a non-monotonic read": altering(({ operation, response }, all) => {
       const { request, client, member, startNs } = operation;
       if (request.kind !== "get" || !request.serializable || response.kind !== "get") return null;
       const knew = all.some(
@@ -150,15 +150,15 @@ const PLANTED: Readonly<Partial<Record<CheckName, Readonly<Record<string, Planti
     }),
   },
   watch: {
-    "a change that was never sent": ({ watchEvents, ...right }) =>
+    "a dropped event": ({ watchEvents, ...right }) =>
       watchEvents.flatMap((event) =>
         event.watcher === 0 ? [() => ({ ...right, watchEvents: watchEvents.filter((each) => each !== event) })] : [],
       ),
-    "a watch that is never sent anything": (right) => [() => ({ ...right, watchEvents: [] })],
+    "a watch that delivers nothing": (right) => [() => ({ ...right, watchEvents: [] })],
   },
   converged: {
     "a write that is lost at the end": misread("final", () => ({ kv: null })),
-    "members that stay apart": (right) => [
+    "members that do not converge": (right) => [
       () => ({
         ...right,
         events: right.events.map((event) =>
@@ -168,11 +168,11 @@ const PLANTED: Readonly<Partial<Record<CheckName, Readonly<Record<string, Planti
     ],
   },
   lists: {
-    "a value that nobody wrote": mislist(({ kvs: [first, ...rest] }) => ({
+    "a value that was never written": mislist(({ kvs: [first, ...rest] }) => ({
       kvs: [{ ...first, value: "phantom" }, ...rest],
     })),
     "a wrong count": mislist(({ count }) => ({ count: count + 10 })),
-    "an answer from before the run": mislist(() => ({ revision: 0 })),
+    "a revision from before the run": mislist(() => ({ revision: 0 })),
   },
 };
 

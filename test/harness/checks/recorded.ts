@@ -1,9 +1,13 @@
+/** Parsers for recorded Jepsen and Porcupine histories. */
 import { existsSync, readFileSync } from "node:fs";
 import type { AppendInput } from "../../../src/harness/checks/linearizable/append-model.ts";
 import type { RegisterInput } from "../../../src/harness/checks/linearizable/register-model.ts";
 import type { KnownOperation, SearchHistory, UncertainClass } from "../../../src/harness/checks/linearizable/wgl.ts";
 
-/** Recorded histories with known verdicts lie beside the repository; tests that need them skip where they are absent. */
+/**
+ * The folder of recorded histories with known verdicts, next to the repository. Tests that need it skip if it is
+ * absent.
+ */
 export const RECORDED: URL = new URL("../shared/data/", `file://${process.cwd()}/`);
 export const RECORDED_ABSENT: string | false = existsSync(RECORDED)
   ? false
@@ -13,7 +17,7 @@ export function readRecorded(path: string): string {
   return readFileSync(new URL(path, RECORDED), "utf8");
 }
 
-/** Groups operations of unknown outcome that differ in nothing but their start. */
+/** Groups operations of unknown outcome that differ only in their start time. */
 export function uncertainClasses<Input>(
   operations: readonly { readonly id: number; readonly start: number; readonly input: Input }[],
 ): UncertainClass<Input>[] {
@@ -28,7 +32,7 @@ export function uncertainClasses<Input>(
   return [...classes.values()];
 }
 
-/** A Jepsen log of one compare-and-set register; the line number is the time. */
+/** Parses a Jepsen log of one compare-and-set register, using line numbers as times. */
 export function parseRegisterLog(text: string): SearchHistory<RegisterInput> {
   const known: KnownOperation<RegisterInput>[] = [];
   const uncertain: { id: number; start: number; input: RegisterInput }[] = [];
@@ -41,7 +45,7 @@ export function parseRegisterLog(text: string): SearchHistory<RegisterInput> {
       continue;
     }
     const call = open.get(process as string);
-    if (call === undefined) throw new Error(`line ${time}: ${line} answers nothing`);
+    if (call === undefined) throw new Error(`line ${time}: ${line} has no invocation`);
     open.delete(process as string);
     const [expected, value] = call.argument.replace(/[[\]]/g, "").split(" ") as [string, string];
     const base = { id: time, start: call.start, end: time };
@@ -60,7 +64,7 @@ export function parseRegisterLog(text: string): SearchHistory<RegisterInput> {
   return { known, uncertain: uncertainClasses(uncertain) };
 }
 
-/** A history of a key-value store with append, one history for each key. */
+/** Parses the log of a key-value store with append into one history per key. */
 export function parseAppendLog(text: string): Map<string, SearchHistory<AppendInput>> {
   const histories = new Map<
     string,

@@ -1,3 +1,4 @@
+/** The check of serializable reads, and the measurement of their staleness. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -26,26 +27,26 @@ function expect(history: HistoryBuilder, verdict: string, finding?: RegExp): voi
 const written = (): Serializable =>
   new Serializable().put("a", "1", 2, { at: [0, 10] }).put("a", "2", 3, { at: [20, 30] });
 
-test("a serializable read may be as old as it likes", () => {
+test("a serializable read may be arbitrarily stale", () => {
   expect(written().read("a", kv("1", 2), 2, { at: [900, 910] }), "valid");
   expect(written().read("a", null, 1, { at: [900, 910] }), "valid");
 });
 
-test("it shows its key as of its own revision", () => {
-  expect(written().read("a", kv("1", 2), 3, { at: [40, 50] }), "invalid", /by then rev 3 was client 1's put of a = 2/);
-  expect(written().read("a", null, 2, { at: [40, 50] }), "invalid", /nobody deleted it/);
+test("a serializable read must return its key as of its own revision", () => {
+  expect(written().read("a", kv("1", 2), 3, { at: [40, 50] }), "invalid", /a newer write existed: rev 3 was client 1's put of a = 2/);
+  expect(written().read("a", null, 2, { at: [40, 50] }), "invalid", /the key was not deleted since/);
   expect(written().read("a", kv("2", 3, 2, 2), 2, { at: [40, 50] }), "invalid", /later than the read's own revision/);
-  expect(written().read("a", kv("x", 3, 2, 2), 3, { at: [40, 50] }), "invalid", /that revision is client 1's/);
+  expect(written().read("a", kv("x", 3, 2, 2), 3, { at: [40, 50] }), "invalid", /that revision belongs to client 1's/);
   expect(written().read("a", kv("2", 3, 1, 2), 3, { at: [40, 50] }), "invalid", /contradict each other/);
 });
 
-test("it does not show a revision that nobody had begun to write", () => {
+test("a serializable read must not return a revision whose write had not started", () => {
   const early = new Serializable().read("b", null, 2, { at: [0, 10] }).put("a", "1", 2, { at: [20, 30] });
-  expect(early, "invalid", /but that is client 1's put of a = 1/);
+  expect(early, "invalid", /but that revision belongs to client 1's put of a = 1/);
   expect(
     written().read("b", null, 9, { at: [40, 50] }),
     "invalid",
-    /the writes that had begun cannot have made that many revisions/,
+    /too few writes had started to reach that revision/,
   );
   const possible = written()
     .put("b", "x", "unknown", { at: [40, 50] })
@@ -53,27 +54,27 @@ test("it does not show a revision that nobody had begun to write", () => {
   expect(possible, "valid");
 });
 
-test("two reads of one revision show the same", () => {
+test("two reads of one mod revision must agree", () => {
   const at = { at: [0, 10] } as const;
   const unknown = (): Serializable =>
     new Serializable().put("a", "0", "unknown", at).put("a", "1", "unknown", at).put("b", "2", "unknown", at);
   const same = unknown().read("a", kv("1", 3, 2, 2), 3, { at: [40, 50] });
   expect(same.read("a", kv("1", 3, 2, 2), 4, { at: [40, 50] }), "valid");
   const other = unknown().read("a", kv("1", 3, 2, 2), 3, { at: [40, 50] });
-  expect(other.read("a", kv("1", 3, 3, 2), 4, { at: [40, 50] }), "invalid", /was shown a = 1 \(rev 3, version 2\)/);
+  expect(other.read("a", kv("1", 3, 3, 2), 4, { at: [40, 50] }), "invalid", /saw a = 1 \(rev 3, version 2\)/);
 });
 
-test("a client that stays with its member never goes back, another client or member may", () => {
+test("reads must be monotonic per client and member, but not across them", () => {
   const forward = (): Serializable =>
     written().read("a", kv("2", 3, 2, 2), 3, { at: [40, 50], client: 7, member: "n2" });
   expect(forward().read("a", kv("1", 2), 2, { at: [60, 70], client: 8, member: "n2" }), "valid");
   expect(forward().read("a", kv("1", 2), 2, { at: [60, 70], client: 7, member: "n3" }), "valid");
   expect(forward().read("a", kv("1", 2), 2, { at: [45, 70], client: 7, member: "n2" }), "valid");
   const back = forward().read("a", kv("1", 2), 2, { at: [60, 70], client: 7, member: "n2" });
-  expect(back, "invalid", /^client 7 read rev 2 from n2 at 0\.060 s, but the same client had been shown rev 3 by n2/);
+  expect(back, "invalid", /^client 7 read rev 2 from n2 at 0\.060 s, but the same client had already seen rev 3 from n2/);
 });
 
-test("without serializable reads there is nothing to judge", () => {
+test("the check is inconclusive without serializable reads", () => {
   expect(new HistoryBuilder().put("a", "1", 2, { at: [0, 10] }).get("a", kv("1", 2), 2, { at: [20, 30] }), "unknown");
 });
 
@@ -143,7 +144,7 @@ test("staleness counts from the first acknowledgement of a higher revision to th
   ]);
 });
 
-test("staleness agrees with comparing every read with every answer", () => {
+test("staleness agrees with comparing every read with every response", () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const { operations } = simulate(new Prng(seed), SHAPE);

@@ -1,4 +1,7 @@
-/** Others write to the store, too, under keys of their own: what the checks may no longer conclude, and what they still must. */
+/**
+ * The checks on a store that other clients write to, under other keys: what they must tolerate, and what they still
+ * find.
+ */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -29,8 +32,8 @@ function verdictOf(records: RunRecords): Verdict {
   return runChecks(records, { checks: CHECKS, windows: [], interruptedBy: null, nowMs: () => 0 });
 }
 
-test("what a correct store does among other writers is valid, and would not be if they were not known of", () => {
-  let refused = 0;
+test("a correct shared store passes, but fails if its history claims to be exclusive", () => {
+  let failed = 0;
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const among = { ...simulate(new Prng(seed), { ...SHAPE, others: true }), leases: [] };
@@ -38,14 +41,14 @@ test("what a correct store does among other writers is valid, and would not be i
         verdictOf(among).checks.flatMap(({ findings }) => findings),
         [],
       );
-      if (verdictOf({ ...among, header: { ...among.header, exclusive: true } }).verdict === "invalid") refused++;
+      if (verdictOf({ ...among, header: { ...among.header, exclusive: true } }).verdict === "invalid") failed++;
     }),
     { numRuns: 60 },
   );
-  equal(refused > 50, true, `${refused} of 60 were refused as a store of their own`);
+  equal(failed > 50, true, `${failed} of 60 failed when marked exclusive`);
 });
 
-test("a history says itself whether its store had other writers, and one that does not say had none", () => {
+test("a history header is exclusive by default", () => {
   const header = {
     type: "history",
     version: 1,
@@ -66,7 +69,6 @@ function convergedAt(revisions: Readonly<Record<string, number>>, converged: boo
   const history = new HistoryBuilder().put("a", "1", 20, { at: [0, 10] }).get("a", kv("1", 20), 30, final);
   const { operations, watchEvents, watchers } = history;
   const header = readHeader({
-    ...{
       type: "history",
       version: 1,
       run: "r",
@@ -74,7 +76,6 @@ function convergedAt(revisions: Readonly<Record<string, number>>, converged: boo
       initialRevision: 10,
       watchers: 0,
       watchEventsLost: 0,
-    },
     exclusive: false,
   });
   const events: RunEvent[] = [{ atNs: 9e8, kind: "converged", converged, revisions, needed: 20 }];
@@ -83,7 +84,7 @@ function convergedAt(revisions: Readonly<Record<string, number>>, converged: boo
   return verdict.checks[0] as Verdict["checks"][number];
 }
 
-test("members converge on the run's own writes: what others add moves them apart and means nothing", () => {
+test("in a shared store members need only reach the run's last write, not equal revisions", () => {
   const apart = convergedAt({ n1: 20, n2: 25, n3: 31 }, true);
   equal(apart.verdict, "valid");
   match(apart.summary, /^All members reached rev 20 and /);
@@ -93,7 +94,7 @@ test("members converge on the run's own writes: what others add moves them apart
   equal(convergedAt({ n1: 20, n2: -1, n3: 31 }, false).verdict, "unknown");
 });
 
-test("a serializable read from before what others had written is old; a key in it from before the run is wrong", () => {
+test("a serializable read below the initial revision is merely stale, unless it returns one of the run's keys", () => {
   const read = (shown: ReturnType<typeof kv> | null): string => {
     const { operations, watchEvents, watchers } = new HistoryBuilder().get("a", shown, 7, {
       at: [0, 10],

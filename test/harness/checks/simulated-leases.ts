@@ -1,9 +1,10 @@
+/** Simulates the responses of a correct or faulty store to the requests on one lease. */
 import type { LeaseRecord } from "../../../src/harness/model/history.ts";
 import fc from "../../support/fast-check.ts";
 
 const S = 1e9;
 
-/** One request about one lease; times in seconds. */
+/** A record of one lease request, with times in seconds. */
 export function leaseRecord(
   action: LeaseRecord["action"],
   startS: number,
@@ -26,18 +27,20 @@ export function leaseRecord(
 
 interface LeaseScene {
   readonly ttlSeconds: number;
-  /** Whoever revokes comes so late. */
+  /** Delay between the lease's expiry and its revocation. */
   readonly lateMs: number;
   readonly requests: readonly {
-    /** Since the call before, how long until the effect, and from there until the answer. */
+    /**
+     * Time since the previous call; then the time until the request takes effect, and from there until the response.
+     */
     readonly gapMs: number;
     readonly toEffectMs: number;
     readonly toAnswerMs: number;
-    /** For its time to live, without renewing it. */
+    /** Whether the request is a time-to-live query instead of a keepalive. */
     readonly ask: boolean;
     readonly answer: "ok" | "unknown";
   }[];
-  /** When a broken store drops the lease though it is alive. */
+  /** When a faulty store drops the lease although it is alive. */
   readonly dropMs: number;
 }
 
@@ -59,8 +62,8 @@ export const leaseScene: fc.Arbitrary<LeaseScene> = fc.record({
 });
 
 /**
- * What clients are told of a lease by a store that keeps it as it promises: alive from its grant until the last renewal's moment plus its
- * time to live, and some time longer. Requests take effect at one moment between call and answer. `dropMs` infinite: the store is correct.
+ * The lease lives from its grant until `lateMs` after the TTL of its last renewal. Each request takes effect at one
+ * instant between call and response. The store is correct if `dropMs` is infinite.
  */
 export function simulateLease(
   { ttlSeconds, lateMs, requests }: LeaseScene,
@@ -78,7 +81,7 @@ export function simulateLease(
   });
   let expiresMs = ttlSeconds * 1000;
   let gone = false;
-  const told = [...calls]
+  const records = [...calls]
     .sort((a, b) => a.effectMs - b.effectMs)
     .map(({ ask, answer, callMs, effectMs, answerMs }) => {
       gone ||= effectMs >= dropMs || effectMs >= expiresMs + lateMs;
@@ -88,5 +91,5 @@ export function simulateLease(
       const action = ask ? "time-to-live" : "keepalive";
       return leaseRecord(action, callMs / 1000, answerMs / 1000, answer === "ok" ? ttl : "unknown");
     });
-  return [leaseRecord("grant", 0, 0, ttlSeconds), ...told];
+  return [leaseRecord("grant", 0, 0, ttlSeconds), ...records];
 }

@@ -1,3 +1,4 @@
+/** A sequential multi-version key-value store, from which the simulated histories are generated. */
 import { partitionPoint } from "../../../src/base/partition-point.ts";
 import type {
   CompactionRecord,
@@ -11,17 +12,17 @@ export interface Change {
   readonly atNs: number;
   readonly revision: number;
   readonly key: string;
-  /** Null: a deletion. */
+  /** Null for a delete. */
   readonly kv: ObservedKeyValue | null;
   readonly before: ObservedKeyValue | null;
-  /** The key was there and was deleted before it was put. */
+  /** Whether the key existed and the same transaction deleted it before the put. */
   readonly anew: boolean;
 }
 
 const COMPACTED = "out of range: etcdserver: mvcc: required revision has been compacted";
 const FUTURE = "out of range: etcdserver: mvcc: required revision is a future revision";
 
-/** etcd's key space as its manual describes it, with all that this history's keys ever held. */
+/** etcd's documented key-value semantics, keeping every version of the history's keys. */
 export class SimulatedStore {
   readonly initialRevision: number;
   readonly changes: Change[] = [];
@@ -30,7 +31,7 @@ export class SimulatedStore {
   readonly #othersWrote: () => number;
   #revision: number;
 
-  /** `othersWrote`: how many changes others have made to keys of their own since it was asked last. */
+  /** `othersWrote` returns the number of revisions that other clients have created since its last call. */
   constructor(initialRevision: number, othersWrote: () => number) {
     this.initialRevision = initialRevision;
     this.#revision = initialRevision;
@@ -45,7 +46,7 @@ export class SimulatedStore {
     return this.compactions.at(-1)?.revision ?? 0;
   }
 
-  /** What the key held at a revision. */
+  /** The key's state at a revision. */
   at(key: string, revision: number = this.revision): ObservedKeyValue | null {
     const changes = this.#byKey.get(key) ?? [];
     return changes[partitionPoint(changes, (change) => change.revision <= revision) - 1]?.kv ?? null;
@@ -57,7 +58,7 @@ export class SimulatedStore {
     );
   }
 
-  /** A write whose comparison fails is the get that stands in the history for it. */
+  /** Applies a request. A write whose comparison fails becomes a get, as in a recorded history. */
   execute(
     atNs: number,
     request: OperationRequest,

@@ -1,3 +1,4 @@
+/** Simulates the watchers of a correct store. */
 import type { Prng } from "../../../src/base/prng.ts";
 import type { WatchEventRecord, WatcherRecord, WatchSelection } from "../../../src/harness/model/history.ts";
 import type { Shape, Simulated } from "./simulated.ts";
@@ -6,9 +7,9 @@ import type { Change, SimulatedStore } from "./simulated-store.ts";
 const MS = 1e6;
 
 /**
- * What the watchers of a correct store are told, up to revision `sure` without fail: what comes later may be on its way at the end. The
- * first watcher sees every change in one session; the others begin anywhere, select some of the keys or kinds, and lose their stream and
- * go on behind what they have seen.
+ * Generates the watchers' records. All events up to revision `sure` are delivered; later ones may still be in flight at
+ * the end. The first watcher sees every change in one session. The others start anywhere, filter by key or event type,
+ * and sometimes lose their stream and resume.
  */
 export function watch(
   prng: Prng,
@@ -16,11 +17,11 @@ export function watch(
   shape: Shape,
   sure: number,
 ): Pick<Simulated, "watchers" | "watchEvents"> {
-  const told = Array.from({ length: shape.watchers }, (_, i) => new SimulatedWatcher(prng, store, shape, i));
-  for (const watcher of told) watcher.run(sure);
+  const all = Array.from({ length: shape.watchers }, (_, i) => new SimulatedWatcher(prng, store, shape, i));
+  for (const watcher of all) watcher.run(sure);
   return {
-    watchers: told.flatMap(({ watchers }) => watchers),
-    watchEvents: told.flatMap(({ watchEvents }) => watchEvents),
+    watchers: all.flatMap(({ watchers }) => watchers),
+    watchEvents: all.flatMap(({ watchEvents }) => watchEvents),
   };
 }
 
@@ -33,7 +34,7 @@ class SimulatedWatcher {
   readonly #selects: WatchSelection;
   #atNs = 0;
   #responses = 0;
-  /** The first revision that it has not been told of, and the place of the first change from there on. */
+  /** The first revision not delivered yet; `#place` is the index of the first change from there on. */
   #next: number;
   #place = 0;
 
@@ -64,27 +65,27 @@ class SimulatedWatcher {
       if (change.revision > sure && this.#prng.below(3) === 0) break;
       this.#atNs = Math.max(this.#atNs + 1, change.atNs + this.#prng.below(MS));
       this.#send();
-      if (this.#prng.below(10) === 0) this.#tell("progress", this.#next - 1);
-      // A few times in its life.
+      if (this.#prng.below(10) === 0) this.#record("progress", this.#next - 1);
+      // Reconnect a few times per run.
       if (isFirst || this.#prng.below(10 + (changes.length >> 2)) > 0) continue;
-      this.#tell("closed", this.#next - 1);
+      this.#record("closed", this.#next - 1);
       this.#atNs += 1 + this.#prng.below(5 * MS);
       this.#open(false);
     }
-    this.#tell("closed", this.#next - 1);
+    this.#record("closed", this.#next - 1);
   }
 
-  /** From `#next` on; but what has been compacted cannot be sent any more. */
+  /** Opens a watch at `#next`, or at the compact revision if that is later. */
   #open(isFirst: boolean): void {
     const { compactions, changes } = this.#store;
     const compacted = isFirst ? undefined : compactions.findLast(({ atNs }) => atNs <= this.#atNs);
     this.#next = Math.max(this.#next, compacted?.revision ?? 0);
     while ((changes[this.#place]?.revision ?? this.#next) < this.#next) this.#place++;
     this.#responses = 0;
-    this.#tell("opened", this.#next);
+    this.#record("opened", this.#next);
   }
 
-  /** One response: the next change, and often more that have happened by now. */
+  /** Sends one response: the next change, often batched with others that have already happened. */
   #send(): void {
     const { changes } = this.#store;
     const response = this.#responses++;
@@ -99,16 +100,16 @@ class SimulatedWatcher {
     const { value = "", version = 0, createRevision = 0 } = kv ?? {};
     const kind = kv === null ? "delete" : "put";
     const what = { kind, key, value, revision, version, createRevision, response } as const;
-    // Who wants no deletions is sent only the put, as a creation, and a creation has nothing before it.
+    // A watcher that filters out deletes receives only the put, as a creation without a prev_kv.
     const isWhole = anew && this.#selects.kinds === "all";
-    const told = isWhole ? ({ anew: true } as const) : {};
-    const event = { type: "event", ...this.#who, atNs: this.#atNs, ...what, ...told } as const;
+    const recreated = isWhole ? ({ anew: true } as const) : {};
+    const event = { type: "event", ...this.#who, atNs: this.#atNs, ...what, ...recreated } as const;
     if (anew && !isWhole) return this.#who.watcher % 2 === 0 ? event : { ...event, previous: null };
-    // Every second one asks for what was there before, and of what is compacted is told nothing.
+    // Odd watchers request prev_kv. It is sometimes missing, as after a compaction.
     return this.#who.watcher % 2 === 0 ? event : { ...event, previous: this.#prng.below(10) === 0 ? null : before };
   }
 
-  #tell(what: WatcherRecord["what"], revision: number): void {
+  #record(what: WatcherRecord["what"], revision: number): void {
     const record = { type: "watcher", ...this.#who, atNs: this.#atNs, what, revision, reason: "" } as const;
     const selects = what === "opened" ? { selects: this.#selects } : {};
     this.watchers.push(what === "closed" ? record : { ...record, response: this.#responses++, ...selects });

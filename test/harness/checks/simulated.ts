@@ -1,3 +1,4 @@
+/** Generates random concurrent histories of a correct store, for property tests of the checks. */
 import type { Prng } from "../../../src/base/prng.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import {
@@ -20,21 +21,21 @@ export interface Shape {
   readonly clients: number;
   readonly members: number;
   readonly watchers: number;
-  /** Chances in percent. */
+  /** `unknown`, `serializable` and `writes` are probabilities in percent. */
   readonly unknown: number;
   readonly serializable: number;
   readonly writes: number;
-  /** That a put deletes its key first; absent: none does. */
+  /** Percentage of puts that delete their key first. Default: 0. */
   readonly anew?: number;
-  /** That a write compares first; absent: none does. */
+  /** Percentage of writes that are conditional. Default: 0. */
   readonly conditional?: number;
-  /** How many different values there are; absent: every value is unique. */
+  /** Number of distinct values. Default: every value is unique. */
   readonly values?: number;
-  /** How many ranges over several keys and compactions there are; absent: none. */
+  /** Number of lists and compactions. Default: 0. */
   readonly lists?: number;
-  /** Every time is a multiple of it, in nanoseconds: the longer, the more happens at one moment. Absent: 1. */
+  /** Clock resolution in nanoseconds; a coarser one makes more events simultaneous. Default: 1. */
   readonly tickNs?: number;
-  /** Others write to the store, too, and did so before; absent: nobody else does. */
+  /** Whether other clients write to the store too, including before the run. Default: false. */
   readonly others?: boolean;
 }
 
@@ -48,14 +49,14 @@ export interface Simulated {
   readonly compactions: CompactionRecord[];
 }
 
-/** From call to answer, and when it takes effect: between them, or later where nobody is told. */
+/** A request's call, linearization point and response. One of unknown outcome may take effect later than `pointNs`. */
 interface Span {
   readonly startNs: number;
   readonly pointNs: number;
   readonly endNs: number;
 }
 
-/** Told when it is. */
+/** A scheduled action, called with its time. */
 type Step = (atNs: number) => void;
 
 type Fate = "ok" | "failed" | "unknown-applied" | "unknown-lost";
@@ -63,9 +64,9 @@ type Fate = "ok" | "failed" | "unknown-applied" | "unknown-lost";
 const MS = 1e6;
 
 /**
- * The history of a correct store: every request takes effect at one moment between call and answer, one of unknown outcome at some later
- * moment or never; members lag behind, which only serializable reads and watchers notice; and what happens at one moment happens in any
- * order. It ends as a run does: the members agree, the watchers have caught up, and each member is asked for every key.
+ * Every request takes effect at one instant between call and response; one of unknown outcome takes effect later or
+ * never. Members lag, which only serializable reads and watchers can notice, and simultaneous events happen in any
+ * order. The history ends like a run: members converge, watchers catch up, and every key is read from every member.
  */
 export function simulate(prng: Prng, shape: Shape): Simulated {
   const run = new Simulation(prng, shape);
@@ -81,13 +82,13 @@ class Simulation {
   readonly #operations: OperationRecord[] = [];
   readonly #lists: ListRecord[] = [];
   readonly #compactions: CompactionRecord[] = [];
-  /** What takes place, and of what takes place at one moment the order. */
+  /** Scheduled actions; `order` breaks ties between simultaneous ones. */
   #agenda: { readonly atNs: number; readonly order: number; readonly run: Step }[] = [];
-  /** What takes place when everybody else is done. */
+  /** Writes of unknown outcome that take effect only after the load has ended. */
   readonly #belated: Step[] = [];
-  /** When each client calls next, at the earliest. */
+  /** The earliest time of each client's next call. */
   readonly #free: number[];
-  /** The revision up to which each member has applied. */
+  /** Each member's applied revision. */
   readonly #applied: number[];
   #lastNs = 0;
 
@@ -97,7 +98,7 @@ class Simulation {
     this.#free = Array.from({ length: shape.clients }, () => this.#below(2 * MS));
     const others = shape.others ?? false;
     this.#store = new SimulatedStore(others ? 10 + prng.below(1000) : 1, () => (others ? prng.below(3) : 0));
-    // A member may not have applied yet what others wrote before.
+    // A member may not have applied other clients' earlier writes yet.
     const lag = (): number => (others ? prng.below(5) : 0);
     this.#applied = Array.from({ length: shape.members }, () => this.#store.initialRevision - lag());
   }
@@ -105,9 +106,9 @@ class Simulation {
   operate(i: number): void {
     const client = this.#prng.below(this.#shape.clients);
     const span = this.#spanFrom((this.#free[client] as number) + this.#below(MS));
-    // Most wait for their answer; some have several requests under way.
-    this.#free[client] = this.#chance(25) ? span.startNs : span.endNs;
-    this.#call(client, this.#draw(i), span, this.#fate(), "load");
+    // Most clients wait for the response; some pipeline requests.
+    this.#free[client] = this.#withProbability(25) ? span.startNs : span.endNs;
+    this.#call(client, this.#randomRequest(i), span, this.#fate(), "load");
   }
 
   list(): void {
@@ -119,9 +120,9 @@ class Simulation {
     const takes = fate === "ok" || fate === "unknown-applied";
     const [from, to] = [this.#prng.below(this.#shape.keys), this.#prng.below(this.#shape.keys)];
     this.#plan(span, fate, (atNs) => {
-      // Around the newest: old ones, and one that is still to come.
+      // A revision near the current one: usually older, sometimes in the future.
       const revision = Math.max(1, this.#store.revision + 2 - this.#prng.below(10));
-      if (this.#chance(30)) {
+      if (this.#withProbability(30)) {
         const outcome = takes ? this.#store.compact(atNs, revision) : null;
         this.#compactions.push({ type: "compaction", revision, ...times, outcome: outcomeOf(fate, outcome) });
         return;
@@ -131,8 +132,8 @@ class Simulation {
         to: this.#prng.pick(["l", `k${to}`]),
         limit: this.#prng.below(4),
         revision: this.#prng.pick([0, revision]),
-        countOnly: this.#chance(25),
-        stream: this.#chance(25),
+        countOnly: this.#withProbability(25),
+        stream: this.#withProbability(25),
       };
       this.#lists.push({ type: "list", request, ...times, outcome: outcomeOf(fate, this.#store.range(request)) });
     });
@@ -144,7 +145,7 @@ class Simulation {
     const quietNs = this.#lastNs + MS;
     const { revision, initialRevision } = this.#store;
     const names = Array.from({ length: members }, (_, member) => nameOf(member));
-    // Where others write nobody stands still for a look at everybody.
+    // In a shared store the revision keeps advancing while the members are polled.
     const revisions = Object.fromEntries(names.map((name) => [name, revision + (others ? this.#prng.below(4) : 0)]));
     for (const run of this.#belated) this.#at(quietNs + this.#below(3 * MS), run);
     for (let i = 0; i < members * keys; i++) {
@@ -182,22 +183,22 @@ class Simulation {
       span,
       fate,
       (atNs) => {
-        const asked = this.#condition(request);
+        const sent = this.#condition(request);
         let done: ReturnType<SimulatedStore["execute"]> | null = null;
-        if (asked.kind === "get" && asked.serializable) {
+        if (sent.kind === "get" && sent.serializable) {
           const lag = this.#store.revision - (this.#applied[member] as number);
           revision = (this.#applied[member] as number) + this.#prng.pick([0, this.#prng.below(lag + 1)]);
-          done = { request: asked, response: { kind: "get", revision, kv: this.#store.at(asked.key, revision) } };
+          done = { request: sent, response: { kind: "get", revision, kv: this.#store.at(sent.key, revision) } };
           this.#applied[member] = revision;
         } else if (fate === "ok" || fate === "unknown-applied") {
-          done = this.#store.execute(atNs, asked);
+          done = this.#store.execute(atNs, sent);
           revision = done.response.revision;
         }
         this.#operations.push({
           type: "operation",
-          ...{ id: 0, client, member: nameOf(member), phase, intendedNs: startNs, startNs, endNs },
-          // Who was not told that a comparison failed knows only what it wanted.
-          request: fate === "ok" && done !== null ? done.request : asked,
+          id: 0, client, member: nameOf(member), phase, intendedNs: startNs, startNs, endNs,
+          // A client without a response does not know that the comparison failed, and records the write.
+          request: fate === "ok" && done !== null ? done.request : sent,
           outcome: outcomeOf(fate, done && { kind: "ok" as const, response: done.response }),
         });
       },
@@ -207,7 +208,7 @@ class Simulation {
     );
   }
 
-  /** `run` when it takes effect, `answer` when its member is ready to answer. */
+  /** Schedules `run` for when the request takes effect, and `answer` for when its member is ready to respond. */
   #plan({ pointNs, endNs }: Span, fate: Fate, run: Step, answer: Step = () => {}): void {
     this.#lastNs = Math.max(this.#lastNs, endNs);
     if (fate === "ok") {
@@ -215,11 +216,11 @@ class Simulation {
       const answeredNs = pointNs + this.#below(endNs - pointNs + 1);
       this.#at(answeredNs, answer, answeredNs === pointNs ? order : 0);
     } else if (fate !== "unknown-applied") this.#at(pointNs, run);
-    else if (this.#chance(10)) this.#belated.push(run);
+    else if (this.#withProbability(10)) this.#belated.push(run);
     else this.#at(pointNs + this.#below(40 * MS), run);
   }
 
-  /** `after`: of what takes place at the same moment, what comes first. */
+  /** Schedules an action, and returns its tie-break order, which is greater than `after`. */
   #at(atNs: number, run: Step, after = 0): number {
     const order = after + (1 - after) * this.#prng.float();
     this.#agenda.push({ atNs, order, run });
@@ -232,19 +233,19 @@ class Simulation {
     this.#agenda = [];
   }
 
-  #draw(i: number): OperationRequest {
+  #randomRequest(i: number): OperationRequest {
     const key = `k${this.#prng.below(this.#shape.keys)}`;
-    if (!this.#chance(this.#shape.writes))
-      return { kind: "get", key, serializable: this.#chance(this.#shape.serializable) };
+    if (!this.#withProbability(this.#shape.writes))
+      return { kind: "get", key, serializable: this.#withProbability(this.#shape.serializable) };
     const value = `v${this.#shape.values === undefined ? i : i % this.#shape.values}`;
     if (this.#prng.below(8) === 0) return { kind: "delete", key };
-    const isAnew = this.#shape.anew !== undefined && this.#chance(this.#shape.anew);
+    const isAnew = this.#shape.anew !== undefined && this.#withProbability(this.#shape.anew);
     return { kind: "put", key, value, ...(isAnew ? { form: "rewrite" } : {}) };
   }
 
-  /** Some writes compare first, most of them with what is there. */
+  /** Makes some writes conditional, half of them on the key's actual state. */
   #condition(request: OperationRequest): OperationRequest {
-    if (request.kind === "get" || !this.#chance(this.#shape.conditional ?? 0)) return request;
+    if (request.kind === "get" || !this.#withProbability(this.#shape.conditional ?? 0)) return request;
     const target = this.#prng.pick<Condition["target"]>(["mod-revision", "version"]);
     const kv = this.#store.at(request.key);
     const held = (target === "version" ? kv?.version : kv?.modRevision) ?? 0;
@@ -253,7 +254,7 @@ class Simulation {
   }
 
   #fate(): Fate {
-    return this.#chance(this.#shape.unknown)
+    return this.#withProbability(this.#shape.unknown)
       ? this.#prng.pick(["failed", "unknown-applied", "unknown-lost"] as const)
       : "ok";
   }
@@ -268,7 +269,7 @@ class Simulation {
     return Math.floor((this.#prng.float() * ns) / tickNs) * tickNs;
   }
 
-  #chance(percent: number): boolean {
+  #withProbability(percent: number): boolean {
     return this.#prng.float() * 100 < percent;
   }
 }
@@ -277,12 +278,12 @@ function nameOf(member: number): string {
   return `n${member + 1}`;
 }
 
-type Untold =
+type Unsuccessful =
   | { readonly kind: "failed"; readonly reason: string }
   | { readonly kind: "unknown"; readonly reason: string };
 
-/** What the client hears of what happened. */
-function outcomeOf<Told>(fate: Fate, told: Told | null): Told | Untold {
-  if (fate === "ok" && told !== null) return told;
+/** The outcome that the client observes. */
+function outcomeOf<Result>(fate: Fate, result: Result | null): Result | Unsuccessful {
+  if (fate === "ok" && result !== null) return result;
   return { kind: fate === "failed" ? "failed" : "unknown", reason: "simulated" };
 }

@@ -1,3 +1,4 @@
+/** An exact sequential model of a whole etcd store, the reference for `checkLinearizable`. */
 import type { Model } from "../../../src/harness/checks/linearizable/wgl.ts";
 import type {
   ObservedKeyValue,
@@ -14,13 +15,13 @@ interface Store {
 
 interface Step {
   readonly request: OperationRequest;
-  /** Null: unknown outcome, any answer will do. */
+  /** Null for an unknown outcome, which matches any response. */
   readonly response: OperationResponse | null;
 }
 
 /**
- * etcd as its manual describes it: one store, one revision for each effective write, every answer to the letter. A write that compares
- * first changes nothing where the comparison fails, and then it stands in the history as a get.
+ * etcd's documented semantics: one revision per effective write, and responses that must match exactly. A conditional
+ * write whose comparison fails changes nothing, and appears in the history as a get.
  */
 const storeModel: Model<Store, Step> = {
   initial: { revision: 1, keys: {} },
@@ -28,32 +29,32 @@ const storeModel: Model<Store, Step> = {
     const { [request.key]: before, ...others } = keys;
     const { condition } = request;
     const held = (condition?.target === "version" ? before?.version : before?.modRevision) ?? 0;
-    const isRefused = condition !== undefined && held !== condition.equals;
+    const comparisonFails = condition !== undefined && held !== condition.equals;
     let next: Store = { revision, keys };
-    let answer: OperationResponse;
-    if (response === null && isRefused) return next;
-    if (condition !== undefined && isRefused !== (request.kind === "get")) return undefined;
+    let expected: OperationResponse;
+    if (response === null && comparisonFails) return next;
+    if (condition !== undefined && comparisonFails !== (request.kind === "get")) return undefined;
     if (request.kind === "get") {
-      answer = { kind: "get", revision, kv: before ?? null };
+      expected = { kind: "get", revision, kv: before ?? null };
     } else if (request.kind === "put") {
       const kept = request.form === "rewrite" ? undefined : before;
       const createRevision = kept?.createRevision ?? revision + 1;
       const version = (kept?.version ?? 0) + 1;
       const kv = { value: request.value, createRevision, modRevision: revision + 1, version };
       next = { revision: revision + 1, keys: { ...others, [request.key]: kv } };
-      answer = { kind: "put", revision: revision + 1 };
+      expected = { kind: "put", revision: revision + 1 };
     } else {
       if (before !== undefined) next = { revision: revision + 1, keys: others };
-      answer = { kind: "delete", revision: next.revision, deleted: before === undefined ? 0 : 1 };
+      expected = { kind: "delete", revision: next.revision, deleted: before === undefined ? 0 : 1 };
     }
-    return response === null || sameAnswer(answer, response) ? next : undefined;
+    return response === null || sameResponse(expected, response) ? next : undefined;
   },
   isPure: () => false,
   stateKey: (state: Store): string => JSON.stringify(state),
   inputKey: (step: Step): string => JSON.stringify(step),
 };
 
-function sameAnswer(a: OperationResponse, b: OperationResponse): boolean {
+function sameResponse(a: OperationResponse, b: OperationResponse): boolean {
   if (a.revision !== b.revision) return false;
   if (a.kind === "delete" && b.kind === "delete") return a.deleted === b.deleted;
   if (a.kind !== "get" || b.kind !== "get") return a.kind === b.kind;
@@ -67,7 +68,7 @@ function sameAnswer(a: OperationResponse, b: OperationResponse): boolean {
   );
 }
 
-/** The slow twin of `checkLinearizable`, exact, for a handful of operations. */
+/** Decides linearizability exactly, by brute force. Feasible only for a handful of operations. */
 export function storeLinearizable(operations: readonly OperationRecord[]): boolean {
   const known = operations.flatMap(({ id, startNs: start, endNs: end, request, outcome }) =>
     outcome.kind === "ok" ? [{ id, start, end, input: { request, response: outcome.response } }] : [],

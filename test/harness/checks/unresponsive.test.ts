@@ -1,4 +1,4 @@
-/** A run whose load was not answered has shown nothing, whatever the harness itself has read at the end. */
+/** A run whose load got no successful response is inconclusive, even if the harness's final reads succeed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -21,7 +21,7 @@ const SHAPE = {
 const REFUSED = { kind: "failed", reason: "resource exhausted: etcdserver: mvcc: database space exceeded" } as const;
 const OPTIONS = { checks: CHECK_NAMES, windows: [], interruptedBy: null, nowMs: () => 0, leases: 1 } as const;
 
-/** A store that answers nobody but the harness at the end; of the load's requests it answers this many. */
+/** A history in which only the final reads and the first `answered` requests of the load succeed. */
 function refusing(answered = 0): RunRecords {
   const empty = simulate(new Prng(1), { ...SHAPE, operations: 0 });
   const load = simulate(new Prng(2), { ...SHAPE, writes: 0 }).operations.filter(({ phase }) => phase !== FINAL_PHASE);
@@ -37,7 +37,7 @@ function refusing(answered = 0): RunRecords {
   };
 }
 
-test("with nothing of the load answered no check decides anything, and the verdict says so", () => {
+test("if no request of the load succeeded, every check is inconclusive and the phase is reported", () => {
   const records = refusing();
   assert.ok(records.operations.some(({ phase, outcome }) => phase === FINAL_PHASE && outcome.kind === "ok"));
   const { checks, verdict, exitCode, silentPhases } = runChecks(records, OPTIONS);
@@ -45,12 +45,12 @@ test("with nothing of the load answered no check decides anything, and the verdi
     checks.map(({ check, verdict, judged }) => ({ check, verdict, judged })),
     CHECK_NAMES.map((check) => ({ check, verdict: "unknown", judged: 0 })),
   );
-  for (const { summary } of checks) assert.match(summary, /^No .*: nothing to judge\.$/);
+  for (const { summary } of checks) assert.match(summary, /^No .*: nothing to check\.$/);
   assert.deepEqual([verdict, exitCode], ["unknown", 3]);
   assert.deepEqual(silentPhases, [{ phase: "load", requests: 40, answered: 0, reason: REFUSED.reason }]);
 });
 
-test("a phase is silent below one answer in ten, and one without any request is", () => {
+test("a phase is unresponsive if under 10% of its requests succeed, or if it has none", () => {
   const silent = (answered: number) => runChecks(refusing(answered), OPTIONS).silentPhases;
   assert.equal(silent(3)?.[0]?.answered, 3);
   assert.deepEqual(silent(4), []);
@@ -58,7 +58,7 @@ test("a phase is silent below one answer in ten, and one without any request is"
   assert.deepEqual(runChecks(idle, OPTIONS).silentPhases, [{ phase: "load", requests: 0, answered: 0, reason: "" }]);
 });
 
-test("what the harness reads at the end proves a broken store all the same", () => {
+test("a final read can still prove a violation", () => {
   const records = refusing();
   const operations = records.operations.map((each) => {
     if (each.phase !== FINAL_PHASE || each.outcome.kind !== "ok") return each;
@@ -68,7 +68,7 @@ test("what the harness reads at the end proves a broken store all the same", () 
   assert.equal(runChecks({ ...records, operations }, OPTIONS).exitCode, 2);
 });
 
-test("every check says how much of the load it judged", () => {
+test("every check reports how many operations of the load it checked", () => {
   const { header, ...records } = simulate(new Prng(1), { ...SHAPE, lists: 10 });
   const load = records.operations.filter(({ phase, outcome }) => phase !== FINAL_PHASE && outcome.kind === "ok");
   const isSerializable = ({ request }: (typeof load)[number]) => request.kind === "get" && request.serializable;
@@ -85,7 +85,7 @@ test("every check says how much of the load it judged", () => {
   assert.ok((judged["lists"] ?? 0) > 0);
 });
 
-test("of a history that nobody planned only what it holds is judged", () => {
+test("for a history without a plan, checks with nothing to check are omitted", () => {
   const { header, ...records } = simulate(new Prng(1), { ...SHAPE, serializable: 0, watchers: 0 });
   const bare = { header, ...records, leases: [], events: [] };
   const { checks, verdict, exitCode } = runChecks(bare, { ...OPTIONS, unplanned: true });
@@ -94,7 +94,7 @@ test("of a history that nobody planned only what it holds is judged", () => {
     ["linearizable", "converged", "hashes"],
   );
   assert.equal(runChecks(bare, OPTIONS).exitCode, 3);
-  assert.deepEqual([verdict, exitCode], ["unknown", 3], "nobody waited for the members to converge");
+  assert.deepEqual([verdict, exitCode], ["unknown", 3], "the history has no convergence event");
   const nothing = runChecks({ ...bare, operations: [] }, { ...OPTIONS, unplanned: true });
   assert.deepEqual([nothing.checks, nothing.headline, nothing.exitCode], [[], "Nothing was checked", 3]);
 });

@@ -1,3 +1,4 @@
+/** The convergence check, and how check results combine into a verdict and an exit code. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -29,7 +30,7 @@ const final = { at: [900, 910], phase: "final" } as const;
 const written = (): HistoryBuilder =>
   new HistoryBuilder().put("a", "1", 2, { at: [0, 10] }).put("a", "2", 3, { at: [20, 30] });
 
-test("acknowledged writes that are there at the end, or superseded, have survived", () => {
+test("acknowledged writes that are present at the end, or overwritten, have survived", () => {
   converged(written().get("a", kv("2", 3, 2, 2), 3, final), [together(3)], "valid");
   const unknown = written()
     .put("a", "3", "unknown", { at: [40, 50] })
@@ -45,28 +46,28 @@ test("acknowledged writes that are there at the end, or superseded, have survive
   converged(perhaps, [together(4)], "valid");
 });
 
-test("an acknowledged write that is gone at the end is lost", () => {
+test("an acknowledged write that is missing at the end is reported as lost", () => {
   converged(
     written().get("a", kv("1", 2), 3, final),
     [together(3)],
     "invalid",
-    /acknowledged rev 3, client 1's put of a = 2 .* is lost/,
+    /acknowledged rev 3, client 1's put of a = 2 .* was lost/,
   );
-  converged(written().get("a", null, 3, final), [together(3)], "invalid", /is lost/);
+  converged(written().get("a", null, 3, final), [together(3)], "invalid", /was lost/);
   const undone = written()
     .delete("a", 1, 4, { at: [40, 50] })
     .get("a", kv("2", 3, 2, 2), 4, final);
   converged(undone, [together(4)], "invalid", /acknowledged rev 4, client 2's delete of a/);
 });
 
-test("members that show different contents at one revision have diverged", () => {
+test("members that return different values at one revision have diverged", () => {
   const split = written()
     .get("a", kv("2", 3, 2, 2), 5, final)
     .get("a", kv("x", 4, 3, 2), 5, { ...final, member: "n2" });
-  converged(split, [together(5)], "invalid", /at the same revision, n1 showed a = 2 .* and n2 a = x/);
+  converged(split, [together(5)], "invalid", /at the same revision disagree: n1 returned a = 2 .* and n2 returned a = x/);
 });
 
-test("members that stay apart are a finding; a member that was down, or no final read, is unknown", () => {
+test("members at different revisions are a violation; a member that was down, or no final read, is inconclusive", () => {
   const fine = written().get("a", kv("2", 3, 2, 2), 3, final);
   const apart: RunEvent = { atNs: 9e9, kind: "converged", converged: false, revisions: { n1: 3, n2: 3, n3: 2 } };
   converged(fine, [apart], "invalid", /n3 rev 2/);
@@ -81,13 +82,13 @@ test("members that stay apart are a finding; a member that was down, or no final
   };
   converged(fine, [exit, apart], "unknown", /n3 was down/);
   converged(fine, [exit, { atNs: 6e9, kind: "member-started", member: "n3", pid: 1 }, together(3)], "valid");
-  converged(fine, [{ ...apart, revisions: { n1: 3, n2: 3 } }], "unknown", /n3 did not say/);
-  converged(fine, [{ ...apart, revisions: { n1: 3, n2: 3, n3: -1 } }], "unknown", /n3 did not say/);
+  converged(fine, [{ ...apart, revisions: { n1: 3, n2: 3 } }], "unknown", /n3 did not report a revision/);
+  converged(fine, [{ ...apart, revisions: { n1: 3, n2: 3, n3: -1 } }], "unknown", /n3 did not report a revision/);
   converged(fine, [{ ...apart, revisions: { n1: 3, n2: 2, n3: -1 } }], "invalid", /n2 rev 2/);
-  converged(fine, [together(3, false)], "unknown", /did not say in time/);
-  converged(fine, [], "unknown", /Nobody waited/);
+  converged(fine, [together(3, false)], "unknown", /Timed out waiting for the members/);
+  converged(fine, [], "unknown", /The run did not wait/);
   converged(written(), [together(3)], "unknown", /1 key with acknowledged writes had no final read/);
-  converged(new HistoryBuilder(), [together(1)], "unknown", /nothing to judge/);
+  converged(new HistoryBuilder(), [together(1)], "unknown", /nothing to check/);
 });
 
 function result(check: CheckName, verdict: VerdictKind): CheckResult {
@@ -104,7 +105,7 @@ const base = {
   silentPhases: [],
 } as const;
 
-test("invalid wins over unknown wins over valid, and exit codes follow", () => {
+test("the worst verdict (invalid, then unknown, then valid) sets the exit code", () => {
   const verdict = (...kinds: VerdictKind[]): [VerdictKind, number] => {
     const checks = kinds.map((kind, i) => result(CHECK_NAMES[i] as CheckName, kind));
     const combined = combine({ ...base, planned: CHECK_NAMES.slice(0, kinds.length), checks });
@@ -131,7 +132,7 @@ test("a planned check without a result, or one that threw, is unknown", () => {
   match(threw.summary, /out of memory/);
 });
 
-test("an interrupted run exits as its signal asks, unless a promise was broken", () => {
+test("an interrupted run exits with its signal's code, unless there was a violation", () => {
   const checks = [result("watch", "valid")];
   equal(combine({ ...base, planned: [], checks, interruptedBy: "SIGINT" }).exitCode, 130);
   equal(combine({ ...base, planned: [], checks, interruptedBy: "SIGTERM" }).exitCode, 143);
@@ -140,21 +141,21 @@ test("an interrupted run exits as its signal asks, unless a promise was broken",
   equal(combine({ ...base, planned: [], checks: broken, interruptedBy: "SIGINT" }).exitCode, 2);
 });
 
-test("a crash fails the gate, and a fault without proven effect decides nothing", () => {
+test("a crash fails the run, and an unverified fault makes it inconclusive", () => {
   const fine = { ...base, planned: [], checks: [result("watch", "valid")] };
   const crash = combine({ ...fine, crashed: ["n2"] });
   deepEqual([crash.verdict, crash.exitCode], ["valid", 1]);
   equal(crash.headline, "n2 crashed");
   const both = combine({ ...fine, crashed: ["n2", "n2"], checks: [result("watch", "invalid")] });
-  deepEqual([both.exitCode, both.headline], [2, "A promise was broken: watch. n2 crashed"]);
-  const why = combine({ ...fine, crashed: ["n2", "n3"], crashReasons: ["no room", "no room"] });
-  deepEqual([why.headline, why.crashReasons], ["n2, n3 crashed (no room)", ["no room"]]);
-  const leaky = combine({ ...fine, doubts: ["fault partition-leader was not proven"] });
+  deepEqual([both.exitCode, both.headline], [2, "Consistency violation: watch. n2 crashed"]);
+  const why = combine({ ...fine, crashed: ["n2", "n3"], crashReasons: ["disk full", "disk full"] });
+  deepEqual([why.headline, why.crashReasons], ["n2, n3 crashed (disk full)", ["disk full"]]);
+  const leaky = combine({ ...fine, doubts: ["fault partition-leader could not be verified"] });
   deepEqual([leaky.verdict, leaky.exitCode], ["unknown", 3]);
-  match(leaky.headline, /fault partition-leader was not proven/);
+  match(leaky.headline, /fault partition-leader could not be verified/);
 });
 
-test("of very many findings the earliest few are kept and all are counted", () => {
+test("all findings are counted, but only the earliest few are kept", () => {
   const findings = new Findings();
   for (let i = 5_000; i > 0; i--) findings.add(`finding ${i}`, [], i);
   const { findings: shown, findingsTotal } = findings.result({ name: "watch", whenEmpty: "" }, 1, "valid", "");
@@ -176,7 +177,7 @@ const SHAPE = {
   writes: 50,
 };
 
-test("a whole run of a correct store is valid, its lagging reads would not be linearizable", () => {
+test("a whole run of a correct store is valid, although its stale reads are not linearizable", () => {
   const seen = { valid: 0, invalid: 0, unknown: 0 };
   fc.assert(
     fc.property(fc.nat(), (seed) => {
@@ -184,7 +185,7 @@ test("a whole run of a correct store is valid, its lagging reads would not be li
       const verdict = runChecks(
         { ...records, leases: [] },
         {
-          // The others look at what these records have none of.
+          // These records contain nothing for the other checks.
           checks: ["linearizable", "serializable", "watch", "converged"],
           windows: [{ name: "during", startNs: 0, endNs: Number.MAX_SAFE_INTEGER }],
           interruptedBy: null,
@@ -205,7 +206,7 @@ test("a whole run of a correct store is valid, its lagging reads would not be li
   equal(seen.invalid > 20, true, JSON.stringify(seen));
 });
 
-test("members that are apart once the harness itself broke decide nothing; what an answer showed still does", () => {
+test("after a harness failure, diverged members are inconclusive, but a wrong response is still a violation", () => {
   const records = simulate(new Prng(1), SHAPE);
   const apart: RunEvent = { atNs: 1e12, kind: "converged", converged: false, revisions: { n1: 9, n2: 1, n3: 9 } };
   const broke: RunEvent = {
@@ -219,10 +220,10 @@ test("members that are apart once the harness itself broke decide nothing; what 
     interruptedBy: null,
     nowMs: () => 0,
   };
-  const judged = (events: readonly RunEvent[], operations = records.operations) =>
+  const verdictOf = (events: readonly RunEvent[], operations = records.operations) =>
     runChecks({ ...records, operations, leases: [], events }, options);
-  deepEqual([judged([apart]).verdict, judged([apart]).exitCode], ["invalid", 2]);
-  deepEqual([judged([broke, apart]).verdict, judged([broke, apart]).exitCode], ["unknown", 3]);
+  deepEqual([verdictOf([apart]).verdict, verdictOf([apart]).exitCode], ["invalid", 2]);
+  deepEqual([verdictOf([broke, apart]).verdict, verdictOf([broke, apart]).exitCode], ["unknown", 3]);
   const answered = records.operations.findIndex(
     ({ outcome }) => outcome.kind === "ok" && outcome.response.kind === "put",
   );
@@ -231,5 +232,5 @@ test("members that are apart once the harness itself broke decide nothing; what 
       ? { ...operation, outcome: { kind: "ok" as const, response: { kind: "put" as const, revision: 1 } } }
       : operation,
   );
-  deepEqual(judged([broke, apart], wrong).exitCode, 2);
+  deepEqual(verdictOf([broke, apart], wrong).exitCode, 2);
 });

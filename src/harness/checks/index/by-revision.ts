@@ -1,30 +1,32 @@
+/** A compact map from revisions to row numbers. */
+
 const NONE = -1;
 
 /**
- * A number from 0 on for each revision. Those of a run follow one another: they take an element each; only what lies far from them, as a
- * store's nonsense does, or what others wrote between, costs more.
+ * Maps revisions to non-negative integers. A run's revisions are nearly consecutive and go in a typed array; outliers,
+ * from a faulty store or other clients' writes, go in a Map.
  */
 export class ByRevision {
   readonly #first: number;
-  readonly #near: Int32Array;
-  readonly #far = new Map<number, number>();
+  readonly #dense: Int32Array;
+  readonly #sparse = new Map<number, number>();
 
-  /** About `expected` revisions, mostly from `first` on. */
+  /** Sizes the array for about `expected` revisions starting at `first`. */
   constructor(first: number, expected: number) {
     this.#first = first;
-    this.#near = new Int32Array(2 * expected + 64).fill(NONE);
+    this.#dense = new Int32Array(2 * expected + 64).fill(NONE);
   }
 
-  /** -1: there is none. */
+  /** Returns -1 if the revision has no entry. */
   get(revision: number): number {
     const at = revision - this.#first;
-    if (at >= 0 && at < this.#near.length) return this.#near[at] as number;
-    return this.#far.size === 0 ? NONE : (this.#far.get(revision) ?? NONE);
+    if (at >= 0 && at < this.#dense.length) return this.#dense[at] as number;
+    return this.#sparse.size === 0 ? NONE : (this.#sparse.get(revision) ?? NONE);
   }
 
-  set(revision: number, number: number): void {
+  set(revision: number, value: number): void {
     const at = revision - this.#first;
-    if (at >= 0 && at < this.#near.length) this.#near[at] = number;
-    else this.#far.set(revision, number);
+    if (at >= 0 && at < this.#dense.length) this.#dense[at] = value;
+    else this.#sparse.set(revision, value);
   }
 }

@@ -1,10 +1,11 @@
+/** An index of a history's writes by key and by revision, shared by the checks. */
 import type { Operations } from "../../history/operations.ts";
 import { ByRevision } from "./by-revision.ts";
 import { gatheredBy, numbersOf, type Rows, rowsWhere, sortedBy } from "./rows.ts";
 
-/** What is known of one key's writes; every list of rows in the order of their starts. */
+/** The writes of one key. Each list holds rows in order of start time. */
 export interface KeyFacts {
-  /** Its acknowledged writes have the places from `first` to below `end`. */
+  /** The key's acknowledged writes are at the positions [first, end) of the index. */
   readonly first: number;
   readonly end: number;
   readonly unknownPuts: readonly number[];
@@ -12,50 +13,56 @@ export interface KeyFacts {
   readonly failedPuts: readonly number[];
 }
 
-const NOTHING: KeyFacts = { first: 0, end: 0, unknownPuts: [], unknownDeletes: [], failedPuts: [] };
-
-/** Who wrote a value: a write that was acknowledged with that revision, one of unknown outcome, or nobody. */
-export type Author =
-  | { readonly kind: "known" | "unknown"; readonly row: number }
-  /** The revision belongs to another write. */
-  | { readonly kind: "conflict"; readonly row: number }
-  /** The only put of this value certainly had no effect. */
-  | { readonly kind: "failed"; readonly row: number }
-  | { readonly kind: "other-revision"; readonly row: number }
-  | { readonly kind: "nobody" };
-
-const KNOWN = new WeakMap<Operations, StoreFacts>();
+const NO_WRITES: KeyFacts = { first: 0, end: 0, unknownPuts: [], unknownDeletes: [], failedPuts: [] };
 
 /**
- * What the writes of a history say about the store, indexed for the checks. An acknowledged write that changed the store has a place: those
- * of one key stand together, by revision.
+ * The write that explains an observed value: `known` if it was acknowledged with that revision, `unknown` if its
+ * outcome is unknown, `none` if the value was never written.
+ */
+export type Author =
+  | { readonly kind: "known" | "unknown"; readonly row: number }
+  /** The revision belongs to a different write. */
+  | { readonly kind: "conflict"; readonly row: number }
+  /** The only put of this value definitely failed. */
+  | { readonly kind: "failed"; readonly row: number }
+  | { readonly kind: "other-revision"; readonly row: number }
+  | { readonly kind: "none" };
+
+const CACHE = new WeakMap<Operations, StoreFacts>();
+
+/**
+ * Indexes the writes of a history. Each acknowledged write that changed the store has a position; positions are grouped
+ * by key, and sorted by revision within a key.
  */
 export class StoreFacts {
   readonly operations: Operations;
-  /** Revision of the store before the first operation. */
+  /** The store's revision before the first operation. */
   readonly initialRevision: number;
-  /** By place, like all that follows: the write's row. */
+  /** The row of the write at each position. The next three arrays are indexed by position too. */
   readonly rows: Rows;
   readonly revisions: Float64Array;
-  /** The key's after it, counted over acknowledged writes alone: right if nothing of unknown outcome touched it; 0 after a delete. */
+  /**
+   * The key's version after the write, or 0 after a delete. Counts only acknowledged writes, so it is exact only if the
+   * key has no write of unknown outcome.
+   */
   readonly versions: Float64Array;
   readonly createRevisions: Float64Array;
-  /** Acknowledged writes that changed the store, in the order of their starts; of two that claim one revision, the first. */
+  /** Acknowledged writes that changed the store, by start time. If several claim one revision, only the first. */
   readonly owners: Rows;
-  /** Those that claim a revision which belongs to one that was called before. */
+  /** Acknowledged writes whose revision was already claimed by a write that started earlier. */
   readonly duplicates: Rows;
-  /** All keys, in the order of their starts. */
+  /** Writes of unknown outcome to any key, by start time. */
   readonly unknownWrites: Rows;
   readonly #places: ByRevision;
   readonly #keys = new Map<number, { -readonly [Field in keyof KeyFacts]: KeyFacts[Field] }>();
   readonly #unknownPuts = new Map<number, number[]>();
 
-  /** Made once for a history that is whole: nearly every check asks for them. */
+  /** Returns the index of a complete history. Cached, because nearly every check needs it. */
   static of(operations: Operations, initialRevision: number): StoreFacts {
-    const known = KNOWN.get(operations);
+    const known = CACHE.get(operations);
     if (known?.initialRevision === initialRevision) return known;
     const facts = new StoreFacts(operations, initialRevision);
-    KNOWN.set(operations, facts);
+    CACHE.set(operations, facts);
     return facts;
   }
 
@@ -69,7 +76,7 @@ export class StoreFacts {
     );
     const writes = sortedBy(byId, (row) => startNs.get(row));
     this.unknownWrites = writes.filter((row) => operations.isUnknown(row));
-    for (const row of writes) this.#note(row);
+    for (const row of writes) this.#addUnsuccessful(row);
     const known = writes.filter((row) => operations.changesStore(row));
     const first = new ByRevision(initialRevision, known.length);
     for (const row of known) if (first.get(revision.get(row)) < 0) first.set(revision.get(row), row);
@@ -89,38 +96,38 @@ export class StoreFacts {
       for (let place = begin; place < end; place++) {
         const row = this.rows[place] as number;
         if (first.get(revision.get(row)) === row) this.#places.set(revision.get(row), place);
-        this.#count(place, place === begin);
+        this.#deriveVersion(place, place === begin);
       }
     }
   }
 
-  /** The revisions of acknowledged writes, each once, from the least on. */
+  /** The distinct revisions of acknowledged writes, ascending. */
   claims(): Float64Array {
     return numbersOf(this.owners, (row) => this.operations.revision.get(row)).sort();
   }
 
-  /** The place of the acknowledged write of this revision, of two that claim it the one called first; -1: there is none. */
+  /** The position of the acknowledged write with this revision (the first, if several claim it), or -1. */
   owner(revision: number): number {
     return this.#places.get(revision);
   }
 
-  /** The row of that write; -1: there is none. */
+  /** The row of the acknowledged write with this revision, or -1. */
   ownerRow(revision: number): number {
     const place = this.owner(revision);
     return place < 0 ? place : (this.rows[place] as number);
   }
 
   ofKey(key: number): KeyFacts {
-    return this.#keys.get(key) ?? NOTHING;
+    return this.#keys.get(key) ?? NO_WRITES;
   }
 
-  /** The write of this place put this value under this key. */
+  /** Whether the write at `position` put this value to this key. */
   isPutOf(place: number, key: number, value: number): boolean {
     const row = this.rows[place] as number;
     return this.#puts(row, value) && this.operations.key.get(row) === key;
   }
 
-  /** No acknowledged write of the same key follows that of this place up to `revision`. */
+  /** Whether the write at `position` is its key's last acknowledged write up to `revision`. */
   isNewest(place: number, revision: number): boolean {
     const next = place + 1;
     if (next === this.rows.length || (this.revisions[next] as number) > revision) return true;
@@ -128,7 +135,7 @@ export class StoreFacts {
     return key.get(this.rows[next] as number) !== key.get(this.rows[place] as number);
   }
 
-  /** The place of the last acknowledged write of the key with a revision of at most `revision`; -1: there is none. */
+  /** The position of the key's last acknowledged write at or below `revision`, or -1. */
   lastWrite(key: number, revision: number): number {
     const { first, end } = this.ofKey(key);
     let [low, high] = [first, end];
@@ -140,7 +147,9 @@ export class StoreFacts {
     return low === first ? -1 : low - 1;
   }
 
-  /** Who put this value under this key at this revision. Of several of unknown outcome, the one called first. */
+  /**
+   * Finds the put of this value to this key at this revision. Of several with unknown outcome, returns the earliest.
+   */
   author(key: number, value: number, revision: number): Author {
     const owner = this.owner(revision);
     if (owner >= 0)
@@ -151,7 +160,7 @@ export class StoreFacts {
     const failed = failedPuts.find((row) => this.#puts(row, value));
     if (failed !== undefined) return { kind: "failed", row: failed };
     const other = this.rows.subarray(first, end).find((row) => this.#puts(row, value));
-    return other === undefined ? { kind: "nobody" } : { kind: "other-revision", row: other };
+    return other === undefined ? { kind: "none" } : { kind: "other-revision", row: other };
   }
 
   unknownPutsOf(key: number, value: number): readonly number[] {
@@ -163,8 +172,8 @@ export class StoreFacts {
     return !this.operations.isDelete(row) && this.operations.value.get(row) === value;
   }
 
-  /** Takes in a write that is not known to have changed the store. */
-  #note(row: number): void {
+  /** Indexes a write that failed or has an unknown outcome. */
+  #addUnsuccessful(row: number): void {
     const { operations } = this;
     if (operations.isOk(row)) return;
     const key = operations.key.get(row);
@@ -181,8 +190,8 @@ export class StoreFacts {
     else alike.push(row);
   }
 
-  /** Counts the versions of a key from one place to the next. */
-  #count(place: number, isFirst: boolean): void {
+  /** Computes the version and create revision at a position from those at the previous one. */
+  #deriveVersion(place: number, isFirst: boolean): void {
     const row = this.rows[place] as number;
     if (this.operations.isDelete(row)) return;
     const version = isFirst || this.operations.recreatesKey(row) ? 0 : (this.versions[place - 1] as number);

@@ -1,31 +1,35 @@
+/** Filters, groups and sorts lists of row numbers in typed arrays, without allocating an object per row. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 
-/** Rows of a table, in an order that somebody chose. */
+/** An ordered list of row numbers of a table. */
 export type Rows = Int32Array;
 
-/** The rows of a table of this length of which `holds` is true. Each is asked about twice: so the list is as long as it has to be. */
-export function rowsWhere(length: number, holds: (row: number) => boolean): Rows {
+/** The rows in [0, length) that satisfy `matches`. Calls it twice per row, to allocate exactly the right size. */
+export function rowsWhere(length: number, matches: (row: number) => boolean): Rows {
   let count = 0;
-  for (let row = 0; row < length; row++) if (holds(row)) count++;
+  for (let row = 0; row < length; row++) if (matches(row)) count++;
   const rows = new Int32Array(count);
-  for (let row = 0, at = 0; at < count; row++) if (holds(row)) rows[at++] = row;
+  for (let row = 0, at = 0; at < count; row++) if (matches(row)) rows[at++] = row;
   return rows;
 }
 
-/** A number of each row. */
+/** Maps each row to a number. */
 export function numbersOf(rows: Rows, numberOf: (row: number) => number): Float64Array<ArrayBuffer> {
   const numbers = new Float64Array(rows.length);
   for (let i = 0; i < rows.length; i++) numbers[i] = numberOf(rows[i] as number);
   return numbers;
 }
 
-/** Places of a list, [first, end). */
+/** The half-open range [first, end) of positions in a list. */
 export interface Places {
   readonly first: number;
   readonly end: number;
 }
 
-/** The rows with those of one number together, by that number: in the order of their first rows, and the rows of each in theirs. */
+/**
+ * Reorders the rows so that those with the same number are adjacent, and returns each group's range. Stable: groups are
+ * in order of first appearance, and rows keep their order within a group.
+ */
 export function gatheredBy(
   rows: Rows,
   numberOf: (row: number) => number,
@@ -52,7 +56,7 @@ export function gatheredBy(
   return { rows: gathered, places };
 }
 
-/** The rows apart, by a number that each has: groups in the order of their first rows, rows in theirs. */
+/** Splits the rows into groups with the same number, in the order of `gatheredBy`. */
 export function groupedBy(rows: Rows, numberOf: (row: number) => number): Rows[] {
   const { rows: gathered, places } = gatheredBy(rows, numberOf);
   return Array.from(places.values(), ({ first, end }) => gathered.subarray(first, end));
@@ -61,8 +65,8 @@ export function groupedBy(rows: Rows, numberOf: (row: number) => number): Rows[]
 const RUN = 32;
 
 /**
- * The same rows from the least value to the greatest, equal ones in their order. What is nearly in order already, as histories are, takes
- * little more than a look at each, and no memory but that of the answer.
+ * A stable ascending sort (a merge sort). Close to linear time and little extra memory on nearly sorted input, such as
+ * histories.
  */
 export function sortedBy(rows: Rows, numberOf: (row: number) => number): Rows {
   if (isSortedBy(rows, numberOf)) return rows;
@@ -99,7 +103,7 @@ function insertInOrder(rows: Rows, numberOf: (row: number) => number, from: numb
   }
 }
 
-/** Two stretches that are in order, [from, middle) and [middle, to): only where they overlap anything moves. */
+/** Merges the sorted ranges [from, middle) and [middle, to), moving only the part where their values overlap. */
 function merge(rows: Rows, numberOf: (row: number) => number, from: number, middle: number, to: number): void {
   const [first, last] = [numberOf(rows[middle] as number), numberOf(rows[middle - 1] as number)];
   if (last <= first) return;

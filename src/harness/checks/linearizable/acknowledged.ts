@@ -1,7 +1,8 @@
+/** Finds the highest acknowledged revision at a given time, which bounds what later operations may return. */
 import type { Operations } from "../../history/operations.ts";
 import { type Rows, sortedBy } from "../index/rows.ts";
 
-/** The highest revision anybody had been answered with at a moment, while time is swept forward once. */
+/** Tracks the highest revision returned to any client, in one forward sweep over time. */
 export class Acknowledged {
   readonly #operations: Operations;
   readonly #byEnd: Rows;
@@ -9,13 +10,16 @@ export class Acknowledged {
   #highest = -1;
   #revision = -1;
 
-  /** `rows`: of answered operations. */
+  /** `rows` must be successful operations. */
   constructor(operations: Operations, rows: Rows) {
     this.#operations = operations;
     this.#byEnd = sortedBy(rows, (row) => operations.endNs.get(row));
   }
 
-  /** The row of the first answer with the highest revision among those that came strictly before `ns`; -1: none. Calls go forward in time. */
+  /**
+   * The row of the first response with the highest revision strictly before `ns`, or -1. `ns` must not decrease between
+   * calls.
+   */
   before(ns: number): number {
     const { endNs, revision } = this.#operations;
     for (; this.#next < this.#byEnd.length; this.#next++) {

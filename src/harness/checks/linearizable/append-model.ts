@@ -1,21 +1,22 @@
+/** A sequential model of one key with get, put and append, for the linearizability search. */
 import { unreachable } from "../../../base/assert.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Model } from "./wgl.ts";
 
-/** One key of a store whose values are strings that can be appended to; empty at first. */
+/** An operation on a string value that is initially empty. */
 export type AppendInput =
   | { readonly kind: "get"; readonly value: string }
   | { readonly kind: "put"; readonly value: string }
   | { readonly kind: "append"; readonly value: string };
 
 /**
- * A value that no get of the history returned, nor any extension of it, can never be observed: all such values are one state,
- * null. Without this every order of concurrent appends would be a state of its own.
+ * A value that is not a prefix of any `observed` get result can never be observed, so all such values are merged into
+ * the state null. Otherwise every order of concurrent appends would be a separate state.
  */
 export function appendModel(observed: ReadonlySet<string>): Model<string | null, AppendInput> {
   const values = [...observed].sort();
   const reachable = (state: string): string | null => {
-    // The first observed value not below `state` has it as a prefix if any observed value has.
+    // If any observed value has the prefix `state`, the first one at or above `state` has it.
     const low = partitionPoint(values, (value) => value < state);
     return values[low]?.startsWith(state) ? state : null;
   };

@@ -1,3 +1,4 @@
+/** Turns the counterexample of a failed linearization search into a finding. */
 import { assert } from "../../../base/assert.ts";
 import type { OperationRecord } from "../../model/history.ts";
 import { answered as answeredWith, content, count, describe, type Findings } from "../findings.ts";
@@ -5,10 +6,10 @@ import type { KeyState } from "./key-model.ts";
 import { type Answered, changesStore, type KeyRecords } from "./key-records.ts";
 import type { Contradiction } from "./wgl.ts";
 
-/** Of operations under way beside the one that cannot be placed, those that returned first are named. */
-const BESIDE_MAX = 16;
+/** Maximum number of concurrent operations that a finding lists; those that returned first are kept. */
+const CONCURRENT_MAX = 16;
 
-/** Says in a sentence why the operations of one key cannot be put in order. */
+/** Adds a finding that explains why the operations of one key have no linearization. */
 export function explain(
   { key, answered: operations, unknownPuts }: KeyRecords,
   { operation, concurrent, states }: Contradiction<KeyState>,
@@ -16,33 +17,33 @@ export function explain(
 ): void {
   const byId = new Map(operations.map((each) => [each.operation.id, each]));
   const blocked = byId.get(operation);
-  const beside = concurrent.flatMap((id) => byId.get(id)?.operation ?? []);
+  const overlapping = concurrent.flatMap((id) => byId.get(id)?.operation ?? []);
   const unknown = unknownPuts.find((put) => put.id === operation);
   const subject = blocked?.operation ?? unknown;
-  assert(subject !== undefined, "what contradicts is an operation of this key", { key, operation });
-  const sight = sightOf(subject, blocked, operations);
-  const before = `after all that had been answered by then ${key} was ${stateNames(states)}`;
-  const also = sight === null ? "" : `, and ${describe(sight.operation)} was shown ${shownBy(sight)}`;
-  const involved = new Set([subject, ...(sight === null ? [] : [sight.operation]), ...beside.slice(0, BESIDE_MAX)]);
-  const others = beside.length === 0 ? "" : `; ${count(beside.length, "other operation")} on it under way`;
+  assert(subject !== undefined, "the counterexample is an operation of this key", { key, operation });
+  const firstRead = firstReadOf(subject, blocked, operations);
+  const before = `the operations that had completed by then left ${key} ${stateNames(states)}`;
+  const also = firstRead === null ? "" : `, and ${describe(firstRead.operation)} saw ${resultOf(firstRead)}`;
+  const involved = new Set([subject, ...(firstRead === null ? [] : [firstRead.operation]), ...overlapping.slice(0, CONCURRENT_MAX)]);
+  const others = overlapping.length === 0 ? "" : `; ${count(overlapping.length, "concurrent operation")} on this key`;
   findings.add(
-    `${nameOf(subject, blocked)}: no order allows that, for ${before}${also}${others}`,
+    `${nameOf(subject, blocked)}: no linearization exists, because ${before}${also}${others}`,
     [...involved],
     subject.startNs,
   );
 }
 
 function nameOf(subject: OperationRecord, blocked: Answered | undefined): string {
-  // Of unknown outcome, but a read showed it: it must have taken effect before that read had ended.
-  if (blocked === undefined) return `${describe(subject)}, of unknown outcome, was read`;
+  // A write of unknown outcome that a read observed: it must have taken effect before that read ended.
+  if (blocked === undefined) return `${describe(subject)} had an unknown outcome but was read`;
   const { response } = blocked;
-  const shown = response.kind === "get" ? ` and was shown ${shownBy(blocked)}` : "";
+  const result = response.kind === "get" ? ` and saw ${resultOf(blocked)}` : "";
   const deleted = response.kind === "delete" ? `, ${response.deleted} deleted` : "";
-  return `${answeredWith(subject, response.revision)}${shown}${deleted}`;
+  return `${answeredWith(subject, response.revision)}${result}${deleted}`;
 }
 
-/** The first read that showed a write: what it showed is part of why the write fits nowhere. */
-function sightOf(
+/** The first read that observed a write. Its result is part of why the write cannot be linearized. */
+function firstReadOf(
   write: OperationRecord,
   blocked: Answered | undefined,
   operations: readonly Answered[],
@@ -56,7 +57,7 @@ function sightOf(
   return operations.find(shows) ?? null;
 }
 
-function shownBy({ operation, response }: Answered): string {
+function resultOf({ operation, response }: Answered): string {
   return content(operation.request.key, response.kind === "get" ? response.kv : null);
 }
 

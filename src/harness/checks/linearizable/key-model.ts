@@ -1,46 +1,49 @@
+/**
+ * The sequential model of one etcd key, for the linearizability search.
+ *
+ * Every write whose revision is known, from its acknowledgement or from a read, is a link in one chain in revision
+ * order; no linearization can apply them in another order. The search only has to place the "hidden" writes, which have
+ * an unknown outcome and were never read but show in versions, absences and create revisions, and to fit everything
+ * into real time.
+ */
 import { unreachable } from "../../../base/assert.ts";
 import type { ObservedKeyValue, OperationRecord } from "../../model/history.ts";
 import { changesStore, type KeyRecords } from "./key-records.ts";
 import type { KnownOperation, Model, SearchHistory, UncertainClass } from "./wgl.ts";
 
-/**
- * One key of an etcd store. Every effective write of the key that the history knows the revision of (it was acknowledged with
- * it, or a read showed it) is a link of one chain, in the order of revisions: no order of the operations can apply them
- * otherwise. What is left to search is where writes of unknown outcome took effect that no read ever showed ("hidden": only
- * versions, absences and creations betray them), and how all this fits real time.
- */
+/** A write with a known revision. */
 interface Link {
   readonly revision: number;
   readonly kind: "put" | "delete";
-  /** Null when only a later version's create revision shows that there was this put. */
+  /** Null if the put is known only from the create revision of a later version. */
   readonly value: string | null;
-  /** It deleted the key before it put it. */
-  isAnew: boolean;
-  /** What reads showed of it; null when none did. */
-  readonly shown: { readonly createRevision: number; readonly version: number } | null;
-  /** When the first read that showed it had ended; Infinity when none did. */
-  readonly shownByNs: number;
-  /** True when one certain operation made it; false when one of several unknown ones must have. */
+  /** Whether the write deleted the key before putting it. */
+  recreates: boolean;
+  /** The metadata that reads returned for this write; null if it was never read. */
+  readonly observed: { readonly createRevision: number; readonly version: number } | null;
+  /** End time of the first read that observed this write; Infinity if there is none. */
+  readonly observedByNs: number;
+  /** True if the write is a specific operation; false if it is any one of several with unknown outcome. */
   owned: boolean;
 }
 
 export interface KeyState {
-  /** Last link applied; -1 before the first. */
+  /** Index of the last link applied; -1 before the first. */
   readonly rank: number;
   readonly top: "absent" | "put" | "hidden";
-  /** 0 when absent, -1 when created by a hidden put. */
+  /** 0 if the key is absent, -1 if a hidden put created it. */
   readonly createRevision: number;
   readonly version: number;
-  /** Hidden effects since that link. */
+  /** Number of hidden writes since that link. */
   readonly hidden: number;
 }
 
 export type KeyInput =
   | { readonly kind: "read"; readonly revision: number; readonly kv: ObservedKeyValue | null }
   | { readonly kind: "link"; readonly rank: number }
-  /** An unknown put makes the next link, if that has no certain author and its value fits; null fits where no value is known. */
-  | { readonly kind: "unowned-link"; readonly value: string | null; readonly isAnew: boolean }
-  | { readonly kind: "hidden-put"; readonly isAnew: boolean }
+  /** A put of unknown outcome becomes the next link, if that is unowned and has the same value or no known value. */
+  | { readonly kind: "unowned-link"; readonly value: string | null; readonly recreates: boolean }
+  | { readonly kind: "hidden-put"; readonly recreates: boolean }
   | { readonly kind: "hidden-delete" };
 
 export interface KeyProblem {
@@ -48,17 +51,18 @@ export interface KeyProblem {
   readonly history: SearchHistory<KeyInput>;
 }
 
-/** How many revisions strictly between two are nobody's as far as the history knows: what hidden effects have to share. */
+/** Counts the unclaimed revisions strictly between two revisions. Each hidden write needs one. */
 export type FreeRevisions = (above: number, below: number) => number;
 
-/** `initialRevision`: of the store before the first operation. */
+/** Builds the model and the search input for one key. `initialRevision` is the store's before the first operation. */
 export function keyProblem(records: KeyRecords, initialRevision: number, freeRevisions: FreeRevisions): KeyProblem {
   const chain = chainOf(records, initialRevision);
   const ranks = new Map(chain.map((link, rank) => [link.revision, rank]));
   const known: KnownOperation<KeyInput>[] = records.answered.map(({ operation, response, isOwner }) => {
     const { id, startNs: start, endNs: end } = operation;
     if (changesStore(response)) {
-      // A second claim on a revision, or one on a revision from before the run, has no place in the chain: legal nowhere.
+      // A duplicate revision, or one from before the run, is not in the chain. NaN makes the write illegal in every
+      // state.
       const rank = isOwner ? ranks.get(response.revision) : NaN;
       return { id, start, end, input: { kind: "link", rank: rank ?? NaN } };
     }
@@ -71,9 +75,9 @@ export function keyProblem(records: KeyRecords, initialRevision: number, freeRev
 
 function chainOf({ answered, writes }: KeyRecords, initialRevision: number): Link[] {
   const links = new Map<number, { -readonly [Field in keyof Link]: Link[Field] }>();
-  for (const { revision, kind, value, isAnew } of writes) {
+  for (const { revision, kind, value, recreates } of writes) {
     if (revision <= initialRevision) continue;
-    links.set(revision, { revision, kind, value, isAnew, shown: null, shownByNs: Infinity, owned: true });
+    links.set(revision, { revision, kind, value, recreates, observed: null, observedByNs: Infinity, owned: true });
   }
   for (const { operation, response } of answered) {
     if (response.kind !== "get" || response.kv === null) continue;
@@ -84,24 +88,24 @@ function chainOf({ answered, writes }: KeyRecords, initialRevision: number): Lin
         revision,
         kind: "put",
         value: null,
-        isAnew: false,
-        shown: null,
-        shownByNs: Infinity,
+        recreates: false,
+        observed: null,
+        observedByNs: Infinity,
         owned: false,
       };
       links.set(revision, link);
-      link.shownByNs = Math.min(link.shownByNs, operation.endNs);
+      link.observedByNs = Math.min(link.observedByNs, operation.endNs);
       if (revision !== modRevision) continue;
       link.value ??= value;
-      link.shown ??= { createRevision, version };
+      link.observed ??= { createRevision, version };
     }
   }
   return [...links.values()].sort((a, b) => a.revision - b.revision);
 }
 
 /**
- * Gives unknown writes their possible effects. A put whose value is the only one of its kind and was seen made exactly that
- * link, before the first read that saw it had ended: it joins `known`. The others become classes.
+ * Assigns each write of unknown outcome its possible effects. A put with a unique value that a read observed is exactly
+ * that link and precedes the end of that read, so it is added to `known`. The others form uncertain classes.
  */
 function assignUnknown(
   { unknownPuts, unknownDeletes }: KeyRecords,
@@ -114,10 +118,10 @@ function assignUnknown(
   }
   const anonymousLinks = unowned.has(null);
   const unseen: OperationRecord[] = [];
-  const classes = (puts: readonly OperationRecord[], effectsOf: (isAnew: boolean) => KeyInput[]): void => {
-    for (const isAnew of [false, true]) {
-      const alike = puts.filter((put) => beginsAnew(put) === isAnew);
-      if (alike.length > 0) uncertain.push(classOf(alike, effectsOf(isAnew)));
+  const classes = (puts: readonly OperationRecord[], effectsOf: (recreates: boolean) => KeyInput[]): void => {
+    for (const recreates of [false, true]) {
+      const alike = puts.filter((put) => recreatesKey(put) === recreates);
+      if (alike.length > 0) uncertain.push(classOf(alike, effectsOf(recreates)));
     }
   };
   const uncertain: UncertainClass<KeyInput>[] = [];
@@ -129,21 +133,21 @@ function assignUnknown(
     } else if (puts.length === 1 && ranks.length === 1) {
       const link = chain[rank] as Link;
       link.owned = true;
-      link.isAnew = beginsAnew(put);
-      const end = Math.max(put.startNs, link.shownByNs);
+      link.recreates = recreatesKey(put);
+      const end = Math.max(put.startNs, link.observedByNs);
       known.push({ id: put.id, start: put.startNs, end, input: { kind: "link", rank } });
     } else {
-      classes(puts, (isAnew) => [
-        { kind: "unowned-link", value, isAnew },
-        ...(puts.length > ranks.length ? [{ kind: "hidden-put", isAnew } as const] : []),
+      classes(puts, (recreates) => [
+        { kind: "unowned-link", value, recreates },
+        ...(puts.length > ranks.length ? [{ kind: "hidden-put", recreates } as const] : []),
       ]);
     }
   }
   if (unseen.length > 0) {
     unseen.sort((a, b) => a.startNs - b.startNs);
-    classes(unseen, (isAnew) => [
-      ...(anonymousLinks ? [{ kind: "unowned-link", value: null, isAnew } as const] : []),
-      { kind: "hidden-put", isAnew },
+    classes(unseen, (recreates) => [
+      ...(anonymousLinks ? [{ kind: "unowned-link", value: null, recreates } as const] : []),
+      { kind: "hidden-put", recreates },
     ]);
   }
   if (unknownDeletes.length > 0) uncertain.push(classOf(unknownDeletes, [{ kind: "hidden-delete" }]));
@@ -161,7 +165,7 @@ function byValue(puts: readonly OperationRecord[]): Map<string, OperationRecord[
   return groups;
 }
 
-function beginsAnew({ request }: OperationRecord): boolean {
+function recreatesKey({ request }: OperationRecord): boolean {
   return request.kind === "put" && request.form === "rewrite";
 }
 
@@ -189,26 +193,26 @@ function keyModel(
     return kv.createRevision === state.createRevision && kv.version === state.version;
   };
 
-  const apply = (state: KeyState, rank: number, isAnew = chain[rank]?.isAnew): KeyState | undefined => {
+  const apply = (state: KeyState, rank: number, recreates = chain[rank]?.recreates): KeyState | undefined => {
     const link = chain[rank];
     if (link === undefined || state.rank !== rank - 1) return undefined;
     const absent = state.top === "absent";
     if (link.kind === "delete") return absent ? undefined : { ...ABSENT, rank };
-    const creates = absent || isAnew === true;
+    const creates = absent || recreates === true;
     const createRevision = creates ? link.revision : state.createRevision;
     const version = creates ? 1 : state.version + 1;
-    // The only state in which the read that showed this link can ever be legal is the one right after it.
-    const { shown } = link;
-    if (shown !== null && (shown.createRevision !== createRevision || shown.version !== version)) return undefined;
+    // Prune early: the read that observed this link can only be legal in the state right after it.
+    const { observed } = link;
+    if (observed !== null && (observed.createRevision !== createRevision || observed.version !== version)) return undefined;
     return { rank, top: "put", createRevision, version, hidden: 0 };
   };
 
-  const hide = (state: KeyState, kind: "hidden-put" | "hidden-delete", isAnew = false): KeyState | undefined => {
+  const hide = (state: KeyState, kind: "hidden-put" | "hidden-delete", recreates = false): KeyState | undefined => {
     const { rank, top, hidden, version, createRevision } = state;
     if (top === "absent" && kind === "hidden-delete") return state;
     if (freeRevisions(revisionOf(rank), revisionOf(rank + 1)) <= hidden) return undefined;
     if (kind === "hidden-delete") return { ...ABSENT, rank, hidden: hidden + 1 };
-    const createdHere = top === "absent" || isAnew;
+    const createdHere = top === "absent" || recreates;
     return {
       rank,
       top: "hidden",
@@ -230,11 +234,11 @@ function keyModel(
           const next = chain[state.rank + 1];
           if (next === undefined || next.owned) return undefined;
           return next.value === null || next.value === input.value
-            ? apply(state, state.rank + 1, input.isAnew)
+            ? apply(state, state.rank + 1, input.recreates)
             : undefined;
         }
         case "hidden-put":
-          return hide(state, input.kind, input.isAnew);
+          return hide(state, input.kind, input.recreates);
         case "hidden-delete":
           return hide(state, input.kind);
         default:
@@ -261,9 +265,9 @@ function inputKey(input: KeyInput): string {
     case "link":
       return `link ${input.rank}`;
     case "unowned-link":
-      return `unowned${input.isAnew ? " anew" : ""}${input.value === null ? "" : ` ${input.value}`}`;
+      return `unowned${input.recreates ? " anew" : ""}${input.value === null ? "" : ` ${input.value}`}`;
     case "hidden-put":
-      return input.isAnew ? "hidden anew" : "hidden-put";
+      return input.recreates ? "hidden anew" : "hidden-put";
     default:
       return input.kind;
   }

@@ -1,67 +1,75 @@
+/**
+ * The fast path of the linearizability check: tries revision order as the linearization of each key, without a search.
+ */
 import type { Operations } from "../../history/operations.ts";
 import type { StoreFacts } from "../index/key-writes.ts";
 import type { Judged } from "./completed-ops.ts";
 import type { FreeRevisions } from "./key-model.ts";
 
-/** A change of the key, with what of unknown outcome is taken to have come between it and the one before it. */
+/**
+ * A write of the key with a known revision. `hidden` counts the writes of unknown outcome that are assumed to follow it
+ * directly.
+ */
 interface Link {
   readonly revision: number;
-  /** The number of what was put. */
+  /** The code of the value that was put. */
   readonly value: number;
-  /** The revision of the last operation that stands at this link. */
+  /** The revision of the last operation that is linearized at this link. */
   seen: number;
-  /** The earliest end of the operations that do. */
+  /** The earliest end time of the operations that are linearized at this link. */
   endNs: number;
   hidden: number;
 }
 
 /**
- * Acknowledged writes of the keys that are put in order in one sweep, but for those of the last key: of writes that nobody reads each takes
- * about 100 bytes until the end.
+ * Approximate number of acknowledged writes per sweep. Bounds memory: a write that is never read takes about 100 bytes
+ * until its sweep ends.
  */
-const WRITES_AT_ONCE = 2_000_000;
+const WRITES_PER_SWEEP = 2_000_000;
 
 /**
- * The keys whose answered operations do not stand in the order of their revisions, with as few writes of unknown outcome between them as
- * the versions that were shown take. All keys are looked at in one sweep, each operation once, and none is kept: of the millions that a
- * long run asks of one key, a search would keep all. That a key is not among these proves that an order exists, of the rules that
- * `keyProblem` has; that it is says nothing.
+ * Returns the keys that need a search. For each key, tries to linearize its successful operations in revision order,
+ * inserting only as many writes of unknown outcome as the observed versions require. Visits each operation once and
+ * retains none, whereas a search would hold millions in a long run. A key that is not returned is linearizable under
+ * the model of `keyProblem`; a key that is returned may or may not be.
  */
 export function keysOutOfOrder(judged: Judged, free: FreeRevisions): ReadonlySet<number> {
   const { rows } = judged.facts;
-  const shown = shownPuts(judged);
+  const observed = observedPuts(judged);
   const outOfOrder = new Set<number>();
-  for (let piece = 0; piece === 0 || piece * WRITES_AT_ONCE < rows.length; piece++)
-    sweep(judged, piece, (key) => new KeyOrder(judged.facts, key, shown, free), outOfOrder);
+  for (let batch = 0; batch === 0 || batch * WRITES_PER_SWEEP < rows.length; batch++)
+    sweep(judged, batch, (key) => new KeyOrder(judged.facts, key, observed, free), outOfOrder);
   return outOfOrder;
 }
 
-/** Puts of unknown outcome that somebody was shown. */
-function shownPuts({ facts, unclaimed }: Judged): ReadonlySet<number> {
+/** The puts of unknown outcome that a read observed. */
+function observedPuts({ facts, unclaimed }: Judged): ReadonlySet<number> {
   const { key, value, modRevision } = facts.operations;
-  const shown = new Set<number>();
+  const observed = new Set<number>();
   for (const row of unclaimed)
     if (facts.owner(modRevision.get(row)) < 0)
-      for (const put of facts.unknownPutsOf(key.get(row), value.get(row))) shown.add(put);
-  return shown;
+      for (const put of facts.unknownPutsOf(key.get(row), value.get(row))) observed.add(put);
+  return observed;
 }
 
-/** Looks at the keys whose acknowledged writes begin in this piece of all; those that have none belong to the first. */
+/**
+ * Processes the keys whose first acknowledged write lies in batch number `batch`. Keys without one belong to batch 0.
+ */
 function sweep(
   { facts, byRevision }: Judged,
-  piece: number,
+  batch: number,
   begin: (key: number) => KeyOrder,
   outOfOrder: Set<number>,
 ): void {
   const { operations } = facts;
   const { key, revision } = operations;
-  /** Null: of another piece, or out of order. */
+  /** Null for a key that belongs to another batch or is already out of order. */
   const orders = new Map<number, KeyOrder | null>();
   const add = (row: number): void => {
     const own = key.get(row);
     let order = orders.get(own);
     if (order === undefined) {
-      const isHere = Math.floor(facts.ofKey(own).first / WRITES_AT_ONCE) === piece;
+      const isHere = Math.floor(facts.ofKey(own).first / WRITES_PER_SWEEP) === batch;
       order = isHere ? begin(own) : null;
       orders.set(own, order);
     }
@@ -71,7 +79,7 @@ function sweep(
   };
   for (let first = 0, end = 0; first < byRevision.length; first = end) {
     const own = revision.get(byRevision[first] as number);
-    // At one revision the change comes before those who saw it.
+    // Within one revision, the write precedes the reads that observed it.
     for (; end < byRevision.length && revision.get(byRevision[end] as number) === own; end++)
       if (operations.changesStore(byRevision[end] as number)) add(byRevision[end] as number);
     for (let i = first; i < end; i++)
@@ -79,43 +87,43 @@ function sweep(
   }
 }
 
-/** The operations of one key, in the order of their revisions. */
+/** Greedily linearizes the operations of one key in revision order. */
 class KeyOrder {
   readonly #facts: StoreFacts;
   readonly #operations: Operations;
   readonly #key: number;
   readonly #free: FreeRevisions;
-  /** Of unknown outcome and not used yet, in the order of their calls. */
+  /** Unused puts, and below deletes, of unknown outcome, by start time. */
   readonly #puts: number[];
   readonly #deletes: number[];
-  /** Those puts that somebody was shown. */
-  readonly #shown: Set<number>;
-  /** From the last one on whose version was shown: what is hidden before the others may still be chosen. */
+  /** Puts of unknown outcome that a read observed and that are not linearized yet. */
+  readonly #observed: Set<number>;
+  /** The links since the last one whose version was observed. Hidden writes can still be inserted between them. */
   #links: Link[];
   #last: Link;
-  /** What the key holds; version 0: nothing. */
+  /** The key's current version; 0 if it is absent. */
   #version = 0;
   #createRevision = 0;
-  /** The version is as somebody was shown it, or the key was seen to be absent. */
+  /** Whether the current version is certain, because it was observed or follows from a delete. */
   #isSeen = true;
-  /** The latest call of all that stands in the order so far: whoever comes behind it must not have ended before. */
+  /** The latest start time of the operations linearized so far. A later operation must not have ended before it. */
   #calledNs = 0;
 
-  constructor(facts: StoreFacts, key: number, shown: ReadonlySet<number>, free: FreeRevisions) {
+  constructor(facts: StoreFacts, key: number, observed: ReadonlySet<number>, free: FreeRevisions) {
     this.#facts = facts;
     this.#operations = facts.operations;
     this.#key = key;
     this.#free = free;
     const { unknownPuts, unknownDeletes } = facts.ofKey(key);
-    this.#shown = new Set(unknownPuts.filter((put) => shown.has(put)));
-    // What deletes its key first explains no version: a search may find room for it.
-    this.#puts = unknownPuts.filter((put) => !shown.has(put) && !facts.operations.recreatesKey(put));
+    this.#observed = new Set(unknownPuts.filter((put) => observed.has(put)));
+    // A put that deletes its key first cannot explain a higher version; leave it to the search.
+    this.#puts = unknownPuts.filter((put) => !observed.has(put) && !facts.operations.recreatesKey(put));
     this.#deletes = [...unknownDeletes];
     this.#last = linkOf(facts.initialRevision);
     this.#links = [this.#last];
   }
 
-  /** The next in the order of revisions; false when it does not fit. */
+  /** Appends the next operation in revision order. Returns false if it does not fit. */
   add(row: number): boolean {
     const operations = this.#operations;
     const fits = operations.changesStore(row)
@@ -126,10 +134,10 @@ class KeyOrder {
     const revision = operations.revision.get(row);
     if (!fits || revision < this.#last.revision) return false;
     this.#last.seen = revision;
-    return this.#stand(operations.startNs.get(row), operations.endNs.get(row));
+    return this.#linearize(operations.startNs.get(row), operations.endNs.get(row));
   }
 
-  #stand(startNs: number, endNs: number): boolean {
+  #linearize(startNs: number, endNs: number): boolean {
     if (endNs < this.#calledNs) return false;
     this.#calledNs = Math.max(this.#calledNs, startNs);
     this.#last.endNs = Math.min(this.#last.endNs, endNs);
@@ -145,16 +153,16 @@ class KeyOrder {
     return this.#link(own, row);
   }
 
-  /** `row`: the write that made this revision. */
+  /** Appends a link for the write in `row`, which created `revision`. */
   #link(revision: number, row: number): boolean {
-    const [isDelete, isAnew] = [this.#operations.isDelete(row), this.#operations.recreatesKey(row)];
+    const [isDelete, recreates] = [this.#operations.isDelete(row), this.#operations.recreatesKey(row)];
     const { revision: before, hidden } = this.#last;
     if (revision <= before || (hidden > 0 && this.#free(before, revision) < hidden)) return false;
     if (this.#isSeen) this.#links = [this.#last];
     this.#last = linkOf(revision, this.#operations.value.get(row));
     this.#links.push(this.#last);
-    this.#isSeen = isDelete || isAnew;
-    if (isAnew) this.#version = 0;
+    this.#isSeen = isDelete || recreates;
+    if (recreates) this.#version = 0;
     if (!isDelete && this.#version === 0) this.#createRevision = revision;
     this.#version = isDelete ? 0 : this.#version + 1;
     return true;
@@ -162,25 +170,27 @@ class KeyOrder {
 
   #read(row: number): boolean {
     const { modRevision, createRevision, version, value } = this.#operations;
-    const shown = modRevision.get(row);
-    if (shown !== this.#last.revision && !this.#pin(shown, value.get(row))) return false;
-    // Nobody sees a change that something hidden has followed.
+    const observed = modRevision.get(row);
+    if (observed !== this.#last.revision && !this.#pin(observed, value.get(row))) return false;
+    // A read cannot return a write that a hidden write has overwritten.
     if (this.#last.hidden > 0 || this.#version === 0 || this.#last.value !== value.get(row)) return false;
     if (!this.#isSeen) this.#explain(version.get(row), createRevision.get(row));
     this.#isSeen = true;
     return version.get(row) === this.#version && createRevision.get(row) === this.#createRevision;
   }
 
-  /** A put of unknown outcome was shown to have made this revision: the only one that can have. */
+  /**
+   * Links the put of unknown outcome that a read observed at `revision`, if exactly one put can have written the value.
+   */
   #pin(revision: number, value: number): boolean {
     const [put, other] = this.#facts.unknownPutsOf(this.#key, value);
-    if (put === undefined || other !== undefined || !this.#shown.delete(put)) return false;
-    // Whoever had read as much or more would have seen it.
+    if (put === undefined || other !== undefined || !this.#observed.delete(put)) return false;
+    // An operation already linearized at this revision or later would have seen the put.
     if (revision <= this.#last.seen || this.#facts.owner(revision) >= 0 || !this.#link(revision, put)) return false;
-    return this.#stand(this.#operations.startNs.get(put), Number.POSITIVE_INFINITY);
+    return this.#linearize(this.#operations.startNs.get(put), Number.POSITIVE_INFINITY);
   }
 
-  /** Something of unknown outcome takes effect behind all that stands here, before somebody's end. */
+  /** Linearizes a hidden write after everything so far. It must have started by `endNs`. */
   #hide(kind: "put" | "delete", endNs: number): boolean {
     if (!this.#use(kind === "put" ? this.#puts : this.#deletes, endNs)) return false;
     this.#last.hidden++;
@@ -190,7 +200,9 @@ class KeyOrder {
     return true;
   }
 
-  /** The last change was shown for the first time: what must have come between it and what was shown before, as far as there is room? */
+  /**
+   * On the first read of the last link, inserts hidden writes to explain its version, as far as free revisions allow.
+   */
   #explain(version: number, createRevision: number): void {
     if (createRevision !== this.#createRevision && !this.#create(createRevision)) return;
     let endNs = Number.POSITIVE_INFINITY;
@@ -202,7 +214,9 @@ class KeyOrder {
     }
   }
 
-  /** The key was created later than it seemed, or earlier: by a change that stands here, or by a put that nobody saw. */
+  /**
+   * Explains an unexpected create revision: the key was created at `revision`, by an existing link or by a hidden put.
+   */
   #create(revision: number): boolean {
     const links = this.#links;
     const before = links.findLastIndex((link) => link.revision < revision);
@@ -218,7 +232,10 @@ class KeyOrder {
     return true;
   }
 
-  /** A put of unknown outcome made this revision, which nobody who stands before that place may have seen. */
+  /**
+   * Inserts a link for a put of unknown outcome at `revision`. No operation before `position` may have reached that
+   * revision.
+   */
   #insert(place: number, revision: number, endNs: number): boolean {
     const before = this.#links[place - 1] as Link;
     if (revision <= before.seen || this.#facts.owner(revision) >= 0) return false;
@@ -227,7 +244,7 @@ class KeyOrder {
     return true;
   }
 
-  /** Between two changes there is room for as many as there are revisions that nobody is known to have made. */
+  /** Inserts a hidden write before the link at `position`, if the gap has a free revision left. */
   #hideBefore(place: number, unknown: number[], endNs: number): boolean {
     const [before, next] = [this.#links[place - 1] as Link, this.#links[place] as Link];
     if (before.hidden >= this.#free(before.revision, next.revision) || !this.#use(unknown, endNs)) return false;
@@ -235,7 +252,7 @@ class KeyOrder {
     return true;
   }
 
-  /** Of operations that differ in nothing else, the one that was called first. */
+  /** Consumes the earliest of the interchangeable writes in `unknown`, provided that it started by `endNs`. */
   #use(unknown: number[], endNs: number): boolean {
     const [row] = unknown;
     if (row === undefined) return false;

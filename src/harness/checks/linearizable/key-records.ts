@@ -1,12 +1,13 @@
+/** Materializes the operations of one key as records, for the linearizability search. */
 import type { OperationRecord, OperationResponse } from "../../model/history.ts";
 import type { StoreFacts } from "../index/key-writes.ts";
 import type { Rows } from "../index/rows.ts";
 
-/** An operation that was answered. */
+/** A successful operation with its response. */
 export interface Answered {
   readonly operation: OperationRecord;
   readonly response: OperationResponse;
-  /** It changed the store, and its revision is that of no write called before it. */
+  /** Whether the operation changed the store, with a revision that no earlier write claims. */
   readonly isOwner: boolean;
 }
 
@@ -14,23 +15,23 @@ export interface KeyWrite {
   readonly revision: number;
   readonly kind: "put" | "delete";
   readonly value: string;
-  /** It deleted the key before it put it. */
-  readonly isAnew: boolean;
+  /** Whether the write deleted the key before putting it. */
+  readonly recreates: boolean;
 }
 
-/** One key's operations as records, for a search that has to look at all of them. */
+/** All operations of one key that the search needs. */
 export interface KeyRecords {
   readonly key: string;
-  /** In the order of the history. */
+  /** In history order. */
   readonly answered: readonly Answered[];
-  /** Acknowledged writes by revision. */
+  /** Acknowledged writes in revision order. */
   readonly writes: readonly KeyWrite[];
-  /** In the order of their starts. */
+  /** In order of start time, like `unknownDeletes`. */
   readonly unknownPuts: readonly OperationRecord[];
   readonly unknownDeletes: readonly OperationRecord[];
 }
 
-/** `rows`: its answered operations that are to be put in order; at least one. */
+/** `rows` are the key's successful operations that must be linearized; there must be at least one. */
 export function recordsOf(rows: Rows, facts: StoreFacts): KeyRecords {
   const { operations } = facts;
   const { texts, revision } = operations;
@@ -52,7 +53,7 @@ export function recordsOf(rows: Rows, facts: StoreFacts): KeyRecords {
         revision: revision.get(row),
         kind: isPut ? "put" : "delete",
         value,
-        isAnew: operations.recreatesKey(row),
+        recreates: operations.recreatesKey(row),
       };
     }),
     unknownPuts: unknownPuts.map(record),
@@ -60,7 +61,7 @@ export function recordsOf(rows: Rows, facts: StoreFacts): KeyRecords {
   };
 }
 
-/** A put, or a delete that found something: the revisions of all others are those of reads. */
+/** Whether the operation created a revision: a put, or a delete that removed a key. */
 export function changesStore(response: OperationResponse): boolean {
   return response.kind === "put" || (response.kind === "delete" && response.deleted > 0);
 }

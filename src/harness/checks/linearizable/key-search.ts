@@ -1,3 +1,4 @@
+/** The linearizability search for one key, created lazily to save memory. */
 import type { VerdictKind } from "../../model/verdict.ts";
 import type { Findings } from "../findings.ts";
 import type { StoreFacts } from "../index/key-writes.ts";
@@ -7,27 +8,27 @@ import { type FreeRevisions, type KeyState, keyProblem } from "./key-model.ts";
 import { type KeyRecords, recordsOf } from "./key-records.ts";
 import { LinearizationSearch } from "./wgl.ts";
 
-/** What a search without detours takes for each operation, and something more. */
-const STEPS_EACH = 8;
+/** A generous estimate of the steps per operation in a search that never backtracks. */
+const STEPS_PER_OPERATION = 8;
 
-interface Made {
+interface Prepared {
   readonly ofKey: KeyRecords;
   readonly search: Pick<LinearizationSearch<KeyState, never>, "run" | "steps" | "contradiction">;
 }
 
 /**
- * The search for an order of one key's operations, for `runPartitions`. It takes a hundred times the memory of the rows: so it is made when
- * its turn comes, mostly ends in that turn, and is forgotten when it has found an order.
+ * Adapts one key's search to `runPartitions`. A search takes 100 times the memory of its rows, so it is created in its
+ * first time slice, usually finishes in it, and is released once it finds a linearization.
  */
 export class KeySearch {
   readonly #rows: Rows;
-  readonly #make: () => Made;
-  #made: Made | null = null;
+  readonly #prepare: () => Prepared;
+  #prepared: Prepared | null = null;
   #steps = 0;
 
   constructor(rows: Rows, facts: StoreFacts, free: FreeRevisions) {
     this.#rows = rows;
-    this.#make = () => {
+    this.#prepare = () => {
       const ofKey = recordsOf(rows, facts);
       const { model, history } = keyProblem(ofKey, facts.initialRevision, free);
       return { ofKey, search: new LinearizationSearch(model, history) };
@@ -39,17 +40,17 @@ export class KeySearch {
   }
 
   run(steps: number): VerdictKind {
-    const isFirst = this.#made === null;
-    this.#made ??= this.#make();
-    const { search } = this.#made;
-    const verdict = search.run(isFirst ? Math.max(steps, STEPS_EACH * this.#rows.length) : steps);
+    const isFirst = this.#prepared === null;
+    this.#prepared ??= this.#prepare();
+    const { search } = this.#prepared;
+    const verdict = search.run(isFirst ? Math.max(steps, STEPS_PER_OPERATION * this.#rows.length) : steps);
     this.#steps = search.steps;
-    if (verdict === "valid") this.#made = null;
+    if (verdict === "valid") this.#prepared = null;
     return verdict;
   }
 
-  /** After `run` said invalid. */
+  /** Adds the finding for this key. Call only after `run` returned `invalid`. */
   explain(findings: Findings): void {
-    if (this.#made !== null) explain(this.#made.ofKey, this.#made.search.contradiction(), findings);
+    if (this.#prepared !== null) explain(this.#prepared.ofKey, this.#prepared.search.contradiction(), findings);
   }
 }

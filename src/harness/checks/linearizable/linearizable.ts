@@ -1,8 +1,9 @@
+/** Checks that the key-value operations of a history are linearizable. */
 import { Operations } from "../../history/operations.ts";
 import { FINAL_PHASE, type OperationRecord } from "../../model/history.ts";
 import type { CheckResult } from "../../model/verdict.ts";
 import { asksForAny } from "../../plan/checks.ts";
-import { count, Findings } from "../findings.ts";
+import { anomalies, count, Findings } from "../findings.ts";
 import { StoreFacts } from "../index/key-writes.ts";
 import { groupedBy, type Rows, rowsWhere } from "../index/rows.ts";
 import type { CheckKind } from "../kind.ts";
@@ -15,24 +16,24 @@ import { checkRevisions } from "./revisions.ts";
 import { checkConditions } from "./txn-compares.ts";
 
 export interface LinearizableOptions {
-  /** Revision of the store before the first operation. */
+  /** The store's revision before the first operation. */
   readonly initialRevision: number;
-  /** False when others write to the store too, under keys of their own: then revisions are missing for good reason. */
+  /** False if other clients write other keys, so that gaps in the revisions are legitimate. */
   readonly exclusive?: boolean;
-  /** Judge serializable reads as if they had promised to be linearizable. */
+  /** Also check serializable reads, as if they were linearizable. */
   readonly serializableToo?: boolean;
-  /** Stop at the first proof that the history is invalid: fewer findings, the same verdict. */
+  /** Skip the search once any anomaly is found: fewer findings, the same verdict. */
   readonly verdictOnly?: boolean;
-  /** As `CheckOptions` have it; absent: not known. */
+  /** True if the whole history is already known to be linearizable; see `CheckOptions`. */
   readonly isAllInOrder?: boolean;
   readonly budget?: Budget;
 }
 
 export const LINEARIZABLE: CheckKind = {
   name: "linearizable",
-  label: "Linearizable reads and writes",
-  description: "Every acknowledged operation took effect at one moment between its call and its answer.",
-  whenEmpty: "No linearizable operation of the load was answered",
+  label: "Linearizability",
+  description: "Every acknowledged operation took effect at one instant between its request and its response.",
+  whenEmpty: "No linearizable operation of the load succeeded",
   whyNotApplicable: () => null,
   isIdle: (plan) => !asksForAny(plan, ({ serializable }) => !serializable),
   needsFinalReads: true,
@@ -46,12 +47,12 @@ export const LINEARIZABLE: CheckKind = {
 };
 
 /**
- * Did every acknowledged operation take effect at one moment between its call and its answer? Each key is searched alone (keys
- * are independent: P-compositionality), one scan over the whole store judges the revisions, and what single reads show is
- * compared with what was written. Unknown outcomes may take effect any time or never (D9).
+ * Checks that every acknowledged operation took effect at one instant between its request and its response. Each key is
+ * searched separately (P-compositionality), one scan over all keys checks the revisions, and each read's result is
+ * compared with the writes. An operation of unknown outcome may take effect at any later time or never (decision D9).
  *
- * Invalid is proof. Valid means: each key has an order and the revisions contradict none of them; whether one order of all keys
- * fills every revision that writes of unknown outcome left open is not searched.
+ * `invalid` is a proof. `valid` means that each key has a linearization and the revisions contradict none of them. The
+ * check does not search for one global order that fills every revision gap with a write of unknown outcome.
  */
 export function checkLinearizable(
   records: Operations | readonly OperationRecord[],
@@ -66,29 +67,29 @@ export function checkLinearizable(
     (row) => operations.isOk(row) && (options.serializableToo === true || !operations.isSerializable(row)),
   );
   const final = texts.phases.code(FINAL_PHASE);
-  const isAsked: boolean[] = [];
-  let closing = 0;
+  const isUsed: boolean[] = [];
+  let finalReads = 0;
   for (const row of answered) {
-    isAsked[key.get(row)] = true;
-    if (phase.get(row) === final) closing++;
+    isUsed[key.get(row)] = true;
+    if (phase.get(row) === final) finalReads++;
   }
-  const keys = isAsked.filter(Boolean).length;
-  const asked = answered.length - closing;
-  const undecided = options.isAllInOrder === true ? 0 : putInOrder(facts, answered, options, findings);
+  const keys = isUsed.filter(Boolean).length;
+  const operationCount = answered.length - finalReads;
+  const undecided = options.isAllInOrder === true ? 0 : findAnomalies(facts, answered, options, findings);
   return findings.result(
     LINEARIZABLE,
-    asked,
+    operationCount,
     undecided > 0 ? "unknown" : "valid",
-    summarize({ asked, closing, unknown: facts.unknownWrites.length, keys, undecided }, findings),
+    summarize({ operationCount, finalReads, unknown: facts.unknownWrites.length, keys, undecided }, findings),
   );
 }
 
-/** Takes down what contradicts an order; returns of how many keys it is not known whether they have one. */
-function putInOrder(facts: StoreFacts, answered: Rows, options: LinearizableOptions, findings: Findings): number {
+/** Runs all stages and adds their findings. Returns the number of keys whose search ran out of budget. */
+function findAnomalies(facts: StoreFacts, answered: Rows, options: LinearizableOptions, findings: Findings): number {
   const { operations } = facts;
   const { key } = operations;
   const { exclusive = true, budget = { steps: DEFAULT_STEPS, expired: () => false } } = options;
-  // What is explained in a plainer sentence is not said again as "cannot be put in order".
+  // Keys that already have a more specific finding are not searched.
   const explained = new Set<number>();
   const blame = (row: number): void => {
     if (operations.isOk(row)) explained.add(key.get(row));
@@ -109,18 +110,18 @@ function putInOrder(facts: StoreFacts, answered: Rows, options: LinearizableOpti
 }
 
 interface Scope {
-  readonly asked: number;
-  /** Reads of the harness itself. */
-  readonly closing: number;
+  readonly operationCount: number;
+  /** Number of final reads by the harness. */
+  readonly finalReads: number;
   readonly unknown: number;
   readonly keys: number;
   readonly undecided: number;
 }
 
-function summarize({ asked, closing, unknown, keys, undecided }: Scope, findings: Findings): string {
-  const own = closing === 0 ? "" : `, and ${count(closing, "read")} at the end`;
-  const scope = `${count(asked, "operation")} on ${count(keys, "key")} (${count(unknown, "write")} of unknown outcome)${own}`;
-  if (findings.total > 0) return `${scope}: ${count(findings.total, "contradiction")}.`;
-  if (undecided > 0) return `${scope}: ${count(undecided, "key")} undecided within the budget.`;
-  return `${scope}${own === "" ? "" : ","} took effect in an order that respects real time.`;
+function summarize({ operationCount, finalReads, unknown, keys, undecided }: Scope, findings: Findings): string {
+  const finals = finalReads === 0 ? "" : ` and ${count(finalReads, "final read")}`;
+  const scope = `${count(operationCount, "operation")} on ${count(keys, "key")} (${count(unknown, "write")} of unknown outcome)${finals}`;
+  if (findings.total > 0) return `${scope}: ${anomalies(findings.total)}.`;
+  if (undecided > 0) return `${scope}: ${count(undecided, "key")} not checked within the search budget.`;
+  return `${scope}: linearizable.`;
 }

@@ -1,10 +1,11 @@
+/** Shares a step and time budget fairly between independent linearizability searches. */
 import type { VerdictKind } from "../../model/verdict.ts";
 
-/** How much work a check may do; it says unknown when that is not enough. */
+/** The work that a check may do. It is inconclusive if the budget runs out. */
 export interface Budget {
-  /** Search steps over all partitions, tens of nanoseconds each. */
+  /** Maximum number of search steps over all partitions. A step takes tens of nanoseconds. */
   readonly steps: number;
-  /** True when the time is up; asked between slices of work. */
+  /** Returns true once the time is up. Polled between slices. */
   readonly expired: () => boolean;
 }
 
@@ -16,12 +17,12 @@ interface Resumable {
 }
 
 const FIRST_SLICE = 1 << 14;
-/** A slice is also how long nobody asks whether the time is up. */
+/** Maximum steps per slice, which also bounds the delay until a timeout is noticed. */
 const SLICE_MAX = 1 << 22;
 
 /**
- * Runs independent searches round by round, each round with twice the slice: one hard partition cannot keep the others from
- * being decided, and costs at most about four times what it would alone. Verdicts in the order of `searches`.
+ * Runs independent searches round-robin, doubling the slice each round, so that one hard partition cannot starve the
+ * others and costs at most about four times what it would alone. Returns the verdicts in the order of `searches`.
  */
 export function runPartitions(searches: readonly Resumable[], budget: Budget): VerdictKind[] {
   const verdicts: VerdictKind[] = searches.map(() => "unknown");

@@ -1,38 +1,42 @@
+/** Checks the result of each read against the writes of the history. */
 import type { Operations } from "../../history/operations.ts";
 import type { ObservedKeyValue } from "../../model/history.ts";
 import { answered, content, describe, type Findings, moment } from "../findings.ts";
 import type { StoreFacts } from "../index/key-writes.ts";
 
 /**
- * Judges what single reads show, whatever their read mode: a read answered at revision R shows its key as of R. Says only what
- * the history proves; the order of operations is not its business.
+ * A read at revision R must return its key as of R, in either read mode. Reports only what the history proves, and does
+ * not check the order of operations.
  */
 export class ContentCheck {
   readonly #operations: Operations;
   readonly #facts: StoreFacts;
   readonly #findings: Findings;
-  /** The first sight of each revision, where all others must be the same: by the place of its write, and of those that have none. */
-  readonly #sights: Int32Array;
-  readonly #otherSights = new Map<number, number>();
+  /**
+   * The first read of each write, by the write's position; all later reads must agree with it. `#otherFirstReads` has
+   * the same by revision for unacknowledged writes.
+   */
+  readonly #firstReads: Int32Array;
+  readonly #otherFirstReads = new Map<number, number>();
 
   constructor(facts: StoreFacts, findings: Findings) {
     this.#operations = facts.operations;
     this.#facts = facts;
     this.#findings = findings;
-    this.#sights = new Int32Array(facts.rows.length).fill(-1);
+    this.#firstReads = new Int32Array(facts.rows.length).fill(-1);
   }
 
-  /** Of an answered operation: false when what it was shown was found wrong. */
+  /** Checks one successful operation. Adds a finding and returns false if its result is impossible. */
   judge(row: number): boolean {
     const operations = this.#operations;
-    const isShown = operations.hasValue(row);
-    if (!isShown && (!operations.isOk(row) || operations.changesStore(row))) return true;
-    const problem = isShown ? this.#problemOfValue(row) : this.#problemOfAbsence(row);
+    const hasValue = operations.hasValue(row);
+    if (!hasValue && (!operations.isOk(row) || operations.changesStore(row))) return true;
+    const problem = hasValue ? this.#problemOfValue(row) : this.#problemOfAbsence(row);
     if (problem === null) return true;
     const operation = operations.record(row);
-    const shown = content(operation.request.key, operations.observed(row));
+    const result = content(operation.request.key, operations.observed(row));
     this.#findings.add(
-      `${answered(operation, operations.revision.get(row))} and was shown ${shown}, but ${problem.text}`,
+      `${answered(operation, operations.revision.get(row))} and saw ${result}, but ${problem.text}`,
       [operation, ...problem.rows.map((other) => operations.record(other))],
       operation.startNs,
     );
@@ -46,14 +50,14 @@ export class ContentCheck {
       this.#problemOfAuthor(row, place) ??
       this.#problemOfAge(row, place) ??
       this.#problemOfHistory(row, place) ??
-      this.#problemOfSight(row, place)
+      this.#problemOfDisagreement(row, place)
     );
   }
 
   #problemOfNumbers(row: number): Problem | null {
     const { modRevision, createRevision, version, revision } = this.#operations;
     const [modified, created, count] = [modRevision.get(row), createRevision.get(row), version.get(row)];
-    if (modified > revision.get(row)) return { text: "that change is later than the read's own revision", rows: [] };
+    if (modified > revision.get(row)) return { text: "that mod revision is later than the read's own revision", rows: [] };
     if (created > modified || count < 1 || (count === 1) !== (created === modified)) {
       const text = `create revision ${created}, mod revision ${modified} and version ${count} contradict each other`;
       return { text, rows: [] };
@@ -61,7 +65,9 @@ export class ContentCheck {
     return null;
   }
 
-  /** `place`, here and below: of the acknowledged write that the shown revision belongs to; -1: there is none. */
+  /**
+   * Here and below, `position` is that of the acknowledged write with the read's mod revision, or -1 if there is none.
+   */
   #problemOfAuthor(row: number, place: number): Problem | null {
     const { key, value, modRevision, startNs, endNs } = this.#operations;
     if (modRevision.get(row) <= this.#facts.initialRevision)
@@ -69,19 +75,19 @@ export class ContentCheck {
     if (place >= 0 && this.#facts.isPutOf(place, key.get(row), value.get(row)))
       if (startNs.get(this.#facts.rows[place] as number) <= endNs.get(row)) return null;
     const author = this.#facts.author(key.get(row), value.get(row), modRevision.get(row));
-    if (author.kind === "nobody") return { text: "nobody ever wrote that value", rows: [] };
+    if (author.kind === "none") return { text: "that value was never written", rows: [] };
     const rows = [author.row];
     switch (author.kind) {
       case "conflict":
-        return { text: `that revision is ${this.#describe(author.row)}`, rows };
+        return { text: `that revision belongs to ${this.#describe(author.row)}`, rows };
       case "failed":
         return { text: `${this.#describe(author.row)} had failed`, rows };
       case "other-revision":
-        return { text: `${this.#describe(author.row)} was given another revision`, rows };
+        return { text: `${this.#describe(author.row)} got a different revision`, rows };
       default: {
         if (startNs.get(author.row) <= endNs.get(row)) return null;
         const ended = `after the read had ended at ${moment(endNs.get(row))}`;
-        return { text: `it is only ${this.#describe(author.row)}, ${ended}`, rows };
+        return { text: `${this.#describe(author.row)} started ${ended}`, rows };
       }
     }
   }
@@ -91,7 +97,7 @@ export class ContentCheck {
     if (place >= 0 && this.#facts.isNewest(place, revision.get(row))) return null;
     const last = this.#facts.lastWrite(key.get(row), revision.get(row));
     if (last < 0 || (this.#facts.revisions[last] as number) <= modRevision.get(row)) return null;
-    return { text: `by then ${this.#write(last)}`, rows: [this.#facts.rows[last] as number] };
+    return { text: `a newer write existed: ${this.#write(last)}`, rows: [this.#facts.rows[last] as number] };
   }
 
   #problemOfAbsence(row: number): Problem | null {
@@ -102,10 +108,10 @@ export class ContentCheck {
     if (this.#operations.isDelete(write)) return null;
     const [unknown] = this.#facts.ofKey(key.get(row)).unknownDeletes;
     if (unknown !== undefined && startNs.get(unknown) <= endNs.get(row)) return null;
-    return { text: `${this.#write(last)}, and nobody deleted it`, rows: [write] };
+    return { text: `${this.#write(last)}, and the key was not deleted since`, rows: [write] };
   }
 
-  /** Where no write of the key is of unknown outcome its versions can be counted. */
+  /** Versions can be counted exactly if the key has no write of unknown outcome. */
   #problemOfHistory(row: number, place: number): Problem | null {
     if (place < 0) return null;
     const { key, createRevision, version } = this.#operations;
@@ -116,25 +122,25 @@ export class ContentCheck {
     return { text: `that was version ${count} of the key created at rev ${created}`, rows: [] };
   }
 
-  #problemOfSight(row: number, place: number): Problem | null {
+  #problemOfDisagreement(row: number, place: number): Problem | null {
     const { key, value, createRevision, version } = this.#operations;
-    const first = this.#firstSight(row, place);
+    const first = this.#firstRead(row, place);
     if (first === row) return null;
     const isSame = (column: Operations["key"]): boolean => column.get(first) === column.get(row);
     if (isSame(version) && isSame(createRevision) && isSame(value) && isSame(key)) return null;
     const operation = this.#operations.record(first);
     const kv = this.#operations.observed(first) as ObservedKeyValue;
-    const sight = `${content(operation.request.key, kv)}, created at rev ${kv.createRevision}`;
-    return { text: `${describe(operation)} was shown ${sight}`, rows: [first] };
+    const earlier = `${content(operation.request.key, kv)}, created at rev ${kv.createRevision}`;
+    return { text: `${describe(operation)} saw ${earlier}`, rows: [first] };
   }
 
-  /** Of the revision that this row shows; if there was none yet, the row is it. */
-  #firstSight(row: number, place: number): number {
+  /** The first read of this row's mod revision; remembers and returns `row` if there was none. */
+  #firstRead(row: number, place: number): number {
     const revision = this.#operations.modRevision.get(row);
-    const first = place < 0 ? this.#otherSights.get(revision) : (this.#sights[place] as number);
+    const first = place < 0 ? this.#otherFirstReads.get(revision) : (this.#firstReads[place] as number);
     if (first !== undefined && first >= 0) return first;
-    if (place < 0) this.#otherSights.set(revision, row);
-    else this.#sights[place] = row;
+    if (place < 0) this.#otherFirstReads.set(revision, row);
+    else this.#firstReads[place] = row;
     return row;
   }
 
@@ -149,6 +155,6 @@ export class ContentCheck {
 
 interface Problem {
   readonly text: string;
-  /** The other operations that it is about. */
+  /** The other operations involved. */
   readonly rows: readonly number[];
 }

@@ -1,12 +1,13 @@
+/** A sequential model of a compare-and-set register, as in Jepsen's etcd test. */
 import { unreachable } from "../../../base/assert.ts";
 import type { Model } from "./wgl.ts";
 
-/** A single register with compare-and-set, empty (null) at first. */
+/** An operation on a register that is initially empty (null). */
 export type RegisterInput =
   | { readonly kind: "read"; readonly value: string | null }
   | { readonly kind: "write"; readonly value: string }
   | { readonly kind: "cas"; readonly expected: string; readonly value: string }
-  /** A compare-and-set that answered "no": the register held something else. */
+  /** A compare-and-set that failed because the register held another value. */
   | { readonly kind: "cas-refused"; readonly expected: string };
 
 export const registerModel: Model<string | null, RegisterInput> = {

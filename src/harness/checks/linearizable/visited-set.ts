@@ -1,18 +1,20 @@
+/** The memoization table of the linearizability search. */
+
 const EMPTY = -1;
 
 /**
- * The configurations a search has seen: (pending return, state, mask) in an open-addressing hash table of flat rows, and for
- * each the counts of uncertain effects it was reached with. A configuration is new unless one with the same key and no higher
- * count anywhere was added before.
+ * The configurations that a search has visited: (pending return, state, mask) in an open-addressing hash table of flat
+ * rows, each with the counts of uncertain effects that it was reached with. A configuration is dominated, and so not
+ * new, if an earlier one has the same key and no higher count in any class.
  */
 export class ConfigurationSet {
   readonly #maskWords: number;
   readonly #classes: number;
-  /** A row: pending return, state, mask words, index of the first counts entry. */
+  /** Words per row: pending return, state, mask words, and the index of its first counts entry. */
   readonly #rowWords: number;
   #rows: Int32Array;
   #rowCount = 0;
-  /** An entry: the counts of each class, index of the next entry. */
+  /** Linked lists of counts. Each entry holds the count of each class, then the index of the next entry. */
   #counts = new Int32Array(0);
   #countEntries = 0;
   #slots: Int32Array;
@@ -25,12 +27,12 @@ export class ConfigurationSet {
     this.#slots = new Int32Array(32).fill(EMPTY);
   }
 
-  /** Rows and counts held: what memory is proportional to. */
+  /** Number of rows and counts entries, to which memory use is proportional. */
   get size(): number {
     return this.#rowCount + this.#countEntries;
   }
 
-  /** False when the configuration, or one that dominates it, was there before. */
+  /** Adds a configuration. Returns false if it, or one that dominates it, was already present. */
   add(pendingReturn: number, state: number, mask: Int32Array, counts: Int32Array): boolean {
     const slot = this.#find(pendingReturn, state, mask);
     let row = this.#slots[slot] as number;

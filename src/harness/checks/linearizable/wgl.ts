@@ -1,19 +1,20 @@
+/** A generic linearizability checker (Wing-Gong-Lowe, as in Knossos and Porcupine) that can be run in slices. */
 import { assert } from "../../../base/assert.ts";
 import type { VerdictKind } from "../../model/verdict.ts";
 import { ConfigurationSet } from "./visited-set.ts";
 
-/** What operations do to a state, as pure functions. States and inputs are compared by their keys. */
+/** A sequential specification, as pure functions. States and inputs are compared by their keys. */
 export interface Model<State, Input> {
   readonly initial: State;
-  /** The state after the operation, or undefined when the operation could not have gone that way here. */
+  /** The state after the operation, or undefined if the operation is illegal in this state. */
   step(state: State, input: Input): State | undefined;
-  /** True when `step` never changes the state: a read, a compare that failed. */
+  /** Whether the operation never changes the state, such as a read or a failed compare. */
   isPure(input: Input): boolean;
   stateKey(state: State): string | number;
   inputKey(input: Input): string | number;
 }
 
-/** An operation that took effect exactly once, at one moment of the closed interval [start, end]. */
+/** An operation that took effect exactly once, at some instant in the closed interval [start, end]. */
 export interface KnownOperation<Input> {
   readonly id: number;
   readonly input: Input;
@@ -22,11 +23,11 @@ export interface KnownOperation<Input> {
 }
 
 /**
- * Interchangeable operations of unknown outcome (D9): each took effect at most once, at any time from its start on, in any one
- * of the given ways.
+ * Interchangeable operations of unknown outcome (decision D9). Each took effect at most once, at any time after its
+ * start, with any one of the given effects.
  */
 export interface UncertainClass<Input> {
-  /** Ascending: of operations that differ in nothing else, the one called first may as well be the first to take effect. */
+  /** Start times, ascending. The operations are interchangeable, so the search applies them in this order. */
   readonly starts: readonly number[];
   readonly ids: readonly number[];
   readonly effects: readonly Input[];
@@ -37,12 +38,12 @@ export interface SearchHistory<Input> {
   readonly uncertain: readonly UncertainClass<Input>[];
 }
 
-/** Why a history is not linearizable: everything that returned earlier can be put in order, this operation cannot be added. */
+/** A counterexample: everything that returned before `operation` can be linearized, but not together with it. */
 export interface Contradiction<State> {
   readonly operation: number;
-  /** Other operations that were under way when it returned. */
+  /** Other operations that were in flight when it returned. */
   readonly concurrent: readonly number[];
-  /** The states in which the operations before it can have left the store; at most 8. */
+  /** Up to 8 of the states that the preceding operations can produce. */
   readonly states: readonly State[];
 }
 
@@ -52,9 +53,9 @@ interface Frame {
   readonly pendingReturn: number;
   readonly uncertainClass: number;
   readonly state: number;
-  /** The state before an uncertain effect that nothing has noticed yet; -1 otherwise. */
+  /** The state before the preceding uncertain effect, if no operation has observed that effect yet; otherwise -1. */
   readonly unnoticedFrom: number;
-  /** Operations by index, then uncertain effects as -1 - index. */
+  /** The candidates to try: an operation as its index, or an uncertain effect as -1 - index. */
   readonly choices: readonly number[];
   next: number;
 }
@@ -62,23 +63,24 @@ interface Frame {
 const ILLEGAL = -1;
 const NONE = -1;
 const STATES_SHOWN = 8;
-/** Known steps of the model are a cache: emptied when it grows past this. */
+/** Maximum size of the cache of model transitions, which is cleared when full. */
 const TRANSITIONS_MAX = 1 << 21;
 
 /**
- * Is there an order of the operations that respects real time and the model? The search of Wing and Gong with Lowe's memory
- * of configurations ("Testing for linearizability", 2017), iterative and resumable. What differs from the textbook:
+ * Searches for an order of the operations that respects real time and the model. This is Wing and Gong's algorithm with
+ * Lowe's memoization ("Testing for linearizability", 2017), made iterative and resumable. Differences from the
+ * textbook:
  *
- * - A configuration is (first operation whose return is still to be explained, which of the operations open at that return
- *   are linearized, state, uncertain effects used): its size follows concurrency, not length.
- * - A pure operation that is legal now is linearized at once: that can never hurt, so there is no branch.
- * - Of operations with the same input, all open, only the one that returns first is tried.
- * - Uncertain operations are counted by class; a configuration that used no more of any class dominates one that used more,
- *   and an uncertain effect is only tried where the very next operation can tell the difference (else leave it out).
+ * - A configuration is (the first return not yet explained, which operations open at that return are linearized,
+ *   state, uncertain effects used), so its size depends on concurrency rather than history length.
+ * - A pure operation that is legal now is linearized at once, without branching: that never excludes a solution.
+ * - Of several open operations with the same input, only the one that returns first is tried.
+ * - Uncertain operations are counted by class, and a configuration that used no more of any class dominates one that
+ *   used more. An uncertain effect is only tried if the very next operation can observe it.
  */
 export class LinearizationSearch<State, Input> {
   readonly #model: Model<State, Input>;
-  /** Operations in the order of their returns; every array below is indexed by that position. */
+  /** Operations in order of return time. The per-operation arrays below use the same indexes. */
   readonly #operations: readonly KnownOperation<Input>[];
   readonly #uncertain: readonly UncertainClass<Input>[];
   readonly #effects: { readonly uncertainClass: number; readonly input: number }[] = [];
@@ -86,14 +88,16 @@ export class LinearizationSearch<State, Input> {
   readonly #inputIds = new Map<string | number, number>();
   readonly #operationInput: Int32Array;
   readonly #pure: Uint8Array;
-  /** Place of each call and return in the one sequence of events; calls come first at equal times (closed intervals). */
+  /** Index of each call and return in the event sequence. On equal times calls come first (intervals are closed). */
   readonly #callAt: Int32Array;
   readonly #returnAt: Int32Array;
-  /** Doubly linked list of the events of operations that are not linearized; the head is the element past the last event. */
+  /**
+   * Doubly linked list of the events of operations not yet linearized. The head is the element after the last event.
+   */
   readonly #eventOperation: Int32Array;
   readonly #nextEvent: Int32Array;
   readonly #previousEvent: Int32Array;
-  /** Each operation's bit in the mask of open linearized operations; bits are used again after a return. */
+  /** Each operation's bit in the mask of open, linearized operations. A bit is reused after its operation returns. */
   readonly #bit: Int32Array;
   readonly #linearized: Uint8Array;
   readonly #mask: Int32Array;
@@ -112,7 +116,7 @@ export class LinearizationSearch<State, Input> {
   #steps = 0;
   #verdict: VerdictKind | null = null;
 
-  /** `configurationsMax` bounds memory: past it the verdict is unknown. */
+  /** `configurationsMax` bounds memory: beyond it the verdict is `unknown`. */
   constructor(model: Model<State, Input>, history: SearchHistory<Input>, configurationsMax = 4_000_000) {
     this.#model = model;
     this.#configurationsMax = configurationsMax;
@@ -142,12 +146,12 @@ export class LinearizationSearch<State, Input> {
     this.#seen = new ConfigurationSet(this.#mask.length, this.#used.length);
   }
 
-  /** Steps spent so far: list elements looked at and choices tried, so that a step costs about the same everywhere. */
+  /** Steps spent so far. Counts list elements visited and choices tried, so that all steps cost about the same. */
   get steps(): number {
     return this.#steps;
   }
 
-  /** Goes on for about `steps` steps. Unknown means undecided so far: call again to go on. */
+  /** Continues the search for about `steps` steps. If it returns `unknown`, call again to resume. */
   run(steps: number): VerdictKind {
     if (this.#verdict !== null) return this.#verdict;
     const limit = this.#steps + steps;
@@ -165,9 +169,9 @@ export class LinearizationSearch<State, Input> {
     return "unknown";
   }
 
-  /** Only after `run` said invalid. */
+  /** The counterexample. Call only after `run` returned `invalid`. */
   contradiction(): Contradiction<State> {
-    assert(this.#verdict === "invalid", "only an invalid history has a contradiction");
+    assert(this.#verdict === "invalid", "only an invalid history has a counterexample");
     const blocked = this.#operations[this.#furthest] as KnownOperation<Input>;
     const concurrent = this.#operations
       .slice(this.#furthest + 1)
@@ -184,14 +188,15 @@ export class LinearizationSearch<State, Input> {
     return verdict;
   }
 
-  /** Tries one choice of a frame; true when it completed an order of all operations. */
+  /** Tries one choice of a frame. Returns true if it completes a linearization. */
   #take(frame: Frame, choice: number): boolean {
     this.#steps++;
     const effect = choice < 0 ? this.#effects[-1 - choice] : undefined;
     const input = effect === undefined ? at(this.#operationInput, choice) : effect.input;
     const state = this.#step(frame.state, input);
     if (state === ILLEGAL) return false;
-    // Without the uncertain effect before it this operation goes the same way: that order is tried elsewhere and costs less.
+    // The preceding uncertain effect makes no difference to this operation, and the order without it is tried
+    // elsewhere.
     if (frame.unnoticedFrom !== NONE && this.#step(frame.unnoticedFrom, input) === state) return false;
     const trail = this.#trail.length;
     if (effect === undefined) {
@@ -203,7 +208,10 @@ export class LinearizationSearch<State, Input> {
     return this.#enter(state, frame.state, effect.uncertainClass, trail);
   }
 
-  /** Arrives at a new configuration: pushes a frame for it, or undoes the step when it is known to lead nowhere. */
+  /**
+   * Pushes a frame for a configuration, with no choices if it was already visited. Returns true if the linearization is
+   * complete.
+   */
   #enter(state: number, unnoticedFrom: number, uncertainClass: number, trail: number): boolean {
     const pendingReturn = this.#pendingReturn;
     const noticed = this.#liftLegalPureOperations(state);
@@ -226,7 +234,7 @@ export class LinearizationSearch<State, Input> {
     return done;
   }
 
-  /** Undoes all that the topmost frame did. */
+  /** Backtracks: pops the top frame and undoes its effects. */
   #leave(): void {
     const frame = this.#frames.pop();
     assert(frame !== undefined, "there is a frame to leave");
@@ -253,7 +261,7 @@ export class LinearizationSearch<State, Input> {
     return lifted;
   }
 
-  /** What may come next, most urgent return first, uncertain effects last. */
+  /** The candidates for the next step: operations by earliest return, then uncertain effects. */
   #choices(): number[] {
     const head = this.#eventOperation.length;
     const choices: number[] = [];
@@ -281,7 +289,7 @@ export class LinearizationSearch<State, Input> {
   }
 
   #lift(operation: number): void {
-    // The return first: then the call's link still leads to an element of the list while somebody walks it.
+    // Unlink the return first, so that the call's `next` still points into the list for a caller that is iterating.
     this.#unlink(at(this.#returnAt, operation));
     this.#unlink(at(this.#callAt, operation));
     this.#linearized[operation] = 1;
@@ -313,7 +321,7 @@ export class LinearizationSearch<State, Input> {
     this.#mask[bit >>> 5] = at(this.#mask, bit >>> 5) ^ (1 << (bit & 31));
   }
 
-  /** Numbers the events and hands out bits; returns how many bits are in use at once at most. */
+  /** Numbers the events and assigns mask bits. Returns the maximum number of bits in use at once. */
   #layOutEvents(): number {
     const byCall = this.#operations.map((_, i) => i);
     byCall.sort((a, b) => this.#operation(a).start - this.#operation(b).start || a - b);

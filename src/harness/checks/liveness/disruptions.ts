@@ -1,4 +1,4 @@
-/** When a cluster is excused from serving: during faults, and until it has had time to recover from them. */
+/** Computes when a cluster is exempt from liveness: during faults, and for a recovery time after them. */
 import type { Span } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { hasQuorumWithout } from "../../model/exempt.ts";
@@ -8,15 +8,15 @@ import { SpanSet } from "./span-set.ts";
 const FOREVER = Number.POSITIVE_INFINITY;
 
 export interface Disruptions {
-  /** When the whole cluster is excused. */
+  /** The periods in which the whole cluster is exempt. */
   readonly spans: SpanSet;
-  /** Members that crashed or refused to start, and when: their clients' errors say nothing new from then on. */
+  /** When each member crashed or refused to start. Its clients' errors are ignored from then on. */
   readonly lostNs: ReadonlyMap<string, number>;
-  /** Faults that were still in place when the run ended. */
+  /** Faults that were still active when the run ended. */
   readonly unhealed: readonly string[];
 }
 
-/** `events` are in the order of their times. `members`: the initial ones. */
+/** `events` must be sorted by time. `members` are the initial members. */
 export function disruptionsOf(
   events: readonly RunEvent[],
   members: readonly string[],
@@ -38,7 +38,8 @@ export function disruptionsOf(
     else if (event.kind === "fault-injected") active.set(event.fault, atNs);
     else if (event.kind === "fault-healed") end(active, event.fault, atNs);
     else if (event.kind === "fault-unproven" && !active.has(event.fault)) {
-      // An injection that failed halfway has no event of its own, and may have disrupted the cluster until it was undone.
+      // An injection that failed halfway has no `fault-injected` event, but may have disrupted the cluster until it was
+      // undone.
       const planned = faults.find(({ name }) => name === event.fault);
       if (planned === undefined) continue;
       const startNs = (phaseStarts.get(planned.phase) ?? atNs) + planned.atMs * 1e6;
@@ -46,12 +47,12 @@ export function disruptionsOf(
     } else if (event.kind === "member-started") end(down, event.member, atNs);
     else if (event.kind === "member-refused" || (event.kind === "member-exited" && event.crashed)) {
       if (members.includes(event.member) && !lostNs.has(event.member)) lostNs.set(event.member, atNs);
-      // From here on it is lost, not down: the others must serve without it.
+      // The member is now permanently lost rather than down, so the others must serve without it.
       end(down, event.member, atNs);
       const hasQuorum = hasQuorumWithout(lostNs.size, members.length);
       spans.push({ startNs: atNs, endNs: hasQuorum ? atNs + recoveryNs : FOREVER });
     } else if (event.kind === "member-exited") {
-      // Killed from outside the run, and started again: a fault, though not a planned one.
+      // A member that was killed and later restarted counts as a fault, even if the kill came from outside the run.
       if (!members.includes(event.member)) spans.push({ startNs: atNs, endNs: atNs + recoveryNs });
       else if (!down.has(event.member)) down.set(event.member, atNs);
     }

@@ -1,4 +1,7 @@
-/** Counts the errors of each operation class in the fault-free intervals of a run, and sorts them by possible cause. */
+/**
+ * Counts the errors of each operation class in the fault-free intervals of a run, and classifies them by possible
+ * cause.
+ */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { Interval, Span } from "../../metrics/intervals.ts";
@@ -9,62 +12,62 @@ import type { Phase } from "../../model/plan.ts";
 import type { Disruptions } from "./disruptions.ts";
 import type { SpanSet } from "./span-set.ts";
 
-/** So many successes that took over half the deadline show a queue: the store is saturated, not stuck. */
+/** Number of successes slower than half the deadline that indicates queueing: the store is saturated, not stuck. */
 const QUEUED_MIN = 10;
 const BACKPRESSURE = /too many requests/;
-/** What a correct cluster responds when its members get no CPU or disk time, beside timeouts and backpressure. */
+/** The errors, besides timeouts and backpressure, that a correct cluster returns when starved of CPU or disk. */
 const UNAVAILABLE = /^(unavailable|cancell?ed):|^not connected$/;
 const COMPACTED = /has been compacted/;
 const NO_SPACE = /database space exceeded/;
 
 export interface ErrorContext {
-  /** The measured stretches, in order. */
-  readonly stretches: readonly Interval[];
+  /** The measured intervals, sorted by time. */
+  readonly intervals: readonly Interval[];
   readonly disruptions: Disruptions;
   /** The initial members. Others belong to the cluster only while a fault is active. */
   readonly members: readonly string[];
   readonly deadlineNs: number;
-  /** The plan sets a quota, so writes may be refused for lack of space. */
+  /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
   readonly hasQuota: boolean;
-  /** When the host was starved, and the backlog and elections that can follow. */
+  /** The periods in which the host was starved, extended by the backlog and elections that can follow. */
   readonly starved: SpanSet;
-  /** The time around each change of leader. */
+  /** The periods around each leader change. */
   readonly elections: SpanSet;
 }
 
 /** One operation class in one fault-free interval. */
 export interface ErrorRate extends Span {
   readonly class: OperationClass;
-  readonly stretch: Interval;
+  readonly interval: Interval;
   readonly requests: number;
-  /** Without expected errors and those of deliberate overload. */
+  /** Number of errors, excluding expected ones and those from deliberate overload. */
   readonly errors: number;
   /** How many of `errors` a starved host can explain. */
   readonly starved: number;
-  /** Errors of deliberate overload. */
+  /** Number of errors from deliberate overload. */
   readonly overload: number;
-  /** The most frequent of `errors`; empty when there are none. */
+  /** The most frequent reason among `errors`; empty if there are none. */
   readonly reason: string;
 }
 
-/** In the order of their intervals. Linear in the operations, which must be in the order of their starts. */
+/** The error rates in interval order. Takes linear time; the operations must be sorted by start time. */
 export function errorRates(operations: Operations, context: ErrorContext): readonly ErrorRate[] {
   const { disruptions, members, elections } = context;
-  const intervals = context.stretches.flatMap((stretch) =>
-    disruptions.spans.gapsIn(stretch).map((span) => ({ ...span, stretch, counts: new Map<OperationClass, Counts>() })),
+  const gaps = context.intervals.flatMap((interval) =>
+    disruptions.spans.gapsIn(interval).map((span) => ({ ...span, interval, counts: new Map<OperationClass, Counts>() })),
   );
   const classOf = classesOf(operations);
   const { texts } = operations;
   for (let row = operations.length - 1; row >= 0; row--) {
     const [intendedNs, endNs] = [operations.intendedNs.get(row), operations.endNs.get(row)];
-    const interval = intervals[partitionPoint(intervals, (one) => one.endNs <= intendedNs)];
-    if (interval === undefined || intendedNs < interval.startNs || disruptions.spans.touches(intendedNs, endNs))
+    const gap = gaps[partitionPoint(gaps, (one) => one.endNs <= intendedNs)];
+    if (gap === undefined || intendedNs < gap.startNs || disruptions.spans.touches(intendedNs, endNs))
       continue;
     const member = texts.members.text(operations.member.get(row));
     if (!members.includes(member) || endNs >= (disruptions.lostNs.get(member) ?? Number.POSITIVE_INFINITY)) continue;
     const name = classOf(row);
-    const counts = interval.counts.get(name) ?? new Counts();
-    interval.counts.set(name, counts);
+    const counts = gap.counts.get(name) ?? new Counts();
+    gap.counts.set(name, counts);
     const startNs = operations.startNs.get(row);
     if (operations.isOk(row)) {
       counts.addSuccess(member, endNs, endNs - startNs > context.deadlineNs / 2);
@@ -73,30 +76,31 @@ export function errorRates(operations: Operations, context: ErrorContext): reado
     const reason = operations.reason(row);
     counts.requests++;
     if ((name === "look-back" && COMPACTED.test(reason)) || (context.hasQuota && NO_SPACE.test(reason))) continue;
-    // Slowness delays a member's requests in order. One that later requests overtook was lost, which only an election excuses.
+    // A slow member still responds in order. A request that later ones overtook was lost, which only an election
+    // excuses.
     const isLost = counts.firstSuccessNs(member) < (startNs + endNs) / 2 && !elections.touches(startNs, endNs);
     counts.addError(reason, causeOf(reason, isLost), context.starved.touches(intendedNs, endNs));
   }
-  return intervals.flatMap(({ counts, ...interval }) =>
-    [...counts].map(([name, one]) => ({ ...interval, class: name, ...one.total(interval.stretch.phase) })),
+  return gaps.flatMap(({ counts, ...gap }) =>
+    [...counts].map(([name, one]) => ({ ...gap, class: name, ...one.total(gap.interval.phase) })),
   );
 }
 
-/** One operation class in all measured stretches, faults included. */
+/** The totals of one operation class over all measured intervals, including faults. */
 export interface ClassTotal {
   readonly class: OperationClass;
   readonly requests: number;
   readonly errors: number;
 }
 
-/** `stretches` are in the order of their times. */
-export function classTotals(operations: Operations, stretches: readonly Span[]): readonly ClassTotal[] {
+/** `intervals` must be sorted by time. */
+export function classTotals(operations: Operations, intervals: readonly Span[]): readonly ClassTotal[] {
   const classOf = classesOf(operations);
   const totals = new Map<OperationClass, { requests: number; errors: number }>();
   for (let row = 0; row < operations.length; row++) {
     const intendedNs = operations.intendedNs.get(row);
-    const stretch = stretches[partitionPoint(stretches, (one) => one.endNs <= intendedNs)];
-    if (stretch === undefined || intendedNs < stretch.startNs) continue;
+    const interval = intervals[partitionPoint(intervals, (one) => one.endNs <= intendedNs)];
+    if (interval === undefined || intendedNs < interval.startNs) continue;
     const name = classOf(row);
     const total = totals.get(name) ?? { requests: 0, errors: 0 };
     totals.set(name, total);
@@ -106,7 +110,7 @@ export function classTotals(operations: Operations, stretches: readonly Span[]):
   return [...totals].map(([name, total]) => ({ class: name, ...total }));
 }
 
-/** What a correct store could have for an error: only `defect` has no innocent explanation. */
+/** The cause of an error. A correct store can produce all but `defect`. */
 type Cause = "delay" | "backpressure" | "unavailable" | "defect";
 
 function causeOf(reason: string, isLost: boolean): Cause {
@@ -115,18 +119,20 @@ function causeOf(reason: string, isLost: boolean): Cause {
   return UNAVAILABLE.test(reason) ? "unavailable" : "defect";
 }
 
-/** A closed loop or a rising rate looks for the store's capacity, and may exceed it on purpose. */
+/**
+ * Whether the phase probes the store's capacity (a closed loop or a rising rate), and so may overload it on purpose.
+ */
 function seeksCapacity({ loop }: Phase): boolean {
   return loop.kind === "closed" || (loop.to ?? 0) > loop.ratePerSecond;
 }
 
-/** Takes the requests of one class and interval, the last one first. */
+/** Counts the requests of one class in one interval. They must be added in reverse order of start time. */
 class Counts {
   requests = 0;
   #successes = 0;
   #queued = 0;
   readonly #firstSuccessNs = new Map<string, number>();
-  /** By cause and reason. */
+  /** Error counts by cause and reason. */
   readonly #errors = new Map<
     string,
     { readonly reason: string; readonly cause: Cause; all: number; starved: number }

@@ -16,38 +16,38 @@ import { type Disruptions, disruptionsOf } from "./disruptions.ts";
 import { type ClassTotal, classTotals, type ErrorRate, errorRates } from "./error-rates.ts";
 import { SpanSet } from "./span-set.ts";
 
-/** After a fault the cluster has so many election timeouts to recover. */
+/** Number of election timeouts that the cluster has to recover after a fault. */
 export const RECOVERY_ELECTIONS = 10;
 const ERROR_RATE_MAX = 0.05;
-/** Fewer errors fail no run, whatever their share. */
+/** Minimum number of errors that can fail a run, whatever the error rate. */
 const ERRORS_MIN = 10;
-/** A backlog outlasts the starvation that caused it: by up to so many times its length, and at most the recovery time. */
+/** A backlog may outlast the starvation that caused it by this multiple of its length, up to the recovery time. */
 const BACKLOG_FACTOR = 5;
-/** How far from the moment that a new leader was seen requests can be lost to its election. */
+/** An election can lose requests within this many election timeouts of the time at which the new leader was seen. */
 const ELECTION_REACH = 3;
 const DETAILS_MAX = 20;
 const SUBJECT = "liveness";
 
 export interface LivenessOptions {
-  /** The measured stretches, in order. */
-  readonly stretches: readonly Interval[];
+  /** The measured intervals, sorted by time. */
+  readonly intervals: readonly Interval[];
   readonly faults: readonly PlannedFault[];
-  /** Those on `errors` raise the limit for the requests that they cover. */
+  /** The plan's thresholds. One on `errors` raises the error-rate limit for the requests that it covers. */
   readonly thresholds: readonly Threshold[];
   readonly electionTimeoutMs: number;
   readonly deadlineMs: number;
-  /** The plan sets a quota, so writes may be refused for lack of space. */
+  /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
   readonly hasQuota: boolean;
   readonly starvation: readonly Starvation[];
 }
 
 type Run = Pick<RunTables, "header" | "operations" | "events">;
 
-/** Failures and doubts, or one pass and its warnings. An interrupted run has no pass, and needs no further doubt. */
+/** Returns failures and inconclusive evidence, or else one pass and its warnings. An interrupted run gets no pass. */
 export function checkLiveness(run: Run, options: LivenessOptions): readonly Evidence[] {
   const { header, operations, events } = run;
   if (events.some(({ kind }) => kind === "harness-broke"))
-    return [evidence("inconclusive", "Liveness was not checked: the errors may be the harness's own")];
+    return [evidence("inconclusive", "Liveness was not checked: faultline itself failed and may have caused the errors")];
   const electionNs = options.electionTimeoutMs * 1e6;
   const recoveryNs = RECOVERY_ELECTIONS * electionNs;
   const disruptions = disruptionsOf(events, header.members, options.faults, recoveryNs);
@@ -60,7 +60,7 @@ export function checkLiveness(run: Run, options: LivenessOptions): readonly Evid
     .slice(1)
     .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
   const rates = errorRates(operations, {
-    stretches: options.stretches,
+    intervals: options.intervals,
     disruptions,
     members: header.members,
     deadlineNs: options.deadlineMs * 1e6,
@@ -71,18 +71,18 @@ export function checkLiveness(run: Run, options: LivenessOptions): readonly Evid
   const found = [...checkMembers(run, disruptions, options.starvation), ...checkRates(rates, options)];
   if (found.length > 0 || events.some(({ kind }) => kind === "interrupted")) return found;
   if (!events.some(({ kind }) => kind === "converged"))
-    return [evidence("inconclusive", "Liveness is not decided: the members were not probed after the load")];
+    return [evidence("inconclusive", "Liveness is inconclusive: the members were not probed after the load")];
   const doubts = mostlyFailing(rates, disruptions, options.thresholds);
   if (doubts.length > 0) return doubts;
   return [
     evidence("pass", passText(rates, [...disruptions.lostNs.keys()])),
-    ...unchecked(classTotals(operations, options.stretches), rates),
+    ...unchecked(classTotals(operations, options.intervals), rates),
   ];
 }
 
 /**
- * Too few errors to fail a run are still no pass if they are most of a class's fault-free requests. A store that hangs
- * gets few requests from a closed loop, which sends the next one only after the deadline.
+ * Errors too few to fail a run still prevent a pass if they are most of a class's fault-free requests. A hung store
+ * gets few requests from a closed loop, which only sends the next one after a timeout.
  */
 function mostlyFailing(
   rates: readonly ErrorRate[],
@@ -98,17 +98,17 @@ function mostlyFailing(
     const [errors, requests] = [total(over, "errors"), total(own, "requests")];
     if (errors <= requests / 2) return [];
     const failed = `${errors.toLocaleString("en")} of ${count(requests, `${name} request`)} failed with no fault active`;
-    const most = reasonText(over.reduce((a, b) => (b.errors > a.errors ? b : a)));
+    const reason = reasonText(over.reduce((a, b) => (b.errors > a.errors ? b : a)));
     return [
       evidence(
         "inconclusive",
-        `Liveness is not decided: ${failed}, but fewer than ${ERRORS_MIN} in any interval; ${most}`,
+        `Liveness is inconclusive: ${failed}, but fewer than ${ERRORS_MIN} in any interval; ${reason}`,
       ),
     ];
   });
 }
 
-/** Warns of each class that mostly failed while faults excused it, and had too few other requests to fail the run. */
+/** Warns about each class that mostly failed during faults and had too few fault-free requests to be checked. */
 function unchecked(totals: readonly ClassTotal[], rates: readonly ErrorRate[]): Evidence[] {
   return totals.flatMap(({ class: name, requests, errors }) => {
     const checked = total(
@@ -135,20 +135,23 @@ function checkRates(rates: readonly ErrorRate[], { thresholds, starvation }: Liv
   const summary =
     failed.length > 0
       ? `Liveness failure: ${text(worst)}`
-      : `The host starved the run (${starvationText(starvation)}), so liveness is not decided: ${text(worst)}`;
+      : `The host starved the run (${starvationText(starvation)}), so liveness is inconclusive: ${text(worst)}`;
   return [{ ...evidence(failed.length > 0 ? "liveness" : "inconclusive", summary), details: details.map(text) }];
 }
 
-/** The default, or a higher limit that the plan sets for these requests. A lower one is the threshold's own business. */
-function limitOf({ class: name, stretch }: ErrorRate, thresholds: readonly Threshold[]): number {
-  const metrics = [name, "request"].flatMap((what) => [stretch.name, WHOLE_RUN].map((at) => `${what}.${at}.errors`));
+/**
+ * The error-rate limit: the default, or a higher one from the plan's thresholds. A lower threshold is enforced
+ * separately.
+ */
+function limitOf({ class: name, interval }: ErrorRate, thresholds: readonly Threshold[]): number {
+  const metrics = [name, "request"].flatMap((what) => [interval.name, WHOLE_RUN].map((at) => `${what}.${at}.errors`));
   const own = thresholds.filter(
     ({ figure, comparison }) => comparison.startsWith("<") && metrics.includes(standardName(figure)),
   );
   return Math.max(ERROR_RATE_MAX, ...own.map(({ limit }) => limit));
 }
 
-/** Whether every member served again after the load. */
+/** Checks that every member served requests again after the load. */
 function checkMembers(
   { header, events }: Run,
   disruptions: Disruptions,
@@ -166,19 +169,19 @@ function checkMembers(
     .flatMap(([members, what]) => (members.length === 0 ? [] : [`${members.join(", ")} served no ${what}`]))
     .join(", and ");
   const { atNs, waitedNs = 0 } = final;
-  const said = `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load`;
-  const undecided = (why: string): Evidence[] => [
-    evidence("inconclusive", `${why}, so liveness is not decided: ${said}`),
+  const symptom = `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load`;
+  const inconclusive = (why: string): Evidence[] => [
+    evidence("inconclusive", `${why}, so liveness is inconclusive: ${symptom}`),
   ];
-  if (disruptions.unhealed.length > 0) return undecided(`Fault ${disruptions.unhealed.join(", ")} was not healed`);
-  if (final.progressing === true) return undecided("The members were still catching up");
+  if (disruptions.unhealed.length > 0) return inconclusive(`Fault ${disruptions.unhealed.join(", ")} was not healed`);
+  if (final.progressing === true) return inconclusive("The members were still catching up");
   const free = new SpanSet(starvation).gapsIn({ startNs: atNs - waitedNs, endNs: atNs });
   if (free.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0) < waitedNs / 2)
-    return undecided(`The host starved the run (${starvationText(starvation)})`);
-  return [evidence("liveness", `Liveness failure: ${said}`)];
+    return inconclusive(`The host starved the run (${starvationText(starvation)})`);
+  return [evidence("liveness", `Liveness failure: ${symptom}`)];
 }
 
-/** Up to release 2d1094b only a missing revision was recorded, which a crash or a signal also explains. */
+/** Releases up to 2d1094b recorded only a missing revision, which a crash or a signal also explains. */
 function unservedOfRelease(
   { revisions }: Extract<RunEvent, { kind: "converged" }>,
   events: readonly RunEvent[],
@@ -190,9 +193,9 @@ function unservedOfRelease(
 }
 
 function rateText(rate: ErrorRate, limit: number): string {
-  const { class: name, stretch, startNs, endNs, errors, requests } = rate;
+  const { class: name, interval, startNs, endNs, errors, requests } = rate;
   const counts = `${errors.toLocaleString("en")} of ${requests.toLocaleString("en")}`;
-  const where = `${stretch.name} (${seconds(startNs)} to ${seconds(endNs)})`;
+  const where = `${interval.name} (${seconds(startNs)} to ${seconds(endNs)})`;
   return `${percent(errors / requests)} of ${name} requests failed in ${where} with no fault active (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
 }
 

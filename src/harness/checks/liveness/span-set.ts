@@ -1,9 +1,9 @@
-/** A set of instants, kept as disjoint spans. */
+/** A set of time ranges with fast overlap queries. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Span } from "../../metrics/intervals.ts";
 
 export class SpanSet {
-  /** Disjoint, in order. */
+  /** Disjoint and sorted. */
   readonly #spans: Span[] = [];
 
   /** The union of `spans`, which may overlap and come in any order. */

@@ -1,17 +1,15 @@
+/** The Atomic watch guarantee. */
 import { moment } from "../findings.ts";
 import { eventName, type WatchCheck } from "./model.ts";
 
-/**
- * Atomic: all events of a revision come in one response; what a response begins with is never what the one before ended with. An
- * event that is merely repeated is not split off: that is Unique's business.
- */
+/** Atomic: all events of a revision arrive in one response. A repeated event is left to the Unique rule. */
 export const atomic: WatchCheck = {
   name: "Atomic",
   judge(session, { events }, wrong) {
     const rows = session.events;
     const { revision, key, texts } = events;
     let judged = 0;
-    // Of the revision that the last event was of.
+    // The index of the current revision's first event, and the keys that this revision has changed so far.
     let first = 0;
     let keys: Set<number> | null = null;
     for (let i = 0; i < rows.length; i++) {
@@ -27,9 +25,9 @@ export const atomic: WatchCheck = {
       keys ??= new Set(Array.from(rows.subarray(first, i), (each) => key.get(each)));
       if (response !== undefined && response !== events.response(before) && !keys.has(key.get(row))) {
         const event = events.record(row);
-        const apart = `apart from rev ${event.revision}'s change of ${texts.keys.text(key.get(before))}`;
+        const apart = `split from rev ${event.revision}'s change of ${texts.keys.text(key.get(before))}`;
         wrong(
-          `was sent ${eventName(event)} in a response of its own, ${apart}, at ${moment(event.atNs)}`,
+          `received ${eventName(event)} in a separate response, ${apart}, at ${moment(event.atNs)}`,
           [],
           event.atNs,
         );

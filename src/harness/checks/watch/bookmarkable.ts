@@ -1,9 +1,10 @@
+/** The Bookmarkable watch guarantee. */
 import { moment } from "../findings.ts";
 import { changeName, eventName, type WatchCheck } from "./model.ts";
 
 /**
- * Bookmarkable: a progress notice says that nothing up to its revision is still to come. It is never below an earlier notice or
- * event, and no event at or below it follows.
+ * Bookmarkable: a progress notification means that all events up to its revision have been delivered. Its revision is
+ * never below an earlier notification or event, and no event at or below it follows.
  */
 export const bookmarkable: WatchCheck = {
   name: "Bookmarkable",
@@ -15,38 +16,38 @@ export const bookmarkable: WatchCheck = {
     let lastAtNs = 0;
     let progress = 0;
     let before: Set<string> | null = null;
-    const goOnTo = (end: number): void => {
+    const advanceTo = (end: number): void => {
       for (; next < end; next++) {
         const row = rows[next] as number;
         const revision = events.revision.get(row);
         const atNs = events.atNs.get(row);
         if (revision <= progress) {
-          // What had been sent before the notice, too, is repeated or out of order, no fault of the notice.
+          // An event that was also delivered before the notification is a duplicate, which other rules report.
           before ??= new Set(Array.from(rows.subarray(0, next), (each) => changeName(events, each)));
           if (before.has(changeName(events, row))) continue;
-          const told = `after it had been told that nothing up to rev ${progress} was left`;
-          wrong(`was sent ${eventName(events.record(row))} ${told} at ${moment(atNs)}`, [], atNs);
+          const when = `after a progress notification for rev ${progress}`;
+          wrong(`received ${eventName(events.record(row))} ${when} at ${moment(atNs)}`, [], atNs);
         }
         last = Math.max(last, revision);
         lastAtNs = atNs;
       }
     };
     for (const { record, eventsBefore } of session.notices) {
-      goOnTo(eventsBefore);
+      advanceTo(eventsBefore);
       if (record.what !== "progress") continue;
       const { revision, atNs } = record;
       notices++;
-      // Of a notice and an event at one moment the records say which came first only where responses are numbered.
+      // On equal timestamps, the order of a notification and an event is known only if responses are numbered.
       const isLater = record.response !== undefined || atNs > lastAtNs;
       if (revision < progress || (revision < last && isLater))
         wrong(
-          `was told of progress to rev ${revision} after rev ${Math.max(last, progress)} at ${moment(atNs)}`,
+          `received a progress notification for rev ${revision} after rev ${Math.max(last, progress)} at ${moment(atNs)}`,
           [],
           atNs,
         );
       progress = Math.max(progress, revision);
     }
-    goOnTo(rows.length);
+    advanceTo(rows.length);
     return notices;
   },
 };

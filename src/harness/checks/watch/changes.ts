@@ -1,3 +1,4 @@
+/** Columnar storage for the changes that are known to have happened in the store. */
 import { IntColumn } from "../../history/numbers.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
@@ -6,32 +7,32 @@ import type { StoreFacts } from "../index/key-writes.ts";
 
 const NONE = -1;
 
-/** What showed that a put of unknown outcome had happened, as text, and the number of what it put. */
-interface Shown {
+/** A put of unknown outcome that was observed indirectly: the code of its value, and a description of the observer. */
+interface Observed {
   readonly value: number;
   readonly by: string;
 }
 
 /**
- * Changes of one key each that certainly happened, numbered from 0: they were acknowledged, a watcher was sent them, or they were shown
- * later.
+ * Single-key changes that certainly happened, numbered from 0. Each was acknowledged, delivered to a watcher, or
+ * observed by a read or a prev_kv.
  */
 export class Changes {
   readonly revision: IntColumn = new IntColumn();
   readonly key: IntColumn = new IntColumn();
-  /** The row of the write that was acknowledged with this revision; -1: none was. */
+  /** The row of the write that was acknowledged with this revision, or -1. */
   readonly write: IntColumn = new IntColumn();
-  /** The row of the event that its first watcher was sent; -1: none was. */
+  /** The row of the first event that delivered this change, or -1. */
   readonly event: IntColumn = new IntColumn();
   readonly #operations: Operations;
   readonly #events: WatchEvents;
-  readonly #shown = new Map<number, Shown>();
+  readonly #observed = new Map<number, Observed>();
   readonly #first: ByRevision;
-  /** The next of the same revision: a transaction changes several keys. */
+  /** The next change with the same revision, or -1. A transaction can change several keys. */
   readonly #next = new IntColumn();
   #length = 0;
 
-  /** Begins with the acknowledged writes. */
+  /** Starts with the acknowledged writes. */
   constructor({ operations, owners, initialRevision }: StoreFacts, events: WatchEvents) {
     this.#operations = operations;
     this.#events = events;
@@ -59,12 +60,12 @@ export class Changes {
     return change;
   }
 
-  /** A put that only `by` tells of. */
+  /** Adds a put that is known only because `by` observed it. */
   show(revision: number, key: number, value: number, by: string): void {
-    this.#shown.set(this.add(revision, key, NONE, NONE), { value, by });
+    this.#observed.set(this.add(revision, key, NONE, NONE), { value, by });
   }
 
-  /** -1: there is none. */
+  /** The change of this key at this revision, or -1. */
   find(revision: number, key: number): number {
     let change = this.#first.get(revision);
     while (change >= 0 && this.key.get(change) !== key) change = this.#next.get(change);
@@ -78,16 +79,16 @@ export class Changes {
     return event >= 0 && this.#events.isDelete(event);
   }
 
-  /** Of a put: the number of what it put. */
+  /** The code of the value that a put wrote. */
   value(change: number): number {
     const write = this.write.get(change);
     if (write >= 0) return this.#operations.value.get(write);
     const event = this.event.get(change);
-    return event >= 0 ? this.#events.value.get(event) : (this.#shown.get(change) as Shown).value;
+    return event >= 0 ? this.#events.value.get(event) : (this.#observed.get(change) as Observed).value;
   }
 
-  /** Null: it was acknowledged, or a watcher was sent it. */
+  /** The observer of a change that is known only indirectly; null if it was acknowledged or delivered. */
   shownBy(change: number): string | null {
-    return this.#shown.get(change)?.by ?? null;
+    return this.#observed.get(change)?.by ?? null;
   }
 }

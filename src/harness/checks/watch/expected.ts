@@ -1,18 +1,19 @@
+/** Computes which changes a watch session must deliver, and describes the evidence for each. */
 import type { OperationRecord } from "../../model/history.ts";
 import { describe } from "../findings.ts";
 import type { Gap, Truth } from "./known-changes.ts";
 import { eventName, isSelected, type Session, watcherName } from "./model.ts";
 
-/** Why a session should have been sent something. */
+/** The evidence that a change happened, which a session should therefore have delivered. */
 export interface Evidence {
-  /** What is to stand behind the words "was never sent". */
+  /** A description of the change, to follow the words "never received". */
   readonly text: string;
   readonly operations: readonly OperationRecord[];
-  /** When it was asked for or sent to another; null when nothing says. */
+  /** When the change was requested, or delivered to another watcher; null if unknown. */
   readonly atNs: number | null;
 }
 
-/** The known changes of the revisions `first` to `last`, both included, that the session selects. */
+/** The known changes in revisions `first` to `last`, inclusive, that match the session's filter. */
 export function* owedBetween(session: Session, truth: Truth, first: number, last: number): Generator<number> {
   const { changes, operations } = truth;
   for (const change of truth.between(first, last))
@@ -20,14 +21,17 @@ export function* owedBetween(session: Session, truth: Truth, first: number, last
       yield change;
 }
 
-/** Where it selects every key: what a store of this history alone must have changed at each revision between them. */
+/**
+ * The revisions in `first` to `last` whose change is unidentified, but must be delivered because the session watches
+ * every key.
+ */
 export function gapsOwedBetween(session: Session, truth: Truth, first: number, last: number): Gap[] {
   return selectsAll(session, truth) ? truth.gapsBetween(first, last) : [];
 }
 
 export function evidenceOfGap({ first, last }: Gap): Evidence {
   const revisions = first === last ? `rev ${first}, a write` : `rev ${first} to ${last}, writes`;
-  return { text: `${revisions}, of unknown outcome`, operations: [], atNs: null };
+  return { text: `${revisions} of unknown outcome`, operations: [], atNs: null };
 }
 
 export function evidenceOf(change: number, truth: Truth): Evidence {
@@ -40,9 +44,9 @@ export function evidenceOf(change: number, truth: Truth): Evidence {
   }
   if (sent >= 0) {
     const event = events.record(sent);
-    return { text: `${eventName(event)}, which ${watcherName(event)} was sent`, operations: [], atNs: event.atNs };
+    return { text: `${eventName(event)}, which ${watcherName(event)} received`, operations: [], atNs: event.atNs };
   }
-  const text = `${eventName(truth.nameOf(change))}, which was shown to ${changes.shownBy(change)}`;
+  const text = `${eventName(truth.nameOf(change))}, which was seen by ${changes.shownBy(change)}`;
   return { text, operations: [], atNs: null };
 }
 

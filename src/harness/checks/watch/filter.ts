@@ -1,6 +1,7 @@
+/** The Filter watch guarantee. */
 import { eventName, isSelected, type WatchCheck } from "./model.ts";
 
-/** Filter: every event is of a key, and of a kind, that the watch asked for. */
+/** Filter: every event matches the watch's key range and event-type filter. */
 export const filter: WatchCheck = {
   name: "Filter",
   judge(session, { events }, wrong) {
@@ -8,7 +9,7 @@ export const filter: WatchCheck = {
     for (const row of session.events) {
       if (isSelected(session, events.isDelete(row), texts.keys.text(key.get(row)))) continue;
       const event = events.record(row);
-      wrong(`was sent ${eventName(event)}, which it had not asked for`, [], event.atNs);
+      wrong(`received ${eventName(event)}, which does not match its filter`, [], event.atNs);
     }
     return session.events.length;
   },

@@ -1,11 +1,12 @@
+/** The IsCreate watch guarantee. */
 import type { Truth } from "./known-changes.ts";
 import { eventName, type Session, type WatchCheck } from "./model.ts";
 
 /**
- * IsCreate: a put says that it creates its key (its create revision is its own, its version is 1) if and only if the key was absent
- * at the revision before; otherwise it keeps the create revision. What was before is known where the watcher answers for every
- * revision since the last known change of the key. A transaction may delete a key and put it: then it was sent both, or only the put if
- * it begins with just that revision, of which a compaction has taken the deletion.
+ * IsCreate: a put event is a creation (version 1, create revision equal to its revision) if and only if the key was
+ * absent at the previous revision; otherwise it keeps the create revision. The previous state is known if the session
+ * covers every revision since the key's last known change. If a transaction deletes a key and puts it, the watcher
+ * receives both events, or only the put if it starts at that revision and a compaction has removed the delete.
  */
 export const isCreate: WatchCheck = {
   name: "IsCreate",
@@ -18,7 +19,7 @@ export const isCreate: WatchCheck = {
       const problem = problemOf(session, row, truth);
       if (problem === null) continue;
       const event = events.record(row);
-      wrong(`was sent ${eventName(event)} ${problem}`, [], event.atNs);
+      wrong(`received ${eventName(event)} ${problem}`, [], event.atNs);
     }
     return judged;
   },
@@ -33,14 +34,14 @@ function problemOf(session: Session, row: number, truth: Truth): string | null {
     return `with version ${version}, created at rev ${createRevision}: these contradict each other`;
   const before = truth.before(revision, events.key.get(row));
   const since = before < 0 ? truth.initialRevision : changes.revision.get(before);
-  if (!answersSince(session, since)) return null;
+  if (!coversSince(session, since)) return null;
   const wasAbsent = before < 0 || changes.isDelete(before);
-  if (events.recreatesKey(row)) return wasAbsent ? "behind its deletion, but the key was not there" : null;
+  if (events.recreatesKey(row)) return wasAbsent ? "after a delete of the key, but the key did not exist" : null;
   if (creates && !wasAbsent && revision === session.first && mayBeRewrite(revision, row, truth)) return null;
-  if (creates && !wasAbsent) return `as a creation, but the key was there since rev ${since}`;
+  if (creates && !wasAbsent) return `as a creation, but the key had existed since rev ${since}`;
   if (!creates && wasAbsent) {
-    const why = before < 0 ? "nobody had written the key" : `the key was deleted at rev ${since}`;
-    return `with version ${version}, no creation, but ${why}`;
+    const why = before < 0 ? "the key had never been written" : `the key was deleted at rev ${since}`;
+    return `with version ${version} as an update, but ${why}`;
   }
   if (createRevision === undefined || creates || before < 0 || changes.event.get(before) < 0) return null;
   const created = events.createRevision(changes.event.get(before));
@@ -48,7 +49,7 @@ function problemOf(session: Session, row: number, truth: Truth): string | null {
   return `as created at rev ${createRevision}, but at rev ${since} it was created at rev ${created}`;
 }
 
-/** Whose answer is not known may have been one. */
+/** Whether the change may be a delete-and-put transaction, as any unacknowledged write may. */
 function mayBeRewrite(revision: number, row: number, { changes, events, operations }: Truth): boolean {
   const change = changes.find(revision, events.key.get(row));
   if (change < 0) return false;
@@ -56,7 +57,10 @@ function mayBeRewrite(revision: number, row: number, { changes, events, operatio
   return write < 0 || operations.recreatesKey(write);
 }
 
-/** A change of the key since that revision would have been sent to this watcher: it sees all kinds, and was there. */
-function answersSince({ first, selects }: Session, revision: number): boolean {
+/**
+ * Whether the session would have received every change after `revision`: it has no type filter and started early
+ * enough.
+ */
+function coversSince({ first, selects }: Session, revision: number): boolean {
   return (selects === null || selects.kinds === "all") && first <= revision + 1;
 }

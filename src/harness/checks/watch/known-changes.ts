@@ -1,3 +1,4 @@
+/** Reconstructs the store's change log from a history, as the reference for the watch rules. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
@@ -7,17 +8,17 @@ import { gatheredBy, type Places, type Rows, rowsWhere, sortedBy } from "../inde
 import { Changes } from "./changes.ts";
 import { type Contradiction, Sights } from "./observations.ts";
 
-/** Revisions that no known change is of, `first` to `last`, both included. */
+/** A range of revisions, `first` to `last` inclusive, with no known change. */
 export interface Gap {
   readonly first: number;
   readonly last: number;
 }
 
 /**
- * What is known of the store's history, in place of the replay of its log that a checker inside the cluster would make: every
- * acknowledged write, every change that any watcher was sent, and every put of unknown outcome that a read, or what an event says
- * was before it, shows to have happened. What contradicts itself while it is put together was not really written, or was sent
- * differently to different watchers.
+ * The changes that are known to have happened: every acknowledged write, every event that any watcher received, and
+ * every put of unknown outcome that a read or a prev_kv observed. This replaces the WAL replay that a checker with
+ * access to the members would use. `contradictions` lists events that were never written, or that differ between
+ * watchers.
  */
 export class Truth {
   readonly initialRevision: number;
@@ -25,17 +26,17 @@ export class Truth {
   readonly events: WatchEvents;
   readonly changes: Changes;
   readonly contradictions: readonly Contradiction[];
-  /** The least and the greatest key that was asked for; null when there was none. */
+  /** The smallest and the largest key of any operation; null if there are no operations. */
   readonly keys: { readonly least: string; readonly greatest: string } | null;
-  /** Changes by revision; and by key, those of a key by revision. */
+  /** The changes sorted by revision. `#byKey` has them grouped by key, then by revision. */
   readonly byRevision: Rows;
   readonly #byKey: Rows;
   readonly #places: ReadonlyMap<number, Places>;
-  /** Of each change its place among those by key. */
+  /** Each change's position in `#byKey`. */
   readonly #placeOf: Int32Array;
   readonly #gaps: readonly Gap[];
 
-  /** `exclusive`: nobody but this history writes to the store, so each of its revisions is a change of one of its keys. */
+  /** If the history is the store's `exclusive` writer, every revision is a change of one of its keys. */
   constructor(facts: StoreFacts, events: WatchEvents, exclusive: boolean) {
     const { initialRevision, operations } = facts;
     this.initialRevision = initialRevision;
@@ -55,30 +56,33 @@ export class Truth {
     for (let place = 0; place < byKey.length; place++) this.#placeOf[byKey[place] as number] = place;
   }
 
-  /** The last known change of the key below a revision; -1: there is none. */
+  /** The key's last known change below `revision`, or -1. */
   before(revision: number, key: number): number {
     const { first, end } = this.#places.get(key) ?? { first: 0, end: 0 };
-    // Mostly somebody asks what came before a change that is known.
+    // Fast path: the revision is usually that of a known change of this key.
     const own = this.changes.find(revision, key);
     const next = own < 0 ? this.#from(revision, this.#byKey, first, end) : (this.#placeOf[own] as number);
     const place = next - 1;
     return place < first ? -1 : (this.#byKey[place] as number);
   }
 
-  /** Changes of the revisions `first` to `last`, both included. */
+  /** The changes in revisions `first` to `last`, inclusive. */
   between(first: number, last: number): Rows {
     const all = this.byRevision;
     return all.subarray(this.#from(first, all, 0, all.length), this.#from(last + 1, all, 0, all.length));
   }
 
-  /** What of the revisions `first` to `last` is known to be a change, but not which: writes of unknown outcome that nothing shows. */
+  /**
+   * The revisions in `first` to `last` whose change is unidentified: writes of unknown outcome that were never
+   * observed.
+   */
   gapsBetween(first: number, last: number): Gap[] {
     return this.#gaps
       .filter((gap) => gap.first <= last && gap.last >= first)
       .map((gap) => ({ first: Math.max(gap.first, first), last: Math.min(gap.last, last) }));
   }
 
-  /** A change in the words of an event: that of the first watcher who was sent it, if anybody was. */
+  /** A change in the form of an event, for `eventName`. */
   nameOf(change: number): Pick<WatchEventRecord, "kind" | "key" | "value" | "revision"> {
     const { changes } = this;
     const { keys, values } = this.operations.texts;
@@ -91,7 +95,7 @@ export class Truth {
     };
   }
 
-  /** Where of the places `low` to below `high` the changes from this revision on begin. */
+  /** The first position in [low, high) of `changes` whose revision is at least `revision`. */
   #from(revision: number, changes: Rows, low: number, high: number): number {
     const { revision: revisions } = this.changes;
     return low + partitionPoint(changes.subarray(low, high), (change) => revisions.get(change) < revision);
@@ -106,7 +110,7 @@ function outermostKeys({ length, key, texts }: Operations): Truth["keys"] {
   return least === undefined || greatest === undefined ? null : { least, greatest };
 }
 
-/** The last one has no end. */
+/** The ranges of revisions without a known change. The last range is unbounded. */
 function gapsOf(byRevision: Rows, { revision: revisions }: Changes, initialRevision: number): Gap[] {
   const gaps: Gap[] = [];
   let next = initialRevision + 1;

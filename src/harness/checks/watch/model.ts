@@ -1,21 +1,24 @@
+/** The types and helpers that the watch rules share. */
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { OperationRecord, WatchEventRecord, WatcherRecord, WatchSelection } from "../../model/history.ts";
 import type { Rows } from "../index/rows.ts";
 import type { Truth } from "./known-changes.ts";
 
-/** One stretch of a watcher's life, from a start revision on: a watcher opened again begins another. */
+/** One watch from its start revision on. Reopening a watcher begins a new session. */
 export interface Session {
   readonly watcher: number;
   readonly member: string;
-  /** First revision it promised; null when it did not say. */
+  /** The requested start revision; null if it was not recorded. */
   readonly from: number | null;
-  /** Null: every key. */
+  /** The key range and event filter; null for all events of all keys. */
   readonly selects: WatchSelection | null;
-  /** Rows of the truth's events, in the order of their arrival. */
+  /** Rows of the session's events, in order of arrival. */
   readonly events: Rows;
-  /** What it was told beside them, each with how many of its events had come before. */
+  /** Its progress and close records, each with the number of events that preceded it. */
   readonly notices: readonly Notice[];
-  /** First and last revision it answers for: its start (or first event), and its last event or progress notice. */
+  /**
+   * The revisions that the session covers: from its start (or first event) to its last event or progress notification.
+   */
   readonly first: number;
   readonly last: number;
 }
@@ -25,12 +28,12 @@ export interface Notice {
   readonly eventsBefore: number;
 }
 
-/** Takes down one broken promise. `text` goes on from the watcher's name: "was sent rev 3 twice". */
+/** Reports one violation. `text` follows the watcher's name: "received rev 3 twice". */
 export type Wrong = (text: string, operations: readonly OperationRecord[], atNs: number) => void;
 
 /**
- * One of the nine guarantees of a watch, named as etcd's robustness tests name them, judged for one session at a time in one pass
- * over its events. `judge` returns how many things it looked at: of a promise that nothing put to the test, nothing is known.
+ * One of the nine watch guarantees, named as in etcd's robustness tests. `check` examines one session in one pass and
+ * returns the number of items that it checked; a rule with a total of 0 is reported as not exercised.
  */
 export interface WatchCheck {
   readonly name: string;
@@ -46,14 +49,14 @@ export function eventName(event: Pick<WatchEventRecord, "kind" | "key" | "value"
   return `rev ${event.revision} (${what})`;
 }
 
-/** The session asked for changes like this one. */
+/** Whether a change matches the session's key range and event filter. */
 export function isSelected({ selects }: Session, isDelete: boolean, key: string): boolean {
   if (selects === null) return true;
   if (key < selects.from || (selects.to !== null && key >= selects.to)) return false;
   return selects.kinds === "all" || selects.kinds === (isDelete ? "deletes" : "puts");
 }
 
-/** Of this revision and key as one text: what tells changes apart. */
+/** A string that identifies an event's change by revision and key. */
 export function changeName(events: WatchEvents, row: number): string {
   return `${events.revision.get(row)} ${events.key.get(row)}`;
 }

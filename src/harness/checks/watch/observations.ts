@@ -1,3 +1,4 @@
+/** Adds what watchers and readers observed to the known changes, and finds observations that contradict each other. */
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { OperationRecord, WatchEventRecord } from "../../model/history.ts";
@@ -7,14 +8,14 @@ import { rowsWhere, sortedBy } from "../index/rows.ts";
 import type { Changes } from "./changes.ts";
 import { eventName, watcherName } from "./model.ts";
 
-/** Two sights of the store that cannot both be true, or a change that nobody made. */
+/** An event that contradicts another observation, or that matches no write. */
 export interface Contradiction {
   readonly event: WatchEventRecord;
   readonly text: string;
   readonly operations: readonly OperationRecord[];
 }
 
-/** Adds to the acknowledged writes what watchers and readers were shown, and takes down where that cannot be. */
+/** Merges events, reads and prev_kvs into `changes` when constructed, collecting `contradictions`. */
 export class Sights {
   readonly contradictions: Contradiction[] = [];
   readonly #facts: StoreFacts;
@@ -28,20 +29,22 @@ export class Sights {
     this.#events = events;
     this.#changes = changes;
     const all = rowsWhere(events.length, () => true);
-    for (const row of sortedBy(all, (each) => events.atNs.get(each))) this.#see(row);
+    for (const row of sortedBy(all, (each) => events.atNs.get(each))) this.#addEvent(row);
     this.#compareReads();
-    for (const row of all) if (events.hasPrevious(row)) this.#readBefore(row);
+    for (const row of all) if (events.hasPrevious(row)) this.#addPrevious(row);
   }
 
-  /** Takes in what a watcher was sent, in the order of time. The first sight of a change counts, all others must be the same. */
-  #see(row: number): void {
+  /**
+   * Adds one event; call in order of arrival. The first event of a change defines it, and all later ones must match.
+   */
+  #addEvent(row: number): void {
     const { revision, key } = this.#events;
     const change = this.#changes.find(revision.get(row), key.get(row));
     const first = change < 0 ? -1 : this.#changes.event.get(change);
     if (first >= 0) {
       if (this.#isSame(first, row)) return;
       const [event, other] = [this.#events.record(row), this.#events.record(first)];
-      this.#contradict(row, `was sent ${eventName(event)}, but ${watcherName(other)} ${eventName(other)}`);
+      this.#contradict(row, `received ${eventName(event)}, but ${watcherName(other)} received ${eventName(other)}`);
       return;
     }
     this.#checkAuthor(row);
@@ -57,7 +60,7 @@ export class Sights {
     return one === undefined || other === undefined || one === other;
   }
 
-  /** What a read showed of a revision is what watchers saw of it: the first read of each is compared. */
+  /** Compares the first read of each change with its event, and adds the changes that only a read observed. */
   #compareReads(): void {
     const [operations, events, changes] = [this.#operations, this.#events, this.#changes];
     const compared = new Uint8Array(changes.length);
@@ -66,7 +69,7 @@ export class Sights {
       const [key, value] = [operations.key.get(row), operations.value.get(row)];
       const revision = operations.modRevision.get(row);
       const change = changes.find(revision, key);
-      if (change < 0) this.#show(key, value, revision, () => describe(operations.record(row)));
+      if (change < 0) this.#addObserved(key, value, revision, () => describe(operations.record(row)));
       const event = change < 0 ? -1 : changes.event.get(change);
       if (event < 0 || compared[change] === 1) continue;
       compared[change] = 1;
@@ -74,25 +77,25 @@ export class Sights {
       if (!events.isDelete(event) && events.value.get(event) === value && events.version.get(event) === version)
         continue;
       const operation = operations.record(row);
-      const shown = `${operations.texts.values.text(value)}, version ${version}`;
-      const text = `was sent ${eventName(events.record(event))}, but ${describe(operation)} was shown ${shown}`;
+      const result = `${operations.texts.values.text(value)}, version ${version}`;
+      const text = `received ${eventName(events.record(event))}, but ${describe(operation)} saw ${result}`;
       this.#contradict(event, text, operation);
     }
   }
 
-  /** What an event says of its key before it. */
-  #readBefore(row: number): void {
+  /** Adds the change that an event's prev_kv reveals, if it is not known yet. */
+  #addPrevious(row: number): void {
     const key = this.#events.key.get(row);
     const previous = this.#events.previous(row);
     if (previous == null || this.#changes.find(previous.modRevision, key) >= 0) return;
-    this.#show(key, previous.value, previous.modRevision, () => {
+    this.#addObserved(key, previous.value, previous.modRevision, () => {
       const event = this.#events.record(row);
       return `${watcherName(event)} with ${eventName(event)}`;
     });
   }
 
-  /** Taken at its word only where a write of unknown outcome can have been it: what else is shown is judged by others. */
-  #show(key: number, value: number, revision: number, by: () => string): void {
+  /** Adds an observed put only if a write of unknown outcome explains it. Other rules report impossible values. */
+  #addObserved(key: number, value: number, revision: number, by: () => string): void {
     if (this.#facts.author(key, value, revision).kind !== "unknown") return;
     this.#changes.show(revision, key, value, by());
   }
@@ -104,26 +107,26 @@ export class Sights {
       const event = this.#events.record(row);
       const operation = author === undefined ? undefined : this.#operations.record(author);
       const why = text(operation === undefined ? "" : describe(operation));
-      this.#contradict(row, `was sent ${eventName(event)} at ${moment(event.atNs)}, but ${why}`, operation);
+      this.#contradict(row, `received ${eventName(event)} at ${moment(event.atNs)}, but ${why}`, operation);
     };
     const startsLater = (author: number): boolean => this.#operations.startNs.get(author) > atNs.get(row);
     if (!this.#events.isDelete(row)) {
       const author = facts.author(key.get(row), value.get(row), revision.get(row));
-      if (author.kind === "nobody") wrong(() => "nobody ever wrote that value");
-      else if (author.kind === "conflict") wrong((name) => `that revision is ${name}`, author.row);
+      if (author.kind === "none") wrong(() => "that value was never written");
+      else if (author.kind === "conflict") wrong((name) => `that revision belongs to ${name}`, author.row);
       else if (author.kind === "failed") wrong((name) => `${name} had failed`, author.row);
-      else if (author.kind === "other-revision") wrong((name) => `${name} was given another revision`, author.row);
-      else if (startsLater(author.row)) wrong((name) => `it is only ${name}`, author.row);
+      else if (author.kind === "other-revision") wrong((name) => `${name} got a different revision`, author.row);
+      else if (startsLater(author.row)) wrong((name) => `${name} had not started yet`, author.row);
       return;
     }
     const owner = facts.ownerRow(revision.get(row));
     if (owner >= 0 && !(this.#operations.isDelete(owner) && this.#operations.key.get(owner) === key.get(row))) {
-      wrong((name) => `that revision is ${name}`, owner);
+      wrong((name) => `that revision belongs to ${name}`, owner);
       return;
     }
     const author = owner >= 0 ? owner : facts.ofKey(key.get(row)).unknownDeletes[0];
-    if (author === undefined) wrong(() => "nobody deleted that key");
-    else if (startsLater(author)) wrong((name) => `it is only ${name}`, author);
+    if (author === undefined) wrong(() => "that key was never deleted");
+    else if (startsLater(author)) wrong((name) => `${name} had not started yet`, author);
   }
 
   #contradict(row: number, text: string, operation?: OperationRecord): void {

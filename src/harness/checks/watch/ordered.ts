@@ -1,7 +1,8 @@
+/** The Ordered watch guarantee. */
 import { moment } from "../findings.ts";
 import { eventName, type WatchCheck } from "./model.ts";
 
-/** Ordered: the revisions of events never go down. */
+/** Ordered: event revisions never decrease. */
 export const ordered: WatchCheck = {
   name: "Ordered",
   judge(session, { events }, wrong) {
@@ -10,7 +11,7 @@ export const ordered: WatchCheck = {
       const revision = events.revision.get(row);
       if (revision < last) {
         const event = events.record(row);
-        wrong(`was sent ${eventName(event)} after rev ${last} at ${moment(event.atNs)}`, [], event.atNs);
+        wrong(`received ${eventName(event)} after rev ${last} at ${moment(event.atNs)}`, [], event.atNs);
       }
       last = Math.max(last, revision);
     }

@@ -1,11 +1,12 @@
+/** The PrevKV watch guarantee. */
 import type { DeliveredEvent } from "../../history/watch-events.ts";
 import { content } from "../findings.ts";
 import type { Truth } from "./known-changes.ts";
 import { eventName, type WatchCheck } from "./model.ts";
 
 /**
- * PrevKV: what an event says its key held before is what the key held at the revision before. Saying nothing is always allowed:
- * that revision may be compacted, or the key was absent.
+ * PrevKV: an event's prev_kv is the key's state at the previous revision. A missing prev_kv is always allowed, since
+ * that revision may be compacted or the key may have been absent.
  */
 export const prevKv: WatchCheck = {
   name: "PrevKV",
@@ -19,8 +20,8 @@ export const prevKv: WatchCheck = {
       const problem = problemOf(row, previous, truth);
       if (problem === null) continue;
       const event = events.record(row);
-      const shown = content(event.key, event.previous ?? null);
-      wrong(`was sent ${eventName(event)} with ${shown} before it, but ${problem}`, [], event.atNs);
+      const previousText = content(event.key, event.previous ?? null);
+      wrong(`received ${eventName(event)} with prev_kv ${previousText}, but ${problem}`, [], event.atNs);
     }
     return judged;
   },
@@ -30,15 +31,15 @@ function problemOf(row: number, previous: NonNullable<DeliveredEvent["previous"]
   const { events, changes, initialRevision } = truth;
   const { modRevision, version, createRevision, value } = previous;
   const [revision, key] = [events.revision.get(row), events.key.get(row)];
-  if (modRevision >= revision) return "that is no earlier change";
+  if (modRevision >= revision) return "that is not an earlier revision";
   if (!events.isDelete(row) && !events.recreatesKey(row)) {
-    const made = events.version.get(row);
-    if (made === 1) return "the event creates the key";
-    if (made !== version + 1) return `the event makes version ${made}`;
+    const eventVersion = events.version.get(row);
+    if (eventVersion === 1) return "the event creates the key";
+    if (eventVersion !== version + 1) return `the event has version ${eventVersion}`;
   }
   const before = truth.before(revision, key);
   if (before >= 0 && changes.revision.get(before) > modRevision)
-    return `the key was changed at rev ${changes.revision.get(before)} since`;
+    return `the key was changed again at rev ${changes.revision.get(before)}`;
   const change = changes.find(modRevision, key);
   if (change < 0) return modRevision <= initialRevision ? "nothing had been written by then" : null;
   if (changes.isDelete(change)) return "that revision deleted the key";

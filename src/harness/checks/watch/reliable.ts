@@ -1,12 +1,13 @@
+/** The Reliable watch guarantee. */
 import { type Evidence, evidenceOf, evidenceOfGap, gapsOwedBetween, owedBetween } from "./expected.ts";
 import type { Truth } from "./known-changes.ts";
 import { eventName, type Session, type WatchCheck, type Wrong } from "./model.ts";
 
 /**
- * Reliable: between its first event (the start, while there was none) and the last event or progress notice a watcher was sent
- * every known change that it selects; and where it selects every change of a key, versions count on from one event to the next.
- * That what it was sent was really written, and is what others were sent, is judged by `Truth`; what it owes at the end, by
- * `checkTails`.
+ * Reliable: from its first event (or its start, if it has none) to its last event or progress notification, a session
+ * receives every known change that matches its filter. Without a type filter, a key's versions are consecutive.
+ * `KnownChanges` checks that events match real writes and each other; `checkTails` checks for missing events at the
+ * end.
  */
 export const reliable: WatchCheck = {
   name: "Reliable",
@@ -22,7 +23,7 @@ export const reliable: WatchCheck = {
     }
     start = session.events.length === 0 ? first : Math.max(start, first);
     const miss = ({ text, operations, atNs }: Evidence): void => {
-      const lack = `answers for rev ${first} to ${last} but was never sent ${text}`;
+      const lack = `covered rev ${first} to ${last} but never received ${text}`;
       wrong(lack, operations, atNs ?? lastMoment(session, truth));
     };
     let judged = session.events.length;
@@ -45,14 +46,14 @@ function countVersions(session: Session, { events }: Truth, wrong: Wrong): void 
     const [key, version, isDelete] = [events.key.get(row), events.version.get(row), events.isDelete(row)];
     const before = versions.get(key) ?? 0;
     versions.set(key, isDelete ? 0 : version);
-    // Whether a put creates its key is IsCreate's business.
+    // Whether a put may create its key is left to the IsCreate rule.
     if (isDelete || before === 0 || version === 1 || version === before + 1) continue;
     const event = events.record(row);
-    wrong(`was sent ${eventName(event)} with version ${version} after version ${before}`, [], event.atNs);
+    wrong(`received ${eventName(event)} with version ${version} after version ${before}`, [], event.atNs);
   }
 }
 
-/** When it was sent or told something last. */
+/** The time of the session's last event or notification. */
 function lastMoment({ events: rows, notices }: Session, { events }: Truth): number {
   const notice = notices.at(-1);
   const row = rows.at(-1);

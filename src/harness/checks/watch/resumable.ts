@@ -1,10 +1,11 @@
+/** The Resumable watch guarantee. */
 import { moment } from "../findings.ts";
 import { type Evidence, evidenceOf, evidenceOfGap, gapsOwedBetween, owedBetween } from "./expected.ts";
 import { eventName, type WatchCheck } from "./model.ts";
 
 /**
- * Resumable: a watch that names its start gets everything from there on. The first event is the first known change from the start
- * revision on that the watch selects: nothing below it is sent, and nothing between it and the first event is left out.
+ * Resumable: a watch with a start revision receives everything from that revision on. It receives no event below it,
+ * and its first event is the first matching change at or above it.
  */
 export const resumable: WatchCheck = {
   name: "Resumable",
@@ -19,10 +20,10 @@ export const resumable: WatchCheck = {
       first = Math.min(first, revision);
       if (revision >= from) continue;
       const event = events.record(row);
-      wrong(`was sent ${eventName(event)}, below its start at rev ${from}, at ${moment(event.atNs)}`, [], event.atNs);
+      wrong(`received ${eventName(event)}, below its start at rev ${from}, at ${moment(event.atNs)}`, [], event.atNs);
     }
     const miss = ({ text, operations }: Evidence): void => {
-      const lack = `asked for everything from rev ${from} on, was first sent rev ${first}, but never sent ${text}`;
+      const lack = `started at rev ${from} and first received rev ${first}, skipping ${text}`;
       wrong(lack, operations, events.atNs.get(head));
     };
     for (const change of owedBetween(session, truth, from, first - 1)) miss(evidenceOf(change, truth));

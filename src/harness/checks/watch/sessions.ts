@@ -1,9 +1,10 @@
+/** Splits each watcher's events and lifecycle records into sessions. */
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { WatcherRecord } from "../../model/history.ts";
 import { groupedBy, type Rows, rowsWhere, sortedBy } from "../index/rows.ts";
 import type { Notice, Session } from "./model.ts";
 
-/** What every watcher was sent and told, cut at each start. */
+/** The sessions of all watchers. Each `opened` record begins a new one. */
 export function sessionsOf(events: WatchEvents, watchers: readonly WatcherRecord[]): Session[] {
   const records = new Map<number, WatcherRecord[]>();
   for (const record of watchers) {
@@ -20,7 +21,9 @@ export function sessionsOf(events: WatchEvents, watchers: readonly WatcherRecord
   );
 }
 
-/** Of one watcher, in the order of time: rows of events, and -1 - i for the record i. */
+/**
+ * The events and records of one watcher in order of arrival. An event is its row, and record i is encoded as -1 - i.
+ */
 class Arrivals {
   readonly #events: WatchEvents;
   readonly #records: readonly WatcherRecord[];
@@ -33,7 +36,7 @@ class Arrivals {
     for (let i = 0; i < records.length; i++) arrivals[i] = -1 - i;
     arrivals.set(rows, records.length);
     this.#order = sortedBy(arrivals, (arrival) => this.#atNs(arrival));
-    this.#orderMoments();
+    this.#breakTies();
   }
 
   sessions(): Session[] {
@@ -48,10 +51,10 @@ class Arrivals {
   }
 
   /**
-   * At equal times responses count, where they were recorded; otherwise a start comes before and a notice after the events. Equal
-   * ones stay in their order, which is that of delivery.
+   * Orders arrivals with equal timestamps: by response number if recorded, otherwise `opened` before events before
+   * notifications. The sort is stable, so ties keep their delivery order.
    */
-  #orderMoments(): void {
+  #breakTies(): void {
     const order = this.#order;
     for (let begin = 0, end = 1; end <= order.length; end++) {
       if (end < order.length && this.#atNs(order[end] as number) === this.#atNs(order[begin] as number)) continue;
@@ -62,7 +65,7 @@ class Arrivals {
 
   #compare(a: number, b: number): number {
     const [one, other] = [this.#rank(a), this.#rank(b)];
-    // A start is the first response of a new count.
+    // Response numbers restart at each `opened`, so they cannot order it.
     if (one !== 0 && other !== 0) {
       const [response, another] = [this.#response(a), this.#response(b)];
       if (response !== undefined && another !== undefined) return response - another || one - other;

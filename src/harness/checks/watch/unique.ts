@@ -1,14 +1,16 @@
+/** The Unique watch guarantee. */
 import { moment } from "../findings.ts";
 import { changeName, eventName, type WatchCheck } from "./model.ts";
 
-/** Unique: no change of a key is sent twice. */
+/** Unique: no change is delivered twice. */
 export const unique: WatchCheck = {
   name: "Unique",
   judge(session, { events }, wrong) {
     const rows = session.events;
     const { revision, key } = events;
     let last = 0;
-    // The first event of the last revision; and, from the first event out of order on, the names of all.
+    // While events are in order, only the current revision's keys are tracked (from index `first`); after that, `all`
+    // changes.
     let first = 0;
     let keys: Set<number> | null = null;
     let all: Set<string> | null = null;
@@ -22,7 +24,7 @@ export const unique: WatchCheck = {
       } else keys ??= new Set(Array.from(rows.subarray(first, i), (before) => key.get(before)));
       if (all === null ? keys?.has(key.get(row)) : all.has(changeName(events, row))) {
         const event = events.record(row);
-        wrong(`was sent ${eventName(event)} twice, the second time at ${moment(event.atNs)}`, [], event.atNs);
+        wrong(`received ${eventName(event)} twice, the second time at ${moment(event.atNs)}`, [], event.atNs);
       }
       keys?.add(key.get(row));
       all?.add(changeName(events, row));

@@ -1,3 +1,4 @@
+/** Checks the events that watchers received against etcd's watch guarantees. */
 import { Operations } from "../../history/operations.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import { exemptMembers } from "../../model/exempt.ts";
@@ -20,7 +21,7 @@ import { resumable } from "./resumable.ts";
 import { sessionsOf } from "./sessions.ts";
 import { unique } from "./unique.ts";
 
-/** What etcd promises to watchers. A finding begins with the name of the promise that it breaks. */
+/** etcd's watch guarantees. Each finding starts with the name of the rule that it violates. */
 export const WATCH_CHECKS: readonly WatchCheck[] = [
   filter,
   ordered,
@@ -35,21 +36,22 @@ export const WATCH_CHECKS: readonly WatchCheck[] = [
 
 export interface WatchOptions {
   readonly initialRevision: number;
-  /** False when others may write to the store, too. */
+  /** False if other clients may write to the store too. */
   readonly exclusive: boolean;
-  /** How many there were, numbered from 0. */
+  /** Number of watchers. Their ids start at 0. */
   readonly watchers: number;
-  /** Delivered but not recorded. */
+  /** Number of events that were delivered but not recorded. */
   readonly eventsLost: number;
   /**
-   * At the end watchers were given time to catch up: from then on each answers for every acknowledged write. Null when nobody
-   * waited: what came after a watcher's last event is not judged. A watcher on a member that was silent by then proves nothing.
+   * Set if the run waited for watchers to catch up, after which each must have delivered every acknowledged write. If
+   * null, changes after a watcher's last event are not checked. A lagging watcher on an unresponsive member is
+   * inconclusive.
    */
   readonly waited: {
     readonly silentMembers: readonly string[];
-    /** Their watchers need not catch up. */
+    /** Members whose watchers need not catch up. */
     readonly exemptMembers?: readonly string[];
-    /** Events were still arriving when the wait ended. */
+    /** Whether events were still arriving when the wait ended. */
     readonly progressing?: boolean;
   } | null;
 }
@@ -57,12 +59,12 @@ export interface WatchOptions {
 export const WATCH: CheckKind = {
   name: "watch",
   label: "Watches",
-  description: "Watchers are sent every change that they asked for: once, in order, whole and as it was.",
+  description: "Watchers receive every matching change exactly once, in order, atomically per revision, and unaltered.",
   whenEmpty: "No watch event was delivered",
   rules: WATCH_CHECKS.map(({ name }) => name),
   whyNotApplicable: (plan) =>
     plan.clients.watchersPerMember === 0
-      ? "without watchers (clients.watchersPerMember) there is nothing to judge"
+      ? "requires watchers (clients.watchersPerMember)"
       : lacksWrites(plan),
   check: (records) => {
     const { operations, watchEvents, watchers, header } = records;
@@ -77,8 +79,8 @@ export const WATCH: CheckKind = {
 };
 
 /**
- * Judges what watchers were sent by each of WATCH_CHECKS, session by session, against what the whole history says of the store.
- * The summary names what was broken, or what nothing in this history put to the test.
+ * Checks every session against each of WATCH_CHECKS, using the changes known from the whole history. The summary names
+ * the violated rules, or else the rules that this history did not exercise.
  */
 export function checkWatch(
   records: Operations | readonly OperationRecord[],
@@ -89,55 +91,55 @@ export function checkWatch(
   const operations = Operations.of(records);
   const events = WatchEvents.of(eventRecords, operations.texts);
   const findings = new Findings();
-  const undecided = (summary: string): CheckResult => findings.result(WATCH, events.length, "unknown", summary);
+  const inconclusive = (summary: string): CheckResult => findings.result(WATCH, events.length, "unknown", summary);
   if (options.eventsLost > 0)
-    return undecided(`${count(options.eventsLost, "event")} came after the recorder was full.`);
-  const broken = new Map<string, number>();
+    return inconclusive(`${count(options.eventsLost, "event")} could not be recorded: the history was full.`);
+  const violations = new Map<string, number>();
   const wrong = (name: string, who: string, ...[text, involved, atNs]: Parameters<Wrong>): void => {
-    broken.set(name, (broken.get(name) ?? 0) + 1);
+    violations.set(name, (violations.get(name) ?? 0) + 1);
     findings.add(`${name}: ${who} ${text}`, involved, atNs);
   };
   const truth = new Truth(StoreFacts.of(operations, options.initialRevision), events, options.exclusive);
   for (const { event, text, operations: involved } of truth.contradictions)
     wrong(reliable.name, watcherName(event), text, involved, event.atNs);
   const sessions = sessionsOf(events, watchers);
-  // Who begins ahead of all that was written, and is sent nothing, is sent what it is owed.
+  // A watch from a future revision that receives nothing is correct, and counts as checked.
   const newest = truth.byRevision.length === 0 ? 0 : truth.changes.revision.get(truth.byRevision.at(-1) as number);
   const ahead = sessions.filter(
     ({ from, events: sent }) => newest > 0 && (from ?? 0) > newest + 1 && sent.length === 0,
   );
-  const judgedEvents = events.length + ahead.length;
-  const idle: string[] = [];
+  const checkedEvents = events.length + ahead.length;
+  const unexercised: string[] = [];
   for (const { name, judge } of WATCH_CHECKS) {
     let judged = 0;
     for (const session of sessions)
       judged += judge(session, truth, (...finding) => wrong(name, watcherName(session), ...finding));
-    if (judged === 0) idle.push(name);
+    if (judged === 0) unexercised.push(name);
   }
   const doubt = checkTails(sessions, truth, options, (session, ...finding) =>
     wrong(reliable.name, watcherName(session), ...finding),
   );
-  const heard = new Set(sessions.filter((session) => session.events.length > 0).map(({ watcher }) => watcher)).size;
-  const silent = new Set(sessions.map(({ watcher }) => watcher)).size - heard;
-  const scope = `${count(heard + silent, "watcher")}, ${count(events.length, "event")}`;
+  const active = new Set(sessions.filter((session) => session.events.length > 0).map(({ watcher }) => watcher)).size;
+  const empty = new Set(sessions.map(({ watcher }) => watcher)).size - active;
+  const scope = `${count(active + empty, "watcher")}, ${count(events.length, "event")}`;
   if (findings.total > 0) {
-    const rules = WATCH_CHECKS.map(({ name }) => name).filter((name) => broken.has(name));
-    const names = rules.map((name) => `${name} (${broken.get(name)})`);
-    return { ...findings.result(WATCH, judgedEvents, "valid", `${scope}: broken: ${names.join(", ")}.`), rules };
+    const rules = WATCH_CHECKS.map(({ name }) => name).filter((name) => violations.has(name));
+    const names = rules.map((name) => `${name} (${violations.get(name)})`);
+    return { ...findings.result(WATCH, checkedEvents, "valid", `${scope}: violated ${names.join(", ")}.`), rules };
   }
-  if (doubt !== null) return undecided(`${scope}: ${doubt}.`);
-  const none = `none missing${options.waited === null ? " up to each watcher's last" : ""}`;
-  const seen = silent > 0 ? ` (${count(silent, "watcher")} saw none)` : "";
-  const untested = idle.length > 0 ? `; not put to the test: ${idle.join(", ")}` : "";
+  if (doubt !== null) return inconclusive(`${scope}: ${doubt}.`);
+  const none = `none missing${options.waited === null ? " up to each watcher's last event" : ""}`;
+  const seen = empty > 0 ? ` (${count(empty, "watcher")} received none)` : "";
+  const untested = unexercised.length > 0 ? `; not exercised: ${unexercised.join(", ")}` : "";
   return findings.result(
     WATCH,
-    judgedEvents,
+    checkedEvents,
     "valid",
-    `${scope}: all in order, none twice, ${none}${seen}${untested}.`,
+    `${scope}: in order, no duplicates, ${none}${seen}${untested}.`,
   );
 }
 
-/** What each watcher's last session owed at the end. Returns why that cannot be told, or null. */
+/** Checks that each watcher's last session caught up. Returns why the check is inconclusive, or null. */
 function checkTails(
   sessions: readonly Session[],
   truth: Truth,
@@ -150,30 +152,30 @@ function checkTails(
   for (let watcher = 0; watcher < options.watchers; watcher++) {
     const session = latest.get(watcher);
     if (session === undefined) {
-      doubt = `nothing is recorded of watcher ${watcher}`;
+      doubt = `the history has no record of watcher ${watcher}`;
       continue;
     }
     if (options.waited === null || options.waited.exemptMembers?.includes(session.member)) continue;
-    const owed = newestOwed(session, truth);
-    if (owed < 0) continue;
+    const missing = newestMissing(session, truth);
+    if (missing < 0) continue;
     if (options.waited.silentMembers.includes(session.member)) {
-      doubt = `${session.member} was silent at the end, and watcher ${watcher} with it`;
+      doubt = `${session.member} was unresponsive at the end, so watcher ${watcher} could not catch up`;
       continue;
     }
     if (options.waited.progressing === true) {
       doubt = `watcher ${watcher} on ${session.member} was still catching up when the wait ended`;
       continue;
     }
-    const operation = operations.record(changes.write.get(owed));
-    const revision = changes.revision.get(owed);
-    const text = `got to rev ${session.last} and no further, but rev ${revision} had been acknowledged: ${describe(operation)}`;
+    const operation = operations.record(changes.write.get(missing));
+    const revision = changes.revision.get(missing);
+    const text = `stopped at rev ${session.last}, but rev ${revision} had been acknowledged: ${describe(operation)}`;
     wrong(session, text, [operation], operation.endNs);
   }
   return doubt;
 }
 
-/** The newest change that was acknowledged and not sent; -1: there is none. */
-function newestOwed(session: Session, { byRevision, changes, operations }: Truth): number {
+/** The newest acknowledged change that the session should have received after its last event, or -1. */
+function newestMissing(session: Session, { byRevision, changes, operations }: Truth): number {
   const { revision, key, write } = changes;
   for (let i = byRevision.length - 1; i >= 0; i--) {
     const change = byRevision[i] as number;
@@ -184,7 +186,7 @@ function newestOwed(session: Session, { byRevision, changes, operations }: Truth
   return -1;
 }
 
-/** Whether watchers were given time to catch up, and which members were silent by then. */
+/** The details of the final wait for watchers, or null if the run did not wait. */
 function waitedFor({ events, header }: RunTables): WatchOptions["waited"] {
   const waited = events.find((event) => event.kind === "watchers-waited");
   if (waited === undefined) return null;

@@ -1,4 +1,4 @@
-/** What is said to be in order without a search is what the search puts in order. */
+/** The fast path of the linearizability check accepts only keys that the full search accepts. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
@@ -25,10 +25,10 @@ const SHAPE = {
   serializable: 0,
   writes: 60,
 };
-/** Where others write, too, nobody knows which revisions are taken. */
+/** The free-revision count for a shared store, where any revision may be free. */
 const unlimited = (): number => Number.POSITIVE_INFINITY;
 
-/** Some answers come from elsewhere, or at another time. */
+/** Corrupts about 4% of the operations by delaying them or swapping in another operation's outcome. */
 function shuffled(prng: Prng, operations: readonly OperationRecord[]): OperationRecord[] {
   return operations.map((operation) => {
     const { request, startNs, endNs } = operation;
@@ -42,7 +42,7 @@ function shuffled(prng: Prng, operations: readonly OperationRecord[]): Operation
   });
 }
 
-test("without a search only that is in order which a search puts in order, and most of it is", () => {
+test("the fast path accepts only keys that the search accepts, and over a third of those", () => {
   const seen = { ordered: 0, valid: 0, invalid: 0 };
   fc.assert(
     fc.property(fc.nat(), fc.boolean(), fc.boolean(), (seed, isRight, exclusive) => {
@@ -65,11 +65,11 @@ test("without a search only that is in order which a search puts in order, and m
     }),
     { numRuns: 200 },
   );
-  equal(seen.invalid > runs(200) / 10, true, `${seen.invalid} were broken`);
+  equal(seen.invalid > runs(200) / 10, true, `${seen.invalid} were invalid`);
   equal(seen.ordered > seen.valid / 3, true, `${seen.ordered} of ${seen.valid} needed no search`);
 });
 
-test("a key that was created by a put nobody saw needs no search, if there was a time for that put", () => {
+test("the fast path explains a key created by an unobserved put, if that put fits in time", () => {
   const isOrdered = (putMs: number, absentAt: number): boolean => {
     const history = new HistoryBuilder()
       .put("a", "1", 2, { at: [0, 10] })
@@ -87,7 +87,7 @@ test("a key that was created by a put nobody saw needs no search, if there was a
     return ordered;
   };
   equal(isOrdered(40, 5), true);
-  // Its revision had been read already, and the key was not there; its effect had been read before it was called.
+  // Illegal: a read at the put's revision found the key absent; or the put's effect was read before it started.
   equal(isOrdered(40, 6), false);
   equal(isOrdered(120, 5), false);
 });

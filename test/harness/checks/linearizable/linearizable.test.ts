@@ -1,3 +1,4 @@
+/** The linearizability check, on hand-written anomalies and against a brute-force model of etcd. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
@@ -16,8 +17,8 @@ function check(history: HistoryBuilder): CheckResult {
 function expect(history: HistoryBuilder, verdict: string, finding?: RegExp): void {
   const result = check(history);
   equal(result.verdict, verdict, JSON.stringify(result, null, 1));
-  // The slow twin confirms every hand-made verdict.
-  equal(storeLinearizable(history.operations), verdict === "valid", "the twin disagrees with the expected verdict");
+  // The brute-force reference model confirms every expected verdict.
+  equal(storeLinearizable(history.operations), verdict === "valid", "the reference model disagrees with the expected verdict");
   if (finding !== undefined) match(result.findings[0]?.text ?? "", finding);
 }
 
@@ -30,7 +31,7 @@ test("a write, a read of it and a read of what was never written", () => {
   expect(fine.get("b", null, 2, { at: [20, 30] }), "valid");
 });
 
-test("an operation under way may be seen or not", () => {
+test("a write in flight may or may not be visible", () => {
   const seen = history()
     .put("a", "1", 2, { at: [0, 100] })
     .get("a", kv("1", 2), 2, { at: [20, 30] });
@@ -41,14 +42,14 @@ test("an operation under way may be seen or not", () => {
   expect(unseen, "valid");
 });
 
-test("what was seen once may not be unseen afterwards, though the write is still under way", () => {
+test("a write that was read once stays visible, even while it is still in flight", () => {
   const flicker = history()
     .put("a", "1", 2, { at: [0, 100] })
     .get("a", kv("1", 2), 2, { at: [20, 30] });
   expect(flicker.get("a", null, 1, { at: [40, 50] }), "invalid", /rev 1 from n1 at 0\.040 s, 10 ms after rev 2/);
 });
 
-test("intervals are closed: an answer and a call at the same moment are concurrent", () => {
+test("intervals are closed: a response and a request at the same instant are concurrent", () => {
   expect(
     history()
       .put("a", "1", 2, { at: [0, 10] })
@@ -57,7 +58,7 @@ test("intervals are closed: an answer and a call at the same moment are concurre
   );
 });
 
-test("a stale read is named with both revisions and the time between", () => {
+test("a stale read's finding names both revisions and the time between them", () => {
   const stale = history()
     .put("a", "1", 2, { at: [0, 10] })
     .put("a", "2", 3, { at: [20, 1_000], client: 3, member: "n2" })
@@ -69,29 +70,29 @@ test("a stale read is named with both revisions and the time between", () => {
   );
 });
 
-test("a read at a fresh revision that shows an old value lacks a write", () => {
+test("a read that returns an old value at a new revision is a violation", () => {
   const lost = history()
     .put("a", "1", 2, { at: [0, 10] })
     .put("a", "2", 3, { at: [20, 30] })
     .put("b", "3", 4, { at: [40, 50] });
-  expect(lost.get("a", kv("1", 2), 4, { at: [60, 70] }), "invalid", /by then rev 3 was client 1's put of a = 2/);
+  expect(lost.get("a", kv("1", 2), 4, { at: [60, 70] }), "invalid", /a newer write existed: rev 3 was client 1's put of a = 2/);
 });
 
 test("a lost write: acknowledged, then absent", () => {
   const lost = history()
     .put("a", "1", 2, { at: [0, 10] })
     .get("a", null, 2, { at: [20, 30] });
-  expect(lost, "invalid", /was shown no a, but rev 2 was client 0's put of a = 1 .*nobody deleted it/);
+  expect(lost, "invalid", /saw no a, but rev 2 was client 0's put of a = 1 .*the key was not deleted since/);
 });
 
 test("one revision given to two writes", () => {
   const twice = history()
     .put("a", "1", 2, { at: [0, 10] })
     .put("b", "2", 2, { at: [0, 10] });
-  expect(twice, "invalid", /answered with rev 2 by n1 at 0\.000 s, but so was client 0's put of a = 1/);
+  expect(twice, "invalid", /got rev 2 from n1 at 0\.000 s, but so did client 0's put of a = 1/);
 });
 
-test("a revision that jumps over one nobody made", () => {
+test("a revision gap that no write explains", () => {
   const skipped = history()
     .put("a", "1", 2, { at: [0, 10] })
     .put("a", "2", 4, { at: [20, 30] });
@@ -106,16 +107,16 @@ test("a write that got a revision not above one acknowledged before its call", (
   const low = history()
     .put("a", "1", 3, { at: [0, 10] })
     .put("b", "2", 2, { at: [20, 30] });
-  expect(low, "invalid", /put of b = 2 was answered with rev 2 by n1 at 0\.020 s, 10 ms after rev 3/);
+  expect(low, "invalid", /put of b = 2 got rev 2 from n1 at 0\.020 s, 10 ms after rev 3/);
 });
 
-test("a value that nobody wrote, one whose write had failed, one of another revision", () => {
+test("a read of a value that was never written, whose write failed, or that has another revision", () => {
   const written = (): HistoryBuilder =>
     history()
       .put("a", "1", 2, { at: [0, 10] })
       .put("b", "1", 3, { at: [20, 30] });
   const at = { at: [40, 50] } as const;
-  expect(written().get("c", kv("9", 3), 3, at), "invalid", /that revision is client 1's put of b = 1/);
+  expect(written().get("c", kv("9", 3), 3, at), "invalid", /that revision belongs to client 1's put of b = 1/);
   const failed = history()
     .put("a", "1", "failed", { at: [0, 10] })
     .get("a", kv("1", 2), 2, at);
@@ -129,14 +130,14 @@ test("a value that nobody wrote, one whose write had failed, one of another revi
   const phantom = history()
     .put("b", "x", "unknown", { at: [0, 10] })
     .get("a", kv("1", 2), 2, at);
-  expect(phantom, "invalid", /nobody ever wrote that value/);
+  expect(phantom, "invalid", /that value was never written/);
 });
 
 test("a read of a write that had not begun", () => {
   const early = history()
     .get("a", kv("1", 2), 2, { at: [0, 10] })
     .put("a", "1", 2, { at: [20, 30] });
-  expect(early, "invalid", /it is only client 1's put of a = 1 \(n1, called at 0\.020 s\), after the read had ended/);
+  expect(early, "invalid", /but client 1's put of a = 1 \(n1, called at 0\.020 s\) started after the read had ended/);
   const unknown = history()
     .get("a", kv("1", 2), 2, { at: [0, 10] })
     .put("a", "1", "unknown", { at: [20, 30] });
@@ -157,7 +158,7 @@ test("a version that was skipped or repeated", () => {
   expect(two().get("a", kv("2", 3), 3, { at: [40, 50] }), "invalid");
 });
 
-test("deletes: of something, of nothing, and with the wrong count", () => {
+test("deletes of an existing key, of an absent key, and with the wrong count", () => {
   const deleted = history()
     .put("a", "1", 2, { at: [0, 10] })
     .delete("a", 1, 3, { at: [20, 30] });
@@ -177,11 +178,11 @@ test("deletes: of something, of nothing, and with the wrong count", () => {
       .put("b", "1", 2, { at: [0, 10] })
       .delete("a", 1, 3, { at: [20, 30] }),
     "invalid",
-    /no order allows/,
+    /no linearization exists/,
   );
 });
 
-test("an unknown write may be seen late, once it is seen it stays", () => {
+test("an unknown write may become visible late, but then stays visible", () => {
   const unknown = (): HistoryBuilder =>
     history()
       .put("a", "1", 2, { at: [0, 10] })
@@ -207,11 +208,11 @@ test("an unknown write cannot have a revision that was acknowledged before its c
   expect(
     read,
     "invalid",
-    /client 2's put of a = 1 .* was read as rev 3, but had been called after rev 4 was acknowledged/,
+    /client 2's put of a = 1 .* was read as rev 3, but started after rev 4 was acknowledged/,
   );
 });
 
-test("an unknown write that nobody saw explains a revision and a version, but only once", () => {
+test("an unobserved unknown write explains a revision and a version, but only once", () => {
   const hidden = (): HistoryBuilder =>
     history()
       .put("a", "1", 2, { at: [0, 10] })
@@ -221,13 +222,13 @@ test("an unknown write that nobody saw explains a revision and a version, but on
   expect(
     hidden().get("a", kv("3", 4, 4, 2), 4, { at: [60, 70] }),
     "invalid",
-    /put of a = 3 was answered with rev 4 .*: no order allows that, for .* a was at version 1 or at version 2 by a write of unknown outcome, and client 3's get of a .* was shown a = 3 \(rev 4, version 4\)/,
+    /put of a = 3 got rev 4 .*: no linearization exists, because .* left a at version 1 or at version 2 by a write of unknown outcome, and client 3's get of a .* saw a = 3 \(rev 4, version 4\)/,
   );
   const crowded = history()
     .put("a", "1", 2, { at: [0, 10] })
     .put("a", "2", "unknown", { at: [20, 30] })
     .put("a", "3", 3, { at: [40, 50] });
-  // Between revisions 2 and 3 there is no room for a hidden write, whatever the version says.
+  // There is no free revision between 2 and 3 for a hidden write, so version 3 is impossible.
   expect(crowded.get("a", kv("3", 3, 3, 2), 3, { at: [60, 70] }), "invalid");
 });
 
@@ -259,7 +260,7 @@ test("values that are not unique: several unknown puts share several revisions",
   expect(thrice.get("a", kv("1", 4, 3, 2), 4, { at: [60, 70] }), "invalid");
 });
 
-test("a creation that only a later version shows has an author too", () => {
+test("a create revision that only a later version reveals needs a write too", () => {
   const created = (): HistoryBuilder =>
     history()
       .put("a", "1", "unknown", { at: [0, 10] })
@@ -273,7 +274,7 @@ test("a creation that only a later version shows has an author too", () => {
   );
 });
 
-test("unknown reads and failed writes are no evidence; no answer at all is nothing to judge", () => {
+test("a history without any successful operation is inconclusive", () => {
   const nothing = history()
     .get("a", null, "unknown", { at: [0, 10] })
     .put("a", "1", "failed", { at: [0, 10] });
@@ -281,9 +282,9 @@ test("unknown reads and failed writes are no evidence; no answer at all is nothi
   equal(check(history()).verdict, "unknown");
 });
 
-test("an exhausted budget is unknown, but what was found stays invalid", () => {
+test("an exhausted budget is inconclusive, unless an anomaly was already found", () => {
   const budget = { steps: 0, expired: () => false };
-  // Which of two puts was read has to be searched for: they wrote the same.
+  // The two puts wrote the same value, so only a search can tell which one was read.
   const fine = history()
     .put("a", "1", "unknown", { at: [0, 10] })
     .put("a", "1", "unknown", { at: [20, 30] })
@@ -294,14 +295,14 @@ test("an exhausted budget is unknown, but what was found stays invalid", () => {
   equal(checkLinearizable(stale.operations, { initialRevision: 1, budget }).verdict, "invalid");
 });
 
-test("the summary counts the harness's own reads apart", () => {
+test("the summary counts the harness's final reads separately", () => {
   const kept = history()
     .put("a", "1", 2, { at: [0, 10] })
     .get("a", kv("1", 2), 2, { at: [20, 30], phase: "final" });
-  const scope = "1 operation on 1 key (0 writes of unknown outcome), and 1 read at the end";
-  equal(check(kept).summary, `${scope}, took effect in an order that respects real time.`);
+  const scope = "1 operation on 1 key (0 writes of unknown outcome) and 1 final read";
+  equal(check(kept).summary, `${scope}: linearizable.`);
   const lost = kept.get("a", null, 2, { at: [40, 50], phase: "final" });
-  equal(check(lost).summary, `${scope.replace("1 read", "2 reads")}: 1 contradiction.`);
+  equal(check(lost).summary, `${scope.replace("1 final read", "2 final reads")}: 1 anomaly.`);
 });
 
 test("serializable reads are left out unless asked for", () => {
@@ -312,7 +313,7 @@ test("serializable reads are left out unless asked for", () => {
   equal(checkLinearizable(stale.operations, { initialRevision: 1, serializableToo: true }).verdict, "invalid");
 });
 
-test("with other writers in the store missing revisions prove nothing, the rest still does", () => {
+test("in a shared store revision gaps are allowed, but other anomalies are still found", () => {
   const options = { initialRevision: 1, exclusive: false };
   const skipped = history().put("a", "1", 7, { at: [0, 10] });
   equal(checkLinearizable(skipped.operations, options).verdict, "valid");
@@ -332,7 +333,7 @@ const SMALL: Shape = {
   tickNs: 2.5e5,
 };
 
-/** Up to two answers changed by a little: most of these are wrong, some are not. */
+/** Slightly alters up to two responses. Most results are not linearizable, but some are. */
 function disturb(prng: Prng, operations: readonly OperationRecord[]): OperationRecord[] {
   const disturbed = [...operations];
   for (let i = prng.below(3); i > 0; i--) {
@@ -364,7 +365,7 @@ function smallHistory(seed: number, unknown: number): OperationRecord[] {
   ).filter((operation) => operation.outcome.kind !== "failed");
 }
 
-test("without unknown outcomes the check decides exactly what trying every order decides", () => {
+test("without unknown outcomes the check agrees exactly with brute force", () => {
   const counts = { valid: 0, invalid: 0 };
   fc.assert(
     fc.property(fc.nat(), (seed) => {
@@ -378,7 +379,7 @@ test("without unknown outcomes the check decides exactly what trying every order
   equal(Math.min(counts.valid, counts.invalid) > 300, true, JSON.stringify(counts));
 });
 
-test("with unknown outcomes the check never accuses a linearizable history and misses few others", () => {
+test("with unknown outcomes the check has no false positives and few false negatives", () => {
   const counts = { valid: 0, caught: 0, missed: 0 };
   fc.assert(
     fc.property(fc.nat(), (seed) => {

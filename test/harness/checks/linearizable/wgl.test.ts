@@ -1,3 +1,4 @@
+/** The linearizability search, on recorded Jepsen histories and against brute force. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { appendModel } from "../../../../src/harness/checks/linearizable/append-model.ts";
@@ -32,7 +33,7 @@ test("4 histories of a store with append get their known verdicts, key by key", 
   for (const name of ["c01-ok", "c01-bad", "c10-ok", "c10-bad"]) {
     const histories = [...parseAppendLog(readRecorded(`kv-histories/${name}.txt`)).values()];
     const operations = histories.flatMap((history) => history.known);
-    equal(operations.length > 30, true, "the file was understood");
+    equal(operations.length > 30, true, "the file was parsed");
     const searches = histories.map((history) => {
       const observed = history.known.filter(({ input }) => input.kind === "get").map(({ input }) => input.value);
       return new LinearizationSearch(appendModel(new Set(observed)), history);
@@ -73,7 +74,7 @@ test("the search agrees with trying every order, unknown outcomes included", () 
   equal(Math.min(counts.valid, counts.invalid) > 1_000, true, JSON.stringify(counts));
 });
 
-test("a search cut into slices decides what a search in one go decides", () => {
+test("a search run in slices reaches the same verdict as an uninterrupted one", () => {
   fc.assert(
     fc.property(history, fc.integer({ min: 1, max: 5 }), ({ known, unknown }, slice) => {
       const cut = { known, uncertain: uncertainClasses(unknown) };
@@ -86,7 +87,7 @@ test("a search cut into slices decides what a search in one go decides", () => {
   );
 });
 
-test("what returned before the contradiction is linearizable, with it it is not", () => {
+test("the operations that returned before the counterexample are linearizable", () => {
   fc.assert(
     fc.property(history, ({ known, unknown }) => {
       const uncertain = uncertainClasses(unknown);
@@ -98,7 +99,7 @@ test("what returned before the contradiction is linearizable, with it it is not"
         const other = known.find((candidate) => candidate.id === id) as KnownOperation<RegisterInput>;
         equal(other.start <= blocked.end && other.end >= blocked.end, true);
       }
-      // An operation that had not returned when the contradiction arose may have taken effect: then it is an unknown one.
+      // An operation still in flight at the counterexample may have taken effect, so treat it as unknown.
       const order = [...known].sort((a, b) => a.end - b.end || a.start - b.start || a.id - b.id);
       const before = order.slice(0, order.indexOf(blocked));
       const later = order.slice(order.indexOf(blocked)).filter(({ input }) => !registerModel.isPure(input));
@@ -108,8 +109,8 @@ test("what returned before the contradiction is linearizable, with it it is not"
   );
 });
 
-test("an exhausted budget or a full memory is unknown, never a verdict", () => {
-  // Twelve concurrent writes and a read of something nobody wrote: every subset has to be tried.
+test("running out of steps, time or memory gives the verdict unknown", () => {
+  // Twelve concurrent writes and a read of a value that was never written: every subset has to be tried.
   const known: KnownOperation<RegisterInput>[] = Array.from({ length: 12 }, (_, id) => ({
     id,
     start: 0,
@@ -119,9 +120,9 @@ test("an exhausted budget or a full memory is unknown, never a verdict", () => {
   known.push({ id: 12, start: 0, end: 100, input: { kind: "read", value: "phantom" } });
   const tight = { known, uncertain: [] };
   equal(new LinearizationSearch(registerModel, tight).run(1_000), "unknown");
-  const forgetful = new LinearizationSearch(registerModel, tight, 100);
-  equal(forgetful.run(GENEROUS), "unknown");
-  equal(forgetful.run(GENEROUS), "unknown");
+  const limited = new LinearizationSearch(registerModel, tight, 100);
+  equal(limited.run(GENEROUS), "unknown");
+  equal(limited.run(GENEROUS), "unknown");
   deepEqual(runPartitions([new LinearizationSearch(registerModel, tight)], { steps: GENEROUS, expired: () => true }), [
     "unknown",
   ]);

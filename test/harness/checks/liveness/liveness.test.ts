@@ -1,4 +1,4 @@
-/** Liveness on made-up runs: which errors fail a run, which are excused, and which leave it inconclusive. */
+/** The liveness check on synthetic runs: which errors fail a run, which are excused, and which make it inconclusive. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkConverged } from "../../../../src/harness/checks/converged.ts";
@@ -40,8 +40,8 @@ const END = {
   waitedNs: 20 * S,
 } as const;
 
-interface Scene extends Partial<Omit<LivenessOptions, "thresholds">> {
-  /** For the put at this second: the reason of its error, or the seconds that it takes to succeed. Default: 0.001. */
+interface Scenario extends Partial<Omit<LivenessOptions, "thresholds">> {
+  /** The result of the put at this second: an error reason, or the seconds that it takes to succeed. Default: 0.001. */
   readonly put?: (second: number, member: string, i: number) => string | number | false;
   readonly form?: "look-back";
   readonly phase?: Partial<Phase>;
@@ -51,7 +51,7 @@ interface Scene extends Partial<Omit<LivenessOptions, "thresholds">> {
 }
 
 /** 1,200 puts in 40 s, through three members in turn, with a deadline of 2 s. */
-function runOf({ put = () => false, form, phase, events = [], end, thresholds = [], ...options }: Scene) {
+function runOf({ put = () => false, form, phase, events = [], end, thresholds = [], ...options }: Scenario) {
   let revision = 1;
   const records = Array.from({ length: 1200 }, (_, id): OperationRecord => {
     const [startNs, member] = [Math.round((id * S) / 30), MEMBERS[id % 3] as string];
@@ -94,13 +94,13 @@ function runOf({ put = () => false, form, phase, events = [], end, thresholds = 
   return { records, events: all, liveness };
 }
 
-function evidenceOf(scene: Scene) {
-  const { records, events, liveness } = runOf(scene);
+function evidenceOf(scenario: Scenario) {
+  const { records, events, liveness } = runOf(scenario);
   return checkLiveness({ header: HEADER, operations: Operations.of(records), events }, liveness);
 }
 
-const kindOf = (scene: Scene): string =>
-  evidenceOf(scene)
+const kindOf = (scenario: Scenario): string =>
+  evidenceOf(scenario)
     .map(({ kind }) => kind)
     .join();
 const between = (from: number, to: number, reason: string) => (second: number) =>
@@ -140,7 +140,7 @@ test("a class whose few fault-free requests mostly fail is inconclusive, not a p
   assert.deepEqual(
     evidenceOf({ events, put: failing(8) }).map(({ kind, summary }) => `${kind}: ${summary}`),
     [
-      `inconclusive: Liveness is not decided: 8 of 9 put requests failed with no fault active, but fewer than 10 in any interval; most frequent error: ${DEADLINE_REASON}`,
+      `inconclusive: Liveness is inconclusive: 8 of 9 put requests failed with no fault active, but fewer than 10 in any interval; most frequent error: ${DEADLINE_REASON}`,
     ],
   );
   assert.equal(kindOf({ events, put: failing(5) }), "inconclusive");
@@ -227,14 +227,14 @@ test("a starved host makes the timeouts that it can explain inconclusive, and no
 });
 
 test("requests that later ones overtook were lost by the store, however slow the host, unless an election explains it", () => {
-  const scene: Scene = {
+  const scenario: Scenario = {
     put: (second, _, i) => second >= 10 && second < 14 && i % 20 > 0 && DEADLINE_REASON,
     starvation: starved(0, 62),
     events: fault(25, 40),
   };
-  assert.equal(kindOf(scene), "liveness");
+  assert.equal(kindOf(scenario), "liveness");
   const leaders = [0, 12].map((at, term): RunEvent => ({ atNs: at * S, kind: "leader", member: "n1", term }));
-  assert.equal(kindOf({ ...scene, events: [...fault(25, 40), ...leaders] }), "inconclusive");
+  assert.equal(kindOf({ ...scenario, events: [...fault(25, 40), ...leaders] }), "inconclusive");
 });
 
 test("a member that never serves again fails the run, unless something else explains it", () => {
@@ -271,13 +271,13 @@ test("a member that refused to start is exempt, and so is a cluster that loses i
   assert.equal(kindOf({ put: between(20, 40, NO_LEADER), events: [exit, refused("n2", 5)] }), "liveness");
 });
 
-test("convergence is not required of a member that refused to start, nor of a fence written afterwards", () => {
+test("convergence is not required of a member that refused to start, nor for a marker write that follows it", () => {
   const verdictOf = (revisions: Record<string, number>, ...more: RunEvent[]): string => {
     const { records, events } = runOf({ end: { revisions }, events: more });
-    const [fence, last] = [records[1199] as OperationRecord, 1201];
+    const [marker, last] = [records[1199] as OperationRecord, 1201];
     const kv = { value: "v1199", createRevision: 2, modRevision: last, version: 1200 };
     const read: OperationRecord = {
-      ...fence,
+      ...marker,
       id: 1200,
       phase: FINAL_PHASE,
       request: { kind: "get", key: "k", serializable: false },
@@ -285,7 +285,7 @@ test("convergence is not required of a member that refused to start, nor of a fe
       endNs: 71 * S,
       outcome: { kind: "ok", response: { kind: "get", revision: last, kv } },
     };
-    const all = [...records.slice(0, -1), { ...fence, phase: FINAL_PHASE }, read];
+    const all = [...records.slice(0, -1), { ...marker, phase: FINAL_PHASE }, read];
     return checkConverged(all, events, { initialRevision: 1, members: MEMBERS, exclusive: false }).verdict;
   };
   assert.equal(verdictOf({ n1: 1200, n2: -1, n3: 1200 }), "unknown");

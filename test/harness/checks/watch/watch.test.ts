@@ -1,3 +1,4 @@
+/** The watch check as a whole: missing events, unknown outcomes, the final wait, and mutated histories. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
@@ -8,7 +9,7 @@ import fc from "../../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "../builder.ts";
 import { type Simulated, simulate } from "../simulated.ts";
 
-/** Nobody waited for the watchers: what came after their last event is not judged. */
+/** Options for a run that did not wait for watchers, so changes after their last event are not checked. */
 const OPEN_END = { initialRevision: 1, exclusive: true, watchers: 0, eventsLost: 0, waited: null };
 
 function check(history: Pick<HistoryBuilder, "operations" | "watchEvents" | "watchers">): CheckResult {
@@ -28,7 +29,7 @@ const written = (): HistoryBuilder =>
     .put("a", "2", 3, { at: [20, 30] })
     .delete("a", 1, 4, { at: [40, 50] });
 
-test("everything in order is valid, and a late watcher need not see what was before it", () => {
+test("everything in order is valid, and a late watcher need not see earlier events", () => {
   const all = written()
     .opened(1, 2, 0)
     .event(1, "a", "1", 2, 1, 11)
@@ -39,16 +40,16 @@ test("everything in order is valid, and a late watcher need not see what was bef
   expect(written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11), "valid");
 });
 
-test("a gap: an acknowledged write between two events, or before a progress notice, was never sent", () => {
+test("an acknowledged write missing between two events, or before a progress notification, is reported", () => {
   const gap = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).event(1, "a", null, 4, 0, 51);
-  expect(gap, "invalid", /watcher 1 on n1 answers for rev 2 to 4 but was never sent rev 3: client 1's put of a = 2/);
+  expect(gap, "invalid", /watcher 1 on n1 covered rev 2 to 4 but never received rev 3: client 1's put of a = 2/);
   const first = written().opened(1, 2, 0).event(1, "a", "2", 3, 2, 31);
-  expect(first, "invalid", /never sent rev 2/);
+  expect(first, "invalid", /skipping rev 2/);
   const progress = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).progress(1, 3, 60);
-  expect(progress, "invalid", /never sent rev 3/);
+  expect(progress, "invalid", /never received rev 3/);
 });
 
-test("a gap that only another watcher shows: a write of unknown outcome", () => {
+test("a missing write of unknown outcome is reported if another watcher received it", () => {
   const history = new HistoryBuilder()
     .put("a", "1", "unknown", { at: [0, 10] })
     .put("b", "2", 3, { at: [20, 30] })
@@ -60,12 +61,12 @@ test("a gap that only another watcher shows: a write of unknown outcome", () => 
   expect(
     history.event(2, "b", "2", 3, 1, 32),
     "invalid",
-    /watcher 2 on n2 .* never sent rev 2 \(put of a = 1\), which watcher 1/,
+    /watcher 2 on n2 .* skipping rev 2 \(put of a = 1\), which watcher 1/,
   );
 });
 
-/** Revision 3 is a put of b of which nobody heard; the watcher was not sent it. */
-const unheard = (): HistoryBuilder =>
+/** Revision 3 is a put of b with an unknown outcome, which `sentTheRest` does not deliver. */
+const unacknowledged = (): HistoryBuilder =>
   new HistoryBuilder()
     .put("a", "1", 2, { at: [0, 10] })
     .put("b", "2", "unknown", { at: [20, 30] })
@@ -73,68 +74,68 @@ const unheard = (): HistoryBuilder =>
 const sentTheRest = (history: HistoryBuilder): HistoryBuilder =>
   history.event(1, "a", "1", 2, 1, 11).event(1, "a", "3", 4, 2, 51);
 
-test("a gap that only a read shows, or what another watcher was told of the time before: a write of unknown outcome", () => {
-  const read = unheard()
+test("a missing write of unknown outcome is reported if a read or a prev_kv observed it", () => {
+  const read = unacknowledged()
     .get("b", kv("2", 3), 4, { at: [60, 70], client: 7 })
     .opened(1, 2, 0);
-  const shown = /watcher 1 on n1 .* never sent rev 3 \(put of b = 2\), which was shown to client 7's get of b/;
+  const shown = /watcher 1 on n1 .* never received rev 3 \(put of b = 2\), which was seen by client 7's get of b/;
   expect(sentTheRest(read), "invalid", shown);
-  const told = unheard()
+  const withPrevKv = unacknowledged()
     .delete("b", 1, 5, { at: [60, 70] })
     .opened(1, 2, 0)
     .opened(2, 5, 0)
     .event(2, "b", null, 5, 0, 71, { previous: kv("2", 3) });
-  const before = /never sent rev 3 \(put of b = 2\), which was shown to watcher 2 on n2 with rev 5 \(delete of b\)/;
-  expect(sentTheRest(told), "invalid", before);
-  // A value that nobody can have put there is the fault of who showed it.
-  const phantom = unheard()
+  const before = /never received rev 3 \(put of b = 2\), which was seen by watcher 2 on n2 with rev 5 \(delete of b\)/;
+  expect(sentTheRest(withPrevKv), "invalid", before);
+  // An impossible value is the read's anomaly, not the watcher's.
+  const phantom = unacknowledged()
     .get("b", kv("never put", 3), 4, { at: [60, 70] })
     .opened(1, 2, 0, { from: "a", to: "b", kinds: "all" });
   expect(sentTheRest(phantom), "valid");
 });
 
-test("a gap that nothing shows but the revisions: nobody else writes, and the watcher asked for every key", () => {
-  const gap = /watcher 1 on n1 answers for rev 2 to 4 but was never sent rev 3, a write, of unknown outcome/;
-  expect(sentTheRest(unheard().opened(1, 2, 0)), "invalid", gap);
-  expect(sentTheRest(unheard().opened(1, 2, 0, { from: "", to: null, kinds: "all" })), "invalid", gap);
+test("a gap in the revisions is reported if the store is exclusive and the watch covers every key", () => {
+  const gap = /watcher 1 on n1 covered rev 2 to 4 but never received rev 3, a write of unknown outcome/;
+  expect(sentTheRest(unacknowledged().opened(1, 2, 0)), "invalid", gap);
+  expect(sentTheRest(unacknowledged().opened(1, 2, 0, { from: "", to: null, kinds: "all" })), "invalid", gap);
   const some = [
     { from: "", to: "b", kinds: "all" },
     { from: "", to: null, kinds: "puts" },
   ] as const;
-  for (const selects of some) expect(sentTheRest(unheard().opened(1, 2, 0, selects)), "valid");
-  const upper = unheard()
+  for (const selects of some) expect(sentTheRest(unacknowledged().opened(1, 2, 0, selects)), "valid");
+  const upper = unacknowledged()
     .put("c", "4", 5, { at: [60, 70] })
     .opened(1, 2, 0, { from: "c", to: null, kinds: "all" });
   expect(upper.event(1, "c", "4", 5, 1, 71), "valid");
-  const { operations, watchEvents, watchers } = sentTheRest(unheard().opened(1, 2, 0));
+  const { operations, watchEvents, watchers } = sentTheRest(unacknowledged().opened(1, 2, 0));
   equal(checkWatch(operations, watchEvents, watchers, { ...OPEN_END, exclusive: false }).verdict, "valid");
-  const late = unheard().opened(1, 2, 0).event(1, "a", "3", 4, 2, 51);
-  expect(late, "invalid", /asked for everything from rev 2 on, was first sent rev 4, but never sent rev 3, a write/);
-  const progress = unheard().opened(1, 5, 0).progress(1, 7, 60).opened(2, 4, 0).event(2, "a", "3", 4, 2, 51);
-  expect(progress, "invalid", /watcher 1 on n1 .* never sent rev 5 to 7, writes, of unknown outcome/);
+  const late = unacknowledged().opened(1, 2, 0).event(1, "a", "3", 4, 2, 51);
+  expect(late, "invalid", /started at rev 2 and first received rev 4, skipping rev 3, a write/);
+  const progress = unacknowledged().opened(1, 5, 0).progress(1, 7, 60).opened(2, 4, 0).event(2, "a", "3", 4, 2, 51);
+  expect(progress, "invalid", /watcher 1 on n1 .* never received rev 5 to 7, writes of unknown outcome/);
 });
 
-test("an event out of order, twice, below the start or behind a progress notice", () => {
+test("an event out of order, twice, below the start or after a progress notification", () => {
   const base = (): HistoryBuilder =>
     written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).event(1, "a", "2", 3, 2, 31);
-  expect(base().event(1, "a", "2", 3, 2, 32), "invalid", /was sent rev 3 \(put of a = 2\) twice/);
-  expect(base().event(1, "a", "1", 2, 1, 32), "invalid", /was sent rev 2 \(put of a = 1\) after rev 3/);
+  expect(base().event(1, "a", "2", 3, 2, 32), "invalid", /received rev 3 \(put of a = 2\) twice/);
+  expect(base().event(1, "a", "1", 2, 1, 32), "invalid", /received rev 2 \(put of a = 1\) after rev 3/);
   const below = written().opened(1, 3, 0).event(1, "a", "1", 2, 1, 11);
   expect(below, "invalid", /below its start at rev 3/);
   const behind = base().progress(1, 4, 52).event(1, "a", null, 4, 0, 53);
-  expect(behind, "invalid", /nothing up to rev 4 was left/);
-  expect(base().progress(1, 2, 52), "invalid", /progress to rev 2 after rev 3/);
+  expect(behind, "invalid", /after a progress notification for rev 4/);
+  expect(base().progress(1, 2, 52), "invalid", /progress notification for rev 2 after rev 3/);
 });
 
-test("an event that nobody wrote, wrote otherwise, or had not begun to write", () => {
+test("an event that was never written, differs from its write, or precedes it", () => {
   const one = (): HistoryBuilder => new HistoryBuilder().put("a", "1", 2, { at: [100, 110] }).opened(1, 2, 0);
   expect(one().event(1, "a", "1", 2, 1, 105), "valid");
-  expect(one().event(1, "a", "x", 2, 1, 105), "invalid", /that revision is client 0's put of a = 1/);
-  expect(one().event(1, "b", "1", 2, 1, 105), "invalid", /that revision is/);
-  expect(one().event(1, "a", null, 2, 0, 105), "invalid", /that revision is/);
-  expect(one().event(1, "a", "1", 2, 1, 99), "invalid", /it is only client 0's put/);
-  expect(one().event(1, "a", "1", 2, 1, 105).event(1, "c", "z", 3, 1, 106), "invalid", /nobody ever wrote that value/);
-  expect(one().event(1, "a", "1", 2, 1, 105).event(1, "a", null, 3, 0, 106), "invalid", /nobody deleted that key/);
+  expect(one().event(1, "a", "x", 2, 1, 105), "invalid", /that revision belongs to client 0's put of a = 1/);
+  expect(one().event(1, "b", "1", 2, 1, 105), "invalid", /that revision belongs to/);
+  expect(one().event(1, "a", null, 2, 0, 105), "invalid", /that revision belongs to/);
+  expect(one().event(1, "a", "1", 2, 1, 99), "invalid", /client 0's put .* had not started yet/);
+  expect(one().event(1, "a", "1", 2, 1, 105).event(1, "c", "z", 3, 1, 106), "invalid", /that value was never written/);
+  expect(one().event(1, "a", "1", 2, 1, 105).event(1, "a", null, 3, 0, 106), "invalid", /that key was never deleted/);
 });
 
 test("watchers and reads agree on each revision", () => {
@@ -148,56 +149,56 @@ test("watchers and reads agree on each revision", () => {
   expect(
     history.event(2, "a", "2", 2, 1, 12),
     "invalid",
-    /watcher 2 on n2 was sent rev 2 \(put of a = 2\), but watcher 1/,
+    /watcher 2 on n2 received rev 2 \(put of a = 2\), but watcher 1/,
   );
   const read = written()
     .opened(1, 2, 0)
     .event(1, "a", "1", 2, 5, 11)
     .get("a", kv("1", 2), 2, { at: [12, 13] });
-  expect(read, "invalid", /was shown 1, version 1/);
+  expect(read, "invalid", /saw 1, version 1/);
 });
 
-test("versions count the puts that a watcher was sent", () => {
+test("a key's versions must be consecutive in a watcher's events", () => {
   const jump = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).event(1, "a", "2", 3, 3, 31);
   expect(jump, "invalid", /with version 3 after version 1/);
 });
 
-test("a watcher opened again answers from its new start on", () => {
+test("a reopened watcher is checked from its new start revision", () => {
   const again = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).opened(1, 4, 45).event(1, "a", null, 4, 0, 51);
   expect(again, "valid");
 });
 
-test("events that were not recorded decide nothing", () => {
+test("unrecorded events make the check inconclusive", () => {
   const { operations, watchEvents, watchers } = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11);
   equal(checkWatch(operations, watchEvents, watchers, OPEN_END).verdict, "valid");
   equal(checkWatch(operations, watchEvents, watchers, { ...OPEN_END, eventsLost: 1 }).verdict, "unknown");
 });
 
-test("watchers that were given time owe every acknowledged write, unless their member was silent; none may be missing", () => {
+test("after the final wait every watcher must have every acknowledged write, unless its member was unresponsive", () => {
   const early = (): HistoryBuilder =>
     written().opened(0, 2, 0).event(0, "a", "1", 2, 1, 11).event(0, "a", "2", 3, 2, 31);
   const tail = early();
   const whole = early().event(0, "a", null, 4, 0, 51);
-  const judged = (history: HistoryBuilder, options: object): CheckResult =>
+  const resultOf = (history: HistoryBuilder, options: object): CheckResult =>
     checkWatch(history.operations, history.watchEvents, history.watchers, {
       ...OPEN_END,
       watchers: 1,
       waited: { silentMembers: [] },
       ...options,
     });
-  equal(judged(whole, {}).verdict, "valid");
-  const short = judged(tail, {});
+  equal(resultOf(whole, {}).verdict, "valid");
+  const short = resultOf(tail, {});
   equal(short.verdict, "invalid");
-  match(short.findings[0]?.text ?? "", /watcher 0 on n0 got to rev 3 and no further, but rev 4 had been acknowledged/);
-  equal(judged(tail, { waited: { silentMembers: ["n0"] } }).verdict, "unknown");
-  equal(judged(tail, { waited: null }).verdict, "valid");
-  match(judged(tail, { waited: null }).summary, /none missing up to each watcher's last/);
-  const missing = judged(whole, { watchers: 2 });
+  match(short.findings[0]?.text ?? "", /watcher 0 on n0 stopped at rev 3, but rev 4 had been acknowledged/);
+  equal(resultOf(tail, { waited: { silentMembers: ["n0"] } }).verdict, "unknown");
+  equal(resultOf(tail, { waited: null }).verdict, "valid");
+  match(resultOf(tail, { waited: null }).summary, /none missing up to each watcher's last/);
+  const missing = resultOf(whole, { watchers: 2 });
   equal(missing.verdict, "unknown");
-  match(missing.summary, /nothing is recorded of watcher 1/);
+  match(missing.summary, /the history has no record of watcher 1/);
 });
 
-test("no event at all is nothing to judge", () => {
+test("the check is inconclusive without any event", () => {
   expect(written().opened(1, 2, 0), "unknown");
 });
 
@@ -218,12 +219,12 @@ const MUTATIONS: Readonly<Record<string, (events: WatchEventRecord[], at: number
   "wrong value": (events, at) =>
     events.splice(at, 1, { ...(events[at] as WatchEventRecord), kind: "put", value: "phantom" }),
   "wrong key": (events, at) => events.splice(at, 1, { ...(events[at] as WatchEventRecord), key: "elsewhere" }),
-  "another creation": (events, at) => {
+  "wrong create revision": (events, at) => {
     const event = events[at] as WatchEventRecord;
     const createRevision = event.kind === "delete" ? event.revision : (event.createRevision as number) + 1;
     events.splice(at, 1, { ...event, kind: "put", createRevision });
   },
-  "what was not before": (events, at) => {
+  "wrong prev_kv": (events, at) => {
     const event = events[at] as WatchEventRecord;
     const { createRevision = 0, revision: modRevision } = event;
     events.splice(at, 1, { ...event, previous: { value: "phantom", createRevision, modRevision, version: 1 } });
@@ -259,7 +260,7 @@ for (const [name, mutate] of Object.entries(MUTATIONS)) {
     fc.assert(
       fc.property(fc.nat(), (seed) => {
         const history = simulated(seed);
-        // The first watcher sees everything; the last event is left alone: behind it nothing says that more should come.
+        // Mutate the first watcher, which sees everything, but not its last event: dropping that one is undetectable.
         const first = history.watchEvents.filter((event) => event.watcher === 0);
         const others = history.watchEvents.filter((event) => event.watcher !== 0);
         mutate(first, new Prng(seed).below(first.length - 1));
@@ -270,7 +271,7 @@ for (const [name, mutate] of Object.entries(MUTATIONS)) {
   });
 }
 
-test("who begins ahead of the store is judged by being sent nothing, or something that is too old", () => {
+test("a watch from a future revision must receive nothing below it", () => {
   expect(written().opened(1, 1000, 0), "valid");
   expect(
     written().opened(1, 1000, 0).event(1, "a", "2", 3, 2, 31),
