@@ -32,7 +32,7 @@ test("what is packed runs again, and says what broke with the operations and log
     const [first, ...others] = verdict.checks;
     assert.ok(first !== undefined);
     const checks = [{ ...first, verdict: "invalid" as const, findings: [finding], findingsTotal: 1 }, ...others];
-    writeVerdict(folder, { ...verdict, verdict: "invalid", headline: "A promise was broken: planted", checks });
+    writeVerdict(folder, { ...verdict, verdict: "invalid", headline: "Consistency violation: planted", checks });
     // A talkative member: what it said at the finding's moment is what counts.
     const foundMs = Date.parse(readSamples(folder).startedAt) + put.endNs / 1e6;
     const lines = Array.from({ length: 400 }, (_, i) => ({

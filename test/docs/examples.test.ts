@@ -208,5 +208,5 @@ heartbeat-interval: many
   const found = wrongCommands.map((problem) => problem.split(" ", 1)[0]);
   assert.deepEqual(found, ["p.md:1", "p.md:1", "p.md:3", "p.md:4", "p.md:5"], wrongCommands.join("\n"));
   assert.match((await problemsOf(blocks.filter(isYaml), yamlProblem)).join("\n"), /faults\.0\.at: .*\n.*heartbeat/);
-  assert.match((await problemsOf(blocks.filter(isHistory), historyProblem)).join("\n"), /A promise was broken/);
+  assert.match((await problemsOf(blocks.filter(isHistory), historyProblem)).join("\n"), /Consistency violation/);
 });

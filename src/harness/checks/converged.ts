@@ -5,8 +5,8 @@ import { exemptMembers } from "../model/exempt.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
-import { answered as answeredWith, content, count, describe, Findings, NO_QUORUM } from "./findings.ts";
-import { StoreFacts } from "./index/key-writes.ts";
+import { content, count, describe, describeResponse, Findings, NO_QUORUM } from "./findings.ts";
+import { WriteIndex } from "./index/key-writes.ts";
 import { groupedBy, type Rows, rowsWhere } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
 
@@ -39,21 +39,21 @@ export function checkConverged(
   events: readonly RunEvent[],
   options: ConvergedOptions,
 ): CheckResult {
-  const facts = StoreFacts.of(Operations.of(records), options.initialRevision);
+  const index = WriteIndex.of(Operations.of(records), options.initialRevision);
   const findings = new Findings();
   const exclusive = options.exclusive ?? true;
-  const { phase, revision, texts } = facts.operations;
+  const { phase, revision, texts } = index.operations;
   // Ignore the marker write for lagging watchers: it comes after the members have reported their revisions.
-  const last = facts.rows
+  const last = index.rows
     .filter((row) => texts.phases.text(phase.get(row)) !== FINAL_PHASE)
     .reduce((newest, row) => Math.max(newest, revision.get(row)), options.initialRevision);
   const needed = exclusive ? null : last;
   const exempt = exemptMembers(events, options.members);
   const members = options.members.filter((member) => !exempt.includes(member));
-  const doubts = [checkMembers(events, members, exempt, needed, findings), checkFinalReads(facts, findings)];
+  const doubts = [checkMembers(events, members, exempt, needed, findings), checkFinalReads(index, findings)];
   const doubt = members.length === 0 ? null : (doubts.find((text) => text !== null) ?? null);
   const who = exempt.length === 0 ? "All members" : `All members except ${exempt.join(", ")}, which refused to start,`;
-  const writes = facts.owners.length;
+  const writes = index.owners.length;
   const failure = findings.total > 0 ? `The cluster did not recover correctly: ${findings.earliest()[0]?.text}.` : null;
   return findings.result(
     CONVERGED,
@@ -88,7 +88,9 @@ function checkMembers(
     }
   }
   if (final === null) return "The run did not wait for the members to converge.";
-  const reported = Object.entries(final.revisions).filter(([name, revision]) => revision >= 0 && !exempt.includes(name));
+  const reported = Object.entries(final.revisions).filter(
+    ([name, revision]) => revision >= 0 && !exempt.includes(name),
+  );
   const unresponsive = members.filter((member) => !reported.some(([name]) => name === member));
   const shown = reported.map(([member, revision]) => `${member} rev ${revision}`);
   const revisions = reported.map(([, revision]) => revision);
@@ -102,8 +104,8 @@ function checkMembers(
   return null;
 }
 
-function checkFinalReads(facts: StoreFacts, findings: Findings): string | null {
-  const { operations } = facts;
+function checkFinalReads(index: WriteIndex, findings: Findings): string | null {
+  const { operations } = index;
   const { phase, key, revision, texts } = operations;
   const isFinal = (row: number): boolean => texts.phases.text(phase.get(row)) === FINAL_PHASE;
   const finals = rowsWhere(operations.length, (row) => operations.isGet(row) && operations.isOk(row) && isFinal(row));
@@ -111,18 +113,18 @@ function checkFinalReads(facts: StoreFacts, findings: Findings): string | null {
     groupedBy(finals, (row) => key.get(row)).map((reads) => [key.get(reads[0] as number), reads]),
   );
   let unread = 0;
-  for (const writes of groupedBy(facts.owners, (row) => key.get(row))) {
+  for (const writes of groupedBy(index.owners, (row) => key.get(row))) {
     const last = writes.reduce((a, b) => (revision.get(b) > revision.get(a) ? b : a));
     const reads = readsOf.get(key.get(last)) ?? new Int32Array(0);
     if (reads.length === 0) unread++;
-    for (const read of reads) checkSurvived(last, read, facts, findings);
+    for (const read of reads) checkSurvived(last, read, index, findings);
     checkSame(reads, operations, findings);
   }
   return unread > 0 ? `${count(unread, "key")} with acknowledged writes had no final read.` : null;
 }
 
-function checkSurvived(last: number, read: number, facts: StoreFacts, findings: Findings): void {
-  const { operations } = facts;
+function checkSurvived(last: number, read: number, index: WriteIndex, findings: Findings): void {
+  const { operations } = index;
   const { startNs, endNs, revision, modRevision, key, value } = operations;
   // A write that overlaps the read may be ordered after it.
   if (endNs.get(last) >= startNs.get(read)) return;
@@ -131,12 +133,12 @@ function checkSurvived(last: number, read: number, facts: StoreFacts, findings: 
   const isSame = (): boolean => !isDelete && modRevision.get(read) === written && value.get(read) === value.get(last);
   const survived = operations.hasValue(read)
     ? modRevision.get(read) > written || isSame()
-    : isDelete || facts.ofKey(key.get(last)).unknownDeletes.length > 0;
+    : isDelete || index.ofKey(key.get(last)).unknownDeletes.length > 0;
   if (survived) return;
   const [operation, write] = [operations.record(read), operations.record(last)];
   const shown = content(write.request.key, operations.observed(read));
   findings.add(
-    `${answeredWith(operation, revision.get(read))} after the load and saw ${shown}: acknowledged rev ${written}, ${describe(write)}, was lost`,
+    `${describeResponse(operation, revision.get(read))} after the load and saw ${shown}: acknowledged rev ${written}, ${describe(write)}, was lost`,
     [operation, write],
     operation.startNs,
   );

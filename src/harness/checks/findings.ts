@@ -69,11 +69,11 @@ export function count(number: number, noun: string): string {
 
 /** A count of anomalies: "1 anomaly", "3 anomalies". */
 export function anomalies(number: number): string {
-return number === 1 ? "1 anomaly" : `${number.toLocaleString("en-US")} anomalies`;
+  return number === 1 ? "1 anomaly" : `${number.toLocaleString("en-US")} anomalies`;
 }
 
 /** A time since the start of the run: "14.203 s". */
-export function moment(ns: number): string {
+export function timestamp(ns: number): string {
   return `${(ns / 1e9).toFixed(3)} s`;
 }
 
@@ -88,19 +88,19 @@ export function describe(operation: OperationRecord): string {
   const { request } = operation;
   const what =
     request.kind === "put" ? `put of ${request.key} = ${request.value}` : `${request.kind} of ${request.key}`;
-  return `client ${operation.client}'s ${what} (${operation.member}, called at ${moment(operation.startNs)})`;
+  return `client ${operation.client}'s ${what} (${operation.member}, called at ${timestamp(operation.startNs)})`;
 }
 
 /**
  * Describes a response: "client 7 read rev 812 from n1 at 14.203 s", or for a write "client 7's put of k = v got rev
  * 812 from n1 at 14.203 s".
  */
-export function answered(operation: OperationRecord, revision: number): string {
+export function describeResponse(operation: OperationRecord, revision: number): string {
   const { request, client, member, startNs } = operation;
-  const place = `${member} at ${moment(startNs)}`;
-  if (request.kind === "get") return `client ${client} read rev ${revision} from ${place}`;
+  const where = `${member} at ${timestamp(startNs)}`;
+  if (request.kind === "get") return `client ${client} read rev ${revision} from ${where}`;
   const what = request.kind === "put" ? `put of ${request.key} = ${request.value}` : `delete of ${request.key}`;
-  return `client ${client}'s ${what} got rev ${revision} from ${place}`;
+  return `client ${client}'s ${what} got rev ${revision} from ${where}`;
 }
 
 /** Describes the result of a read: "k12 = v9 (rev 812, version 3)" or "no k12". */

@@ -30,7 +30,7 @@ export interface CheckKind extends CheckSpec {
   /** The check needs every key read through every member after the load, which is slow with many keys. */
   readonly needsFinalReads?: true;
   /** Checks the history; it must be synchronous and deterministic. If it throws, the check is inconclusive. */
-  check(history: RunTables, options: CheckOptions): CheckResult | CheckReport;
+  check(history: RunHistory, options: CheckOptions): CheckResult | CheckReport;
   /**
    * Queries the members once all faults have healed and they have converged. The result becomes an `observed` event.
    */
@@ -57,7 +57,7 @@ export interface ObservedMembers {
 export type Observation = Pick<Extract<RunEvent, { kind: "observed" }>, "members" | "text">;
 
 /** A run's history as checks receive it. Operations and watch events are in columns; `record(row)` returns one. */
-export interface RunTables extends Omit<RunRecords, "operations" | "watchEvents"> {
+export interface RunHistory extends Omit<RunRecords, "operations" | "watchEvents"> {
   readonly operations: Operations;
   readonly watchEvents: WatchEvents;
 }
@@ -83,7 +83,7 @@ export interface CheckOptions {
   /** The number of leases that the plan holds. */
   readonly leases: number;
   /** A fault compacted without a history record, so a "compacted" error may be correct at any revision. */
-  readonly othersCompact: boolean;
+  readonly hasUnrecordedCompactions: boolean;
   /** Whether the whole history, serializable reads included, is linearizable; then so is every part of it. */
-  readonly isAllInOrder: () => boolean;
+  readonly isFullyLinearizable: () => boolean;
 }

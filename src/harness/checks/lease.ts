@@ -2,11 +2,11 @@
 import type { LeaseRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { lacksLoad } from "../plan/checks.ts";
-import { count, duration, Findings, moment } from "./findings.ts";
+import { count, duration, Findings, timestamp } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 
 /** A lease that the store reported as not found before its acknowledged TTL had passed. */
-export interface BrokenLease {
+export interface EarlyExpiry {
   readonly lease: string;
   /** The violated grant or keepalive: preferably the last one before the loss. */
   readonly acknowledged: LeaseRecord;
@@ -41,7 +41,7 @@ export const LEASE: CheckKind = {
 export function checkLease(records: readonly LeaseRecord[], options: { readonly planned: number }): CheckResult {
   const findings = new Findings();
   const histories = historiesOf(records);
-  for (const broken of brokenLeases(records)) findings.add(findingText(broken), [], broken.gone.endNs);
+  for (const broken of earlyExpiries(records)) findings.add(findingText(broken), [], broken.gone.endNs);
   let granted = 0;
   let keepalives = 0;
   let gone = 0;
@@ -59,8 +59,8 @@ export function checkLease(records: readonly LeaseRecord[], options: { readonly 
 }
 
 /** The leases that expired early, in order of expiry. */
-export function brokenLeases(records: readonly LeaseRecord[]): readonly BrokenLease[] {
-  const broken: BrokenLease[] = [];
+export function earlyExpiries(records: readonly LeaseRecord[]): readonly EarlyExpiry[] {
+  const broken: EarlyExpiry[] = [];
   for (const [lease, { acknowledged, gone }] of historiesOf(records)) {
     if (gone === null) continue;
     const before = latest(acknowledged.filter((record) => record.endNs <= gone.endNs));
@@ -101,11 +101,11 @@ function latest(records: readonly LeaseRecord[]): LeaseRecord | null {
  * For example: "lease 7d27 was gone at 29.402 s (n3), 2.7 s early: n2 acknowledged its keepalive called at 29.112 s
  * with a TTL of 3 s".
  */
-function findingText({ lease, acknowledged, gone }: BrokenLease): string {
+function findingText({ lease, acknowledged, gone }: EarlyExpiry): string {
   const early = duration(untilNs(acknowledged) - gone.endNs);
   const ttl = acknowledged.outcome.kind === "ok" ? acknowledged.outcome.ttlSeconds : 0;
   return (
-    `lease ${lease} was gone at ${moment(gone.endNs)} (${gone.member}), ${early} early: ${acknowledged.member} ` +
-    `acknowledged its ${acknowledged.action} called at ${moment(acknowledged.startNs)} with a TTL of ${ttl} s`
+    `lease ${lease} was gone at ${timestamp(gone.endNs)} (${gone.member}), ${early} early: ${acknowledged.member} ` +
+    `acknowledged its ${acknowledged.action} called at ${timestamp(acknowledged.startNs)} with a TTL of ${ttl} s`
   );
 }

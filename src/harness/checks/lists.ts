@@ -3,8 +3,8 @@ import { Operations } from "../history/operations.ts";
 import type { CompactionRecord, ListRecord, OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { asksFor, lacksLoad } from "../plan/checks.ts";
-import { anomalies, content, count, describe, Findings, moment } from "./findings.ts";
-import { StoreFacts } from "./index/key-writes.ts";
+import { anomalies, content, count, describe, Findings, timestamp } from "./findings.ts";
+import { WriteIndex } from "./index/key-writes.ts";
 import { rowsWhere } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
 import { Acknowledged } from "./linearizable/acknowledged.ts";
@@ -12,7 +12,7 @@ import { Acknowledged } from "./linearizable/acknowledged.ts";
 export interface ListsOptions {
   readonly initialRevision: number;
   /** Whether compactions occurred that the history does not record. Default: false. */
-  readonly othersCompact?: boolean;
+  readonly hasUnrecordedCompactions?: boolean;
 }
 
 type Ok = Extract<ListRecord["outcome"], { kind: "ok" }>;
@@ -24,11 +24,12 @@ const FUTURE = "etcdserver: mvcc: required revision is a future revision";
 export const LISTS: CheckKind = {
   name: "lists",
   label: "Lists and compaction",
-  description: "Every multi-key read returns a consistent snapshot, and only compacted revisions are rejected as compacted.",
+  description:
+    "Every multi-key read returns a consistent snapshot, and only compacted revisions are rejected as compacted.",
   whenEmpty: "No list request succeeded",
   whyNotApplicable: (plan) => (asksFor(plan, "look-back") ? null : lacksLoad(plan, "kubernetes")),
-  check: ({ operations, lists = [], compactions = [], header: { initialRevision } }, { othersCompact }) =>
-    checkLists(operations, lists, compactions, { initialRevision, othersCompact }),
+  check: ({ operations, lists = [], compactions = [], header: { initialRevision } }, { hasUnrecordedCompactions }) =>
+    checkLists(operations, lists, compactions, { initialRevision, hasUnrecordedCompactions: hasUnrecordedCompactions }),
 };
 
 /**
@@ -43,7 +44,7 @@ export function checkLists(
   options: ListsOptions,
 ): CheckResult {
   const operations = Operations.of(records);
-  const facts = StoreFacts.of(operations, options.initialRevision);
+  const index = WriteIndex.of(operations, options.initialRevision);
   const findings = new Findings();
   const linearizable = rowsWhere(operations.length, (row) => operations.isOk(row) && !operations.isSerializable(row));
   const newestBefore = (): ((ns: number) => number) => {
@@ -55,33 +56,33 @@ export function checkLists(
   };
   const newestForLists = newestBefore();
   const keys = keysOf(operations);
-  let judged = 0;
+  let checked = 0;
   for (const list of [...lists].sort((a, b) => a.startNs - b.startNs)) {
-    const wrong = (text: string): void => findings.add(`${nameOf(list)} ${text}`, [], list.startNs);
+    const report = (text: string): void => findings.add(`${nameOf(list)} ${text}`, [], list.startNs);
     const newest = newestForLists(list.startNs);
     const rejection = rejectionOf(list.outcome);
     if (rejection !== null) {
-      judged++;
+      checked++;
       // With unrecorded compactions, a "compacted" error cannot be checked.
-      if (rejection === "future" || options.othersCompact !== true)
-        checkRejection(list, rejection, newest, compactions, wrong);
+      if (rejection === "future" || options.hasUnrecordedCompactions !== true)
+        checkRejection(list, rejection, newest, compactions, report);
     } else if (list.outcome.kind === "ok") {
-      judged++;
-      checkRevision(list, list.outcome, newest, compactions, wrong);
-      checkContent(list, list.outcome, facts, keys, wrong);
+      checked++;
+      checkRevision(list, list.outcome, newest, compactions, report);
+      checkContent(list, list.outcome, index, keys, report);
     }
   }
   const newestForCompactions = newestBefore();
   for (const compaction of [...compactions].sort((a, b) => a.startNs - b.startNs)) {
     const newest = newestForCompactions(compaction.startNs);
-    const isUnrecorded = options.othersCompact === true && rejectionOf(compaction.outcome) === "compacted";
+    const isUnrecorded = options.hasUnrecordedCompactions === true && rejectionOf(compaction.outcome) === "compacted";
     if (!isUnrecorded) checkCompaction(compaction, newest, compactions, findings);
   }
   const done = compactions.filter(({ outcome }) => outcome.kind === "ok").length;
-  const scope = `${count(judged, "list")}, ${count(done, "compaction")}`;
+  const scope = `${count(checked, "list")}, ${count(done, "compaction")}`;
   return findings.result(
     LISTS,
-    judged,
+    checked,
     "valid",
     findings.total > 0
       ? `${scope}: ${anomalies(findings.total)}.`
@@ -94,51 +95,51 @@ function checkRevision(
   { revision }: Ok,
   newest: number,
   compactions: readonly CompactionRecord[],
-  wrong: (text: string) => void,
+  report: (text: string) => void,
 ): void {
   // A stream's header has the revision that was read, which may be the old one that was requested.
   const isOldStream = request.stream && revision === request.revision;
-  if (revision < newest && !isOldStream) wrong(`read rev ${revision} after rev ${newest} had been acknowledged`);
-  if (request.revision > revision) wrong(`succeeded, but the store was at rev ${revision}`);
+  if (revision < newest && !isOldStream) report(`read rev ${revision} after rev ${newest} had been acknowledged`);
+  if (request.revision > revision) report(`succeeded, but the store was at rev ${revision}`);
   const compacted = compactions.find(
     ({ outcome, endNs, revision: to }) => outcome.kind === "ok" && endNs < startNs && to > request.revision,
   );
   if (request.revision > 0 && compacted !== undefined)
-    wrong(`succeeded, but a compaction to rev ${compacted.revision} had ended at ${moment(compacted.endNs)}`);
+    report(`succeeded, but a compaction to rev ${compacted.revision} had ended at ${timestamp(compacted.endNs)}`);
 }
 
 /** Checks that the result is sorted, within the request's range and limit, and matches the store at its revision. */
 function checkContent(
   list: ListRecord,
   outcome: Ok,
-  facts: StoreFacts,
+  index: WriteIndex,
   keys: Keys,
-  wrong: (text: string) => void,
+  report: (text: string) => void,
 ): void {
   const { request } = list;
   const { kvs, more } = outcome;
   const at = request.revision > 0 ? request.revision : outcome.revision;
-  const { values } = facts.operations.texts;
+  const { values } = index.operations.texts;
   let previous = "";
   const returned = new Set<string>();
   for (const kv of kvs) {
-    if (kv.key < request.from || kv.key >= request.to) wrong(`returned ${kv.key}, which is outside its range`);
-    if (previous !== "" && kv.key <= previous) wrong(`returned ${kv.key} after ${previous}`);
+    if (kv.key < request.from || kv.key >= request.to) report(`returned ${kv.key}, which is outside its range`);
+    if (previous !== "" && kv.key <= previous) report(`returned ${kv.key} after ${previous}`);
     previous = kv.key;
     returned.add(kv.key);
-    if (kv.modRevision > at) wrong(`returned ${content(kv.key, kv)}, later than rev ${at}`);
+    if (kv.modRevision > at) report(`returned ${content(kv.key, kv)}, later than rev ${at}`);
     const key = keys.get(kv.key) ?? Number.NaN;
-    const author = facts.author(key, values.code(kv.value), kv.modRevision);
+    const author = index.author(key, values.code(kv.value), kv.modRevision);
     if (author.kind !== "known" && author.kind !== "unknown")
-      wrong(`returned ${content(kv.key, kv)}, which was never written`);
-    const last = facts.lastWrite(key, at);
-    if (last >= 0 && (facts.revisions[last] as number) > kv.modRevision)
-      wrong(`returned ${content(kv.key, kv)}, but by rev ${at} ${writeAt(last, facts)}`);
+      report(`returned ${content(kv.key, kv)}, which was never written`);
+    const last = index.lastWrite(key, at);
+    if (last >= 0 && (index.revisions[last] as number) > kv.modRevision)
+      report(`returned ${content(kv.key, kv)}, but by rev ${at} ${writeAt(last, index)}`);
   }
-  if (request.limit > 0 && kvs.length > request.limit) wrong(`returned ${kvs.length} keys, more than its limit`);
+  if (request.limit > 0 && kvs.length > request.limit) report(`returned ${kvs.length} keys, more than its limit`);
   if (request.countOnly ? kvs.length > 0 || more : more !== (request.limit > 0 && outcome.count > kvs.length))
-    wrong(`returned ${kvs.length} of ${outcome.count} keys with more = ${more}`);
-  checkCount(list, outcome, at, facts, keys, returned, wrong);
+    report(`returned ${kvs.length} of ${outcome.count} keys with more = ${more}`);
+  checkCount(list, outcome, at, index, keys, returned, report);
 }
 
 /** Checks the returned keys and the count against the keys that must have existed and those that may have. */
@@ -146,10 +147,10 @@ function checkCount(
   { request, endNs }: ListRecord,
   { count: counted, more, kvs }: Ok,
   at: number,
-  facts: StoreFacts,
+  index: WriteIndex,
   keys: Keys,
   returned: ReadonlySet<string>,
-  wrong: (text: string) => void,
+  report: (text: string) => void,
 ): void {
   // Keys after the last one of a page belong to the next page.
   const end = more ? `${kvs.at(-1)?.key ?? ""}\0` : request.to;
@@ -157,29 +158,27 @@ function checkCount(
   let max = 0;
   for (const [key, code] of keys) {
     if (key < request.from || key >= request.to) continue;
-    const { isSure, isPossible, last } = presenceOf(code, at, endNs, facts);
+    const { isSure, isPossible, last } = presenceOf(code, at, endNs, index);
     if (isSure) min++;
     if (isPossible) max++;
     if (isSure && !request.countOnly && key < end && !returned.has(key))
-      wrong(`omitted ${key}, but ${writeAt(last, facts)}`);
+      report(`omitted ${key}, but ${writeAt(last, index)}`);
   }
   if (counted < min || counted > max)
-    wrong(
-      `counted ${count(counted, "key")}, but at rev ${at} there were ${min === max ? min : `${min} to ${max}`}`,
-    );
+    report(`counted ${count(counted, "key")}, but at rev ${at} there were ${min === max ? min : `${min} to ${max}`}`);
 }
 
 function presenceOf(
   key: number,
   at: number,
   endNs: number,
-  facts: StoreFacts,
+  index: WriteIndex,
 ): { readonly isSure: boolean; readonly isPossible: boolean; readonly last: number } {
-  const { operations } = facts;
-  const last = facts.lastWrite(key, at);
-  const { unknownPuts, unknownDeletes } = facts.ofKey(key);
+  const { operations } = index;
+  const last = index.lastWrite(key, at);
+  const { unknownPuts, unknownDeletes } = index.ofKey(key);
   const began = (row: number): boolean => operations.startNs.get(row) <= endNs;
-  const isPut = last >= 0 && !operations.isDelete(facts.rows[last] as number);
+  const isPut = last >= 0 && !operations.isDelete(index.rows[last] as number);
   return {
     isSure: isPut && !unknownDeletes.some(began),
     isPossible: isPut || unknownPuts.some(began),
@@ -188,8 +187,8 @@ function presenceOf(
 }
 
 /** Describes the write at a position: "rev 812 was client 7's put of ...". */
-function writeAt(place: number, { operations, rows, revisions }: StoreFacts): string {
-  return `rev ${revisions[place]} was ${describe(operations.record(rows[place] as number))}`;
+function writeAt(position: number, { operations, rows, revisions }: WriteIndex): string {
+  return `rev ${revisions[position]} was ${describe(operations.record(rows[position] as number))}`;
 }
 
 function checkRejection(
@@ -197,10 +196,11 @@ function checkRejection(
   rejection: "compacted" | "future",
   newest: number,
   compactions: readonly CompactionRecord[],
-  wrong: (text: string) => void,
+  report: (text: string) => void,
 ): void {
   if (rejection === "future") {
-    if (request.revision <= newest) wrong(`was rejected as a future revision, but rev ${newest} had been acknowledged`);
+    if (request.revision <= newest)
+      report(`was rejected as a future revision, but rev ${newest} had been acknowledged`);
     return;
   }
   const isNewest = request.revision === 0;
@@ -209,7 +209,8 @@ function checkRejection(
   const cause = compactions.some(
     ({ outcome, startNs, revision }) => outcome.kind !== "failed" && startNs <= endNs && revision > read,
   );
-  if ((isNewest && !request.stream) || !cause) wrong("was rejected as compacted, but no compaction had reached that revision");
+  if ((isNewest && !request.stream) || !cause)
+    report("was rejected as compacted, but no compaction had reached that revision");
 }
 
 function checkCompaction(
@@ -219,7 +220,7 @@ function checkCompaction(
   findings: Findings,
 ): void {
   const { outcome, revision, startNs, endNs, member } = compaction;
-  const name = `the compaction to rev ${revision} (${member}, called at ${moment(startNs)})`;
+  const name = `the compaction to rev ${revision} (${member}, called at ${timestamp(startNs)})`;
   const others = all.filter((other) => other !== compaction && other.revision >= revision);
   if (outcome.kind === "ok") {
     const before = others.find((other) => other.outcome.kind === "ok" && other.endNs < startNs);
@@ -255,5 +256,5 @@ function nameOf({ request, member, startNs }: ListRecord): string {
   const what = request.countOnly ? "the count" : request.stream ? "the stream" : "the list";
   const limit = request.limit > 0 ? `, limit ${request.limit}` : "";
   const revision = request.revision > 0 ? ` at rev ${request.revision}` : "";
-  return `${what} from ${request.from}${limit}${revision} (${member}, called at ${moment(startNs)})`;
+  return `${what} from ${request.from}${limit}${revision} (${member}, called at ${timestamp(startNs)})`;
 }

@@ -2,7 +2,7 @@
 import type { LeaseRecord, LockRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { lacksLoad } from "../plan/checks.ts";
-import { anomalies, count, Findings, moment } from "./findings.ts";
+import { anomalies, count, Findings, timestamp } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { untilNs } from "./lease.ts";
 
@@ -30,22 +30,22 @@ export function checkLocks(records: readonly LockRecord[], leases: readonly Leas
   const findings = new Findings();
   const granted = records.filter(({ action, outcome }) => action === "lock" && outcome.kind === "ok");
   const queues = new Map(records.filter(({ action }) => action === "line").map((record) => [record.lease, record]));
-  let judged = 0;
+  let checked = 0;
   for (const lock of granted) {
     const outcome = queues.get(lock.lease)?.outcome;
     if (outcome?.kind !== "ok") continue;
-    judged++;
+    checked++;
     const problem = problemOf(lock.lease, outcome.line ?? []);
     if (problem !== null) findings.add(`${nameOf(lock)} at rev ${outcome.revision}, ${problem}`, [], lock.endNs);
   }
   for (const [first, second] of heldTogether(granted, records, leases))
     findings.add(
-      `${nameOf(second.lock)}, while lease ${first.lock.lease} still held it and was alive until at least ${moment(first.untilNs)}`,
+      `${nameOf(second.lock)}, while lease ${first.lock.lease} still held it and was alive until at least ${timestamp(first.untilNs)}`,
       [],
       second.lock.endNs,
     );
   const result = findings.total === 0 ? "each to the first waiter" : anomalies(findings.total);
-  return findings.result(LOCK, judged, "valid", `${count(granted.length, "lock")} granted: ${result}.`);
+  return findings.result(LOCK, checked, "valid", `${count(granted.length, "lock")} granted: ${result}.`);
 }
 
 function problemOf(lease: string, line: readonly string[]): string | null {
@@ -55,7 +55,7 @@ function problemOf(lease: string, line: readonly string[]): string | null {
 
 /** Describes an acquisition: "locks/k/0 was granted to lease a1 by n2 at 14.203 s". */
 function nameOf({ name, lease, member, endNs }: LockRecord): string {
-  return `${name} was granted to lease ${lease} by ${member} at ${moment(endNs)}`;
+  return `${name} was granted to lease ${lease} by ${member} at ${timestamp(endNs)}`;
 }
 
 /** A lock that was certainly held from its response until `untilNs`. */

@@ -6,12 +6,12 @@ import type { WindowSummary } from "../model/samples.ts";
 import type { Verdict, VerdictKind } from "../model/verdict.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import { resultOf } from "./findings.ts";
-import type { CheckKind, CheckOptions, RunRecords, RunTables } from "./kind.ts";
+import type { CheckKind, CheckOptions, RunHistory, RunRecords } from "./kind.ts";
 import { checkLinearizable } from "./linearizable/linearizable.ts";
 import { DEFAULT_STEPS } from "./linearizable/partitions.ts";
 import { checkLiveness, type LivenessOptions } from "./liveness/liveness.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
-import { silentPhases } from "./unresponsive.ts";
+import { unresponsivePhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
 
 export interface RunChecksOptions {
@@ -26,19 +26,19 @@ export interface RunChecksOptions {
   readonly unplanned?: boolean;
   readonly windows: readonly StalenessWindow<WindowSummary["name"]>[];
   /** The named intervals for which staleness is reported. Default: none. */
-  readonly stretches?: readonly StalenessWindow[];
+  readonly intervals?: readonly StalenessWindow[];
   readonly interruptedBy: VerdictInput["interruptedBy"];
   /** Reasons, besides those in the events, why the run cannot pass even if all checks do. */
   readonly doubts?: readonly string[];
   /** A monotonic clock in milliseconds. */
   readonly nowMs: () => number;
   /** Timeout of each check's search, after which it is inconclusive. */
-  readonly limitMs?: number;
+  readonly timeoutMs?: number;
   readonly steps?: number;
   /** Number of leases that the plan holds. */
   readonly leases?: number;
   /** Whether a fault compacted the store without a history record. */
-  readonly othersCompact?: boolean;
+  readonly hasUnrecordedCompactions?: boolean;
   /** Absent for a standalone history, which does not record when faults were active. */
   readonly liveness?: LivenessOptions;
 }
@@ -48,7 +48,7 @@ const SEARCH_TIMEOUT_MS = 20_000;
 const TIMEOUT_PER_OPERATION_MS = 0.01;
 
 /** Runs the named checks over a run's records and returns the verdict, before thresholds. */
-export function runChecks(all: RunRecords | RunTables, options: RunChecksOptions): Verdict {
+export function runChecks(all: RunRecords | RunHistory, options: RunChecksOptions): Verdict {
   const operations = Operations.of(all.operations);
   const watchEvents = WatchEvents.of(all.watchEvents, operations.texts);
   const records = { ...all, operations, watchEvents, events: usableEvents(all.events) };
@@ -67,12 +67,18 @@ export function runChecks(all: RunRecords | RunTables, options: RunChecksOptions
     known ??= checkWholeHistory();
     return known;
   };
-  const isAllInOrder = (): boolean => serializableAsLinearizable() === "valid";
+  const isFullyLinearizable = (): boolean => serializableAsLinearizable() === "valid";
   const checks = options.checks
     .flatMap((name) => (options.kinds ?? CHECK_KINDS).filter((kind) => kind.name === name))
     .map((kind) => ({
       ...guarded(kind.name, options.nowMs, () =>
-        resultOf(kind, kind.check(records, { ...checkOptions(options, operations.length), isAllInOrder })),
+        resultOf(
+          kind,
+          kind.check(records, {
+            ...checkOptions(options, operations.length),
+            isFullyLinearizable: isFullyLinearizable,
+          }),
+        ),
       ),
       ...(CHECK_KINDS.includes(kind) ? {} : { label: kind.label }),
     }))
@@ -82,9 +88,9 @@ export function runChecks(all: RunRecords | RunTables, options: RunChecksOptions
     run: records.header.run,
     planned: options.unplanned ? [] : options.checks,
     checks,
-    silentPhases: silentPhases(operations, records.events),
+    silentPhases: unresponsivePhases(operations, records.events),
     staleness: stalenessIn(reads, options.windows),
-    stretchStaleness: stalenessIn(reads, options.stretches ?? []),
+    stretchStaleness: stalenessIn(reads, options.intervals ?? []),
     serializableAsLinearizable: serializableAsLinearizable(),
     interruptedBy: options.interruptedBy,
     crashed: crashes.map(({ member }) => member),
@@ -108,19 +114,19 @@ function doubtOf(event: RunEvent): string[] {
   return event.kind === "harness-broke" ? [event.reason] : [];
 }
 
-function checkOptions(options: RunChecksOptions, operations: number): Omit<CheckOptions, "isAllInOrder"> {
+function checkOptions(options: RunChecksOptions, operations: number): Omit<CheckOptions, "isFullyLinearizable"> {
   const {
     nowMs,
-    limitMs = SEARCH_TIMEOUT_MS + operations * TIMEOUT_PER_OPERATION_MS,
+    timeoutMs = SEARCH_TIMEOUT_MS + operations * TIMEOUT_PER_OPERATION_MS,
     steps = DEFAULT_STEPS,
     leases = 1,
-    othersCompact = false,
+    hasUnrecordedCompactions = false,
   } = options;
   // The timeout starts at the first poll, so that indexing a long history does not count against the search.
   let startedMs: number | null = null;
   const expired = (): boolean => {
     startedMs ??= nowMs();
-    return nowMs() - startedMs > limitMs;
+    return nowMs() - startedMs > timeoutMs;
   };
-  return { budget: { steps, expired }, leases, othersCompact };
+  return { budget: { steps, expired }, leases, hasUnrecordedCompactions: hasUnrecordedCompactions };
 }

@@ -4,8 +4,8 @@ import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
 import { asksForAny } from "../plan/checks.ts";
-import { anomalies, answered as answeredWith, count, describe, Findings, moment } from "./findings.ts";
-import { StoreFacts } from "./index/key-writes.ts";
+import { anomalies, count, describe, describeResponse, Findings, timestamp } from "./findings.ts";
+import { WriteIndex } from "./index/key-writes.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
 import { ContentCheck } from "./linearizable/read-contents.ts";
@@ -15,7 +15,7 @@ export interface SerializableOptions {
   /** False if other clients write to the store too, including before the first operation. */
   readonly exclusive?: boolean;
   /** True if the whole history is already known to be linearizable; see `CheckOptions`. */
-  readonly isAllInOrder?: boolean;
+  readonly isFullyLinearizable?: boolean;
 }
 
 export const SERIALIZABLE: CheckKind = {
@@ -26,8 +26,8 @@ export const SERIALIZABLE: CheckKind = {
   whenEmpty: "No serializable read succeeded",
   whyNotApplicable: () => null,
   isIdle: (plan) => !asksForAny(plan, ({ serializable }) => serializable),
-  check: ({ operations, header: { initialRevision, exclusive = true } }, { isAllInOrder }) =>
-    checkSerializable(operations, { initialRevision, exclusive, isAllInOrder: isAllInOrder() }),
+  check: ({ operations, header: { initialRevision, exclusive = true } }, { isFullyLinearizable }) =>
+    checkSerializable(operations, { initialRevision, exclusive, isFullyLinearizable: isFullyLinearizable() }),
 };
 
 /**
@@ -40,15 +40,15 @@ export function checkSerializable(
   options: SerializableOptions,
 ): CheckResult {
   const operations = Operations.of(records);
-  const facts = StoreFacts.of(operations, options.initialRevision);
+  const index = WriteIndex.of(operations, options.initialRevision);
   const findings = new Findings();
   const reads = rowsWhere(operations.length, (row) => operations.isOk(row) && operations.isSerializable(row));
-  if (options.isAllInOrder !== true) {
-    const contents = new ContentCheck(facts, findings);
-    const isReachable = options.exclusive === false ? null : reachability(facts);
+  if (options.isFullyLinearizable !== true) {
+    const contents = new ContentCheck(index, findings);
+    const isReachable = options.exclusive === false ? null : reachability(index);
     for (const read of reads) {
-      contents.judge(read);
-      checkRevisionBegun(read, facts, isReachable, findings);
+      contents.check(read);
+      checkRevisionBegun(read, index, isReachable, findings);
     }
   }
   const sessions = checkSessions(operations, reads, findings);
@@ -67,11 +67,11 @@ export function checkSerializable(
 type IsReachable = (revision: number, ns: number) => boolean;
 
 /** Each revision that no acknowledged write claims needs one write of unknown outcome. */
-function reachability(facts: StoreFacts): IsReachable {
-  const known = facts.claims();
-  const begun = numbersOf(facts.unknownWrites, (row) => facts.operations.startNs.get(row));
+function reachability(index: WriteIndex): IsReachable {
+  const known = index.claims();
+  const begun = numbersOf(index.unknownWrites, (row) => index.operations.startNs.get(row));
   return (revision, ns) => {
-    const gaps = revision - facts.initialRevision - partitionPoint(known, (each) => each <= revision);
+    const gaps = revision - index.initialRevision - partitionPoint(known, (each) => each <= revision);
     return gaps <= 0 || gaps <= partitionPoint(begun, (startNs) => startNs <= ns);
   };
 }
@@ -79,32 +79,32 @@ function reachability(facts: StoreFacts): IsReachable {
 /** Checks that the read's revision existed by its end. `isReachable` is null if the store has other writers. */
 function checkRevisionBegun(
   read: number,
-  facts: StoreFacts,
+  index: WriteIndex,
   isReachable: IsReachable | null,
   findings: Findings,
 ): void {
-  const { operations, initialRevision } = facts;
+  const { operations, initialRevision } = index;
   const { startNs, endNs } = operations;
   const revision = operations.revision.get(read);
-  const wrong = (text: string, ...others: readonly OperationRecord[]): void => {
+  const report = (text: string, ...others: readonly OperationRecord[]): void => {
     const operation = operations.record(read);
-    findings.add(`${answeredWith(operation, revision)}, ${text}`, [operation, ...others], operation.startNs);
+    findings.add(`${describeResponse(operation, revision)}, ${text}`, [operation, ...others], operation.startNs);
   };
   if (revision < initialRevision) {
     // In a shared store, a member may lag behind writes from before the run. That is stale, not a violation.
-    if (isReachable !== null) wrong(`below the store's initial revision ${initialRevision}`);
+    if (isReachable !== null) report(`below the store's initial revision ${initialRevision}`);
     return;
   }
   if (revision === initialRevision) return;
-  const ended = (): string => `the read ended at ${moment(endNs.get(read))}`;
-  const write = facts.ownerRow(revision);
+  const ended = (): string => `the read ended at ${timestamp(endNs.get(read))}`;
+  const write = index.ownerRow(revision);
   if (write >= 0 && startNs.get(write) > endNs.get(read)) {
     const operation = operations.record(write);
-    wrong(`but that revision belongs to ${describe(operation)}, and ${ended()}`, operation);
+    report(`but that revision belongs to ${describe(operation)}, and ${ended()}`, operation);
     return;
   }
   if (isReachable === null || isReachable(revision, endNs.get(read))) return;
-  wrong(`but too few writes had started to reach that revision when ${ended()}`);
+  report(`but too few writes had started to reach that revision when ${ended()}`);
 }
 
 /** The responses that one client received from one member. */
@@ -122,10 +122,10 @@ interface Session {
 function checkSessions(operations: Operations, reads: Rows, findings: Findings): number {
   const { startNs, endNs, revision } = operations;
   const sessionOf = sessionsOf(operations);
-  const answered = rowsWhere(operations.length, (row) => operations.isOk(row));
-  const byEnd = sortedBy(answered, (row) => endNs.get(row));
+  const successful = rowsWhere(operations.length, (row) => operations.isOk(row));
+  const byEnd = sortedBy(successful, (row) => endNs.get(row));
   let next = 0;
-  let judged = 0;
+  let checked = 0;
   for (const row of sortedBy(reads, (each) => startNs.get(each))) {
     for (; next < byEnd.length && endNs.get(byEnd[next] as number) < startNs.get(row); next++) {
       const response = byEnd[next] as number;
@@ -135,18 +135,18 @@ function checkSessions(operations: Operations, reads: Rows, findings: Findings):
       session.revision = revision.get(response);
     }
     const session = sessionOf(row);
-    if (!session.hasReads) judged++;
+    if (!session.hasReads) checked++;
     session.hasReads = true;
     if (session.revision <= revision.get(row)) continue;
     const [read, other] = [operations.record(row), operations.record(session.newest)];
     const earlier = `the same client had already seen rev ${session.revision} from ${read.member}`;
     findings.add(
-      `${answeredWith(read, revision.get(row))}, but ${earlier} at ${moment(other.endNs)}`,
+      `${describeResponse(read, revision.get(row))}, but ${earlier} at ${timestamp(other.endNs)}`,
       [read, other],
       read.startNs,
     );
   }
-  return judged;
+  return checked;
 }
 
 function sessionsOf({ client, member }: Operations): (row: number) => Session {

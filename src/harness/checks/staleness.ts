@@ -27,10 +27,10 @@ interface Lags {
 export function staleness(records: Operations | readonly OperationRecord[]): Lags {
   const operations = Operations.of(records);
   const { startNs, revision } = operations;
-  const answered = rowsWhere(operations.length, (row) => operations.isOk(row));
-  const rises = risesOf(operations, answered);
+  const successful = rowsWhere(operations.length, (row) => operations.isOk(row));
+  const rises = risesOf(operations, successful);
   const reads = sortedBy(
-    answered.filter((row) => operations.isSerializable(row)),
+    successful.filter((row) => operations.isSerializable(row)),
     (row) => startNs.get(row),
   );
   const behindNs = new Float64Array(reads.length);
@@ -75,10 +75,10 @@ export function stalenessIn<Name extends string>(
 /** The times at which the highest acknowledged revision rose, and its new values. Both are ascending. */
 function risesOf(
   { endNs, revision }: Operations,
-  answered: Rows,
+  successful: Rows,
 ): { readonly atNs: Float64Array; readonly revisions: Float64Array } {
   let highest = -1;
-  const rises = sortedBy(answered, (row) => endNs.get(row)).filter((row) => {
+  const rises = sortedBy(successful, (row) => endNs.get(row)).filter((row) => {
     const isRise = revision.get(row) > highest;
     if (isRise) highest = revision.get(row);
     return isRise;

@@ -8,7 +8,7 @@ import type { UnresponsivePhase } from "../model/verdict.ts";
 const SUCCESS_RATE_MIN = 0.1;
 
 /** The load phases with no requests or almost no successes, in order of start. */
-export function silentPhases(operations: Operations, events: readonly RunEvent[]): UnresponsivePhase[] {
+export function unresponsivePhases(operations: Operations, events: readonly RunEvent[]): UnresponsivePhase[] {
   const phases = new Map<string, { requests: number; answered: number; readonly reasons: Map<string, number> }>();
   const tallyOf = (phase: string) => {
     const tally = phases.get(phase) ?? { requests: 0, answered: 0, reasons: new Map() };

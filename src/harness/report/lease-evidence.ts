@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { type BrokenLease, brokenLeases, untilNs } from "../checks/lease.ts";
+import { type EarlyExpiry, earlyExpiries, untilNs } from "../checks/lease.ts";
 import { openHistory } from "../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../history/run-files.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -115,7 +115,7 @@ export function leaseEvidence(
   events: readonly RunEvent[],
   logs: ReadonlyMap<string, MemberLog>,
 ): LeaseEvidence {
-  const broken = brokenLeases(leases);
+  const broken = earlyExpiries(leases);
   const faults = faultSpans(events);
   const counters = events.find((event) => event.kind === "leases-revoked");
   return {
@@ -140,7 +140,7 @@ export function whenLost({ fault, firstNs }: LossEpisode): string {
   return fault.toNs !== null && firstNs >= fault.toNs ? `after ${which}` : `while ${which} lasted`;
 }
 
-function lostLease({ lease, acknowledged, gone }: BrokenLease): LostLease {
+function lostLease({ lease, acknowledged, gone }: EarlyExpiry): LostLease {
   return {
     lease,
     keptBy: acknowledged.member,
@@ -162,12 +162,12 @@ function faultSpans(events: readonly RunEvent[]): readonly FaultSpan[] {
 }
 
 function episodesOf(
-  broken: readonly BrokenLease[],
+  broken: readonly EarlyExpiry[],
   faults: readonly FaultSpan[],
   logs: ReadonlyMap<string, MemberLog>,
   counted: Readonly<Record<string, number>>,
 ): readonly LossEpisode[] {
-  const byFault = new Map<FaultSpan | null, BrokenLease[]>();
+  const byFault = new Map<FaultSpan | null, EarlyExpiry[]>();
   for (const each of broken) {
     const fault = faults.findLast(({ fromNs }) => fromNs <= each.gone.endNs) ?? null;
     byFault.set(fault, [...(byFault.get(fault) ?? []), each]);
@@ -177,7 +177,7 @@ function episodesOf(
 
 function episode(
   fault: FaultSpan | null,
-  losses: readonly BrokenLease[],
+  losses: readonly EarlyExpiry[],
   logs: ReadonlyMap<string, MemberLog>,
   counted: Readonly<Record<string, number>>,
 ): LossEpisode {

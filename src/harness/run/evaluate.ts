@@ -66,15 +66,15 @@ export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Re
   });
 }
 
-/** What the liveness check needs to know of a run of `plan`; errors count in `stretches`. */
+/** What the liveness check needs to know of a run of `plan`; errors count in `intervals`. */
 export function livenessOptionsOf(
   plan: Plan,
   registry: Registry,
-  stretches: LivenessOptions["stretches"],
+  intervals: LivenessOptions["intervals"],
   starvation: LivenessOptions["starvation"],
 ): LivenessOptions {
   return {
-    stretches,
+    intervals,
     faults: plan.faults,
     thresholds: readThresholds(plan).thresholds,
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
@@ -92,11 +92,11 @@ function checkTables({ plan, registry, events, samples }: RunFacts, tables: Read
     kinds: registry.checks,
     checks: plan.checks,
     leases: settingsOf(plan, LEASES)?.count ?? 0,
-    othersCompact: registry.faults.some(
+    hasUnrecordedCompactions: registry.faults.some(
       (kind) => kind.compacts && plan.faults.some(({ fault }) => fault.kind === kind.name),
     ),
     windows: samples.windows,
-    stretches,
+    intervals: stretches,
     liveness: livenessOptionsOf(plan, registry, stretches, starvationOf(samples)),
     interruptedBy: interrupted === undefined ? null : interrupted.signal,
     doubts: tables.doubts ?? [],

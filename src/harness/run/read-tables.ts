@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import type { RunTables } from "../checks/kind.ts";
+import type { RunHistory } from "../checks/kind.ts";
 import { Operations } from "../history/operations.ts";
 import { HistoryError, openHistory } from "../history/reader.ts";
 import { WatchEvents } from "../history/watch-events.ts";
@@ -28,7 +28,7 @@ function bytesOf(record: HistoryRecord): number {
   return RECORD_BYTES + listed * LISTED_KEY_BYTES;
 }
 
-export interface ReadTables extends RunTables {
+export interface ReadTables extends RunHistory {
   /** Why having passed decides nothing; absent: nothing is in the way. */
   readonly doubts?: readonly string[];
 }

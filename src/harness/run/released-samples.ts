@@ -1,5 +1,5 @@
 /** Fills in what samples.json lacks up to release 2d1094b, so that `faultline check` treats old and new runs alike. */
-import type { RunTables } from "../checks/kind.ts";
+import type { RunHistory } from "../checks/kind.ts";
 import { samplesOf } from "../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -11,7 +11,7 @@ const STARVED_DELAY_NS = 250e6;
 /** Old latencies counted timeouts and errors, so they are measured again from the history. Only CPU time is kept. */
 export function currentSamples(
   { plan, events, samples }: { readonly plan: Plan; readonly events: readonly RunEvent[]; readonly samples: Samples },
-  { operations, watchEvents }: RunTables,
+  { operations, watchEvents }: RunHistory,
 ): Samples {
   if (samples.total !== undefined) return samples;
   const percentiles = percentilesIn(readThresholds(plan).thresholds);

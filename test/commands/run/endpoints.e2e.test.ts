@@ -115,7 +115,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     const { code, stdout, stderr } = await place.run("--target", targetOf(servers), "--seed", "7").ended;
     const writes = await stop();
     assert.equal(code, 0, stderr + stdout);
-    assert.match(stdout, /^VERDICT PASS {2}Every promise was kept/m);
+    assert.match(stdout, /^VERDICT PASS {2}All checks passed/m);
     assert.match(stdout, /^repeat .* --target endpoints=\S+ --seed 7 --out \S+$/m);
     const run = place.runs()[before] as string;
     const { header } = await openHistory(join(run, "history.jsonl.gz"));

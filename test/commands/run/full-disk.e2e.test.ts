@@ -41,7 +41,7 @@ test("when the disk is full in the middle the run goes on, and says what it foun
   // Room for what is written before: 100 KB of syncs.
   const said = await runWithin(t, 110);
   assert.match(said, /the history cannot be written any more \(EFBIG.*\); the run goes on and is judged from memory/);
-  assert.match(said, /could not be written: EFBIG.*; the run itself: PASS, Every promise was kept: linearizable/);
+  assert.match(said, /could not be written: EFBIG.*; the run itself: PASS, All checks passed: linearizable/);
 });
 
 test("where the disk is full from the start one line says so", async (t) => {

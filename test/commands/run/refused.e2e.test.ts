@@ -32,7 +32,7 @@ test("a full store fails liveness, with the reason before any metric", async (t)
   );
   assert.match(
     check,
-    /^ {2}INCONCLUSIVE {2}Not decided \(linearizable\): No linearizable operation of the load was answered/,
+    /^ {2}INCONCLUSIVE {2}Inconclusive \(linearizable\): No linearizable operation of the load succeeded/,
   );
   const page = readFileSync(join(place.runs()[0] as string, "report.html"), "utf8");
   assert.ok(page.indexOf("database space exceeded") < page.indexOf('class="tiles"'));

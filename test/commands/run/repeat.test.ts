@@ -78,8 +78,8 @@ test("one line a run, the failing one with the command that repeats it, then the
   const { printed, seeds } = await repeat([0, 2, 3, 2]);
   assert.deepEqual(seeds, [100, 101, 102, 103]);
   assert.equal(printed.length, 5);
-  assert.match(printed[0] ?? "", /^run 1 of 4 {2}seed 100 .* PASS {2}Every promise was kept: lease$/);
-  assert.match(printed[1] ?? "", /^run 2 of 4 {2}seed 101 .* FAIL {2}A promise was broken: lease\n/);
+  assert.match(printed[0] ?? "", /^run 1 of 4 {2}seed 100 .* PASS {2}All checks passed: lease$/);
+  assert.match(printed[1] ?? "", /^run 2 of 4 {2}seed 101 .* FAIL {2}Consistency violation: lease\n/);
   assert.match(printed[1] ?? "", /\n {2}repeat {3}faultline run p --seed 101$/);
   assert.equal(
     printed[4],

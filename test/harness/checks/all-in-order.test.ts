@@ -20,7 +20,7 @@ test("for a fully linearizable history, the shortcut gives the same results as t
       const all = checkLinearizable(columns, { initialRevision, serializableToo: true, verdictOnly: true });
       if (all.verdict !== "valid") return;
       inOrder++;
-      const known = { initialRevision, isAllInOrder: true };
+      const known = { initialRevision, isFullyLinearizable: true };
       assert.deepEqual(checkLinearizable(columns, known), checkLinearizable(columns, { initialRevision }));
       assert.deepEqual(checkSerializable(columns, known), checkSerializable(columns, { initialRevision }));
     }),

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AUTH } from "../../../src/harness/checks/auth.ts";
-import type { RunTables } from "../../../src/harness/checks/kind.ts";
+import type { RunHistory } from "../../../src/harness/checks/kind.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder } from "./builder.ts";
@@ -10,8 +10,8 @@ import { HistoryBuilder } from "./builder.ts";
 const OPTIONS = {
   budget: { steps: 0, expired: () => false },
   leases: 0,
-  othersCompact: false,
-  isAllInOrder: () => false,
+  hasUnrecordedCompactions: false,
+  isFullyLinearizable: () => false,
 };
 
 /**
@@ -31,7 +31,7 @@ async function verdictOf(reason: string, serves: Readonly<Record<string, boolean
   const [put] = operations;
   assert.ok(put !== undefined);
   const refused = { ...put, id: 1, outcome: { kind: "failed", reason } } as const;
-  const tables = { operations: Operations.of([put, refused]), events } as unknown as RunTables;
+  const tables = { operations: Operations.of([put, refused]), events } as unknown as RunHistory;
   const { verdict, findings } = AUTH.check(tables, OPTIONS) as CheckResult;
   return [verdict, ...findings.map(({ text }) => text)].join(": ");
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HASHES } from "../../../src/harness/checks/hashes.ts";
-import type { RunTables } from "../../../src/harness/checks/kind.ts";
+import type { RunHistory } from "../../../src/harness/checks/kind.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { MemberHashes } from "../../../src/harness/model/hashes.ts";
@@ -14,8 +14,8 @@ const { operations: put } = new HistoryBuilder().put("k", "0", 2, { at: [0, 1] }
 const OPTIONS = {
   budget: { steps: 0, expired: () => false },
   leases: 0,
-  othersCompact: false,
-  isAllInOrder: () => false,
+  hasUnrecordedCompactions: false,
+  isFullyLinearizable: () => false,
 };
 
 /** The verdict and findings when the members report these hashes. */
@@ -29,7 +29,7 @@ async function verdictOf(hashes: MemberHashes, records = put, earlier: readonly 
   assert.ok(observed !== undefined);
   const events = [...earlier, { atNs: 5, kind: "observed", check: "hashes", ...observed }] as const;
   const operations = Operations.of(records);
-  const tables = { header: { members: Object.keys(hashes) }, operations, events } as unknown as RunTables;
+  const tables = { header: { members: Object.keys(hashes) }, operations, events } as unknown as RunHistory;
   const { verdict, findings } = HASHES.check(tables, OPTIONS) as CheckResult;
   return [verdict, ...findings.map(({ text }) => text)].join(": ");
 }

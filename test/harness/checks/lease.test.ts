@@ -1,7 +1,7 @@
 /** The lease check, on hand-written histories and against a brute-force reference. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { brokenLeases, checkLease } from "../../../src/harness/checks/lease.ts";
+import { checkLease, earlyExpiries } from "../../../src/harness/checks/lease.ts";
 import type { LeaseRecord } from "../../../src/harness/model/history.ts";
 import fc from "../../support/fast-check.ts";
 import { leaseRecord as record, leaseScene as scene, simulateLease } from "./simulated-leases.ts";
@@ -66,7 +66,7 @@ test("a correct store is never reported, however its responses overlap", () => {
   fc.assert(
     fc.property(scene, (scene) => {
       const records = simulateLease(scene);
-      assert.deepEqual(brokenLeases(records), []);
+      assert.deepEqual(earlyExpiries(records), []);
     }),
     { numRuns: 2000 },
   );
@@ -76,7 +76,7 @@ test("a store that drops a live lease is reported exactly when no renewal and ex
   fc.assert(
     fc.property(scene, (scene) => {
       const records = simulateLease(scene, scene.dropMs);
-      assert.equal(brokenLeases(records).length > 0, !explicable(records), JSON.stringify(records));
+      assert.equal(earlyExpiries(records).length > 0, !explicable(records), JSON.stringify(records));
     }),
     { numRuns: 3000 },
   );
@@ -111,7 +111,7 @@ test("a store that drops a live lease is reported whenever the client sees the l
       // start.
       const heardS = last.startNs / S + (scene.ttlSeconds * afterMs) / 1000;
       const records = [...renewed, record("keepalive", Math.max(0, heardS - 0.001), heardS, 0)];
-      assert.equal(brokenLeases(records).length, 1);
+      assert.equal(earlyExpiries(records).length, 1);
     }),
     { numRuns: 1000 },
   );

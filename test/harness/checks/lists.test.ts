@@ -88,7 +88,9 @@ test("every list of a correct store is accepted: at any revision, in pages, as a
         list(AFTER, { revision, limit }, page),
         list(AFTER, { revision, countOnly: true }, { ...resultOf(kvs, newest), kvs: [], more: false }),
         list(AFTER, {}, resultOf(scenario.states[newest] as readonly Kv[], newest)),
-        ...(rest.length > 0 ? [list(AFTER, { revision, from: `${page.kvs.at(-1)?.key}\0` }, resultOf(rest, newest))] : []),
+        ...(rest.length > 0
+          ? [list(AFTER, { revision, from: `${page.kvs.at(-1)?.key}\0` }, resultOf(rest, newest))]
+          : []),
       ];
       const { verdict, findings } = verdictOf(scenario, lists);
       assert.equal(verdict, "valid", findings[0]?.text);
@@ -143,7 +145,11 @@ test("writes of unknown outcome may or may not appear in a list", () => {
   for (const kvs of [[one], [one, two], [two], []])
     assert.equal(verdictOf(scenario, [list(AFTER, {}, resultOf(kvs, 4))]).verdict, "valid", JSON.stringify(kvs));
   const early = list(5, {}, resultOf([one, two], 3));
-  assert.equal(verdictOf(scenario, [{ ...early, endNs: 6 * MS }]).verdict, "invalid", "a write cannot appear before it started");
+  assert.equal(
+    verdictOf(scenario, [{ ...early, endNs: 6 * MS }]).verdict,
+    "invalid",
+    "a write cannot appear before it started",
+  );
 });
 
 test("a list must be rejected below an acknowledged compaction, and only there", () => {
@@ -200,7 +206,10 @@ test("the check is inconclusive without any list", () => {
 test("with unrecorded compactions, a compacted error is not a violation", () => {
   const { builder } = replay([{ key: 1, deletion: false }]);
   const lists = [list(AFTER, { revision: 1 }, { kind: "failed", reason: COMPACTED })];
-  const verdict = (othersCompact: boolean): string =>
-    checkLists(builder.operations, lists, [], { initialRevision: 1, othersCompact }).verdict;
+  const verdict = (hasUnrecordedCompactions: boolean): string =>
+    checkLists(builder.operations, lists, [], {
+      initialRevision: 1,
+      hasUnrecordedCompactions: hasUnrecordedCompactions,
+    }).verdict;
   assert.deepEqual([verdict(false), verdict(true)], ["invalid", "valid"]);
 });

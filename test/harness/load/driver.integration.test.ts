@@ -362,7 +362,7 @@ function watchVerdict(driver: LoadDriver): string {
     ofType(driver, "watcher"),
   ];
   const options = { initialRevision: 1, exclusive: true, watchers: MEMBERS, eventsLost: 0 };
-  return checkWatch(operations, events, watchers, { ...options, waited: { silentMembers: [] } }).verdict;
+  return checkWatch(operations, events, watchers, { ...options, waited: { unresponsiveMembers: [] } }).verdict;
 }
 
 test("a fence shows events dropped at the end as a violation, and late events as none", async () => {

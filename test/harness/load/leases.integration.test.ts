@@ -8,7 +8,7 @@ import { nodeStreams } from "../../../src/env/node/streams.ts";
 import type { ByteStream, StreamAddress, StreamListener } from "../../../src/env/streams.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
-import { brokenLeases } from "../../../src/harness/checks/lease.ts";
+import { earlyExpiries } from "../../../src/harness/checks/lease.ts";
 import { Recorder } from "../../../src/harness/history/recorder.ts";
 import { LoadError } from "../../../src/harness/load/kind.ts";
 import { type LeasePlan, Leases, type LeasesOptions, leaseName } from "../../../src/harness/load/leases.ts";
@@ -205,7 +205,7 @@ test("replaced leases are revoked oldest first, and get no requests afterwards",
       revoked,
       revoked.map((_, i) => FIRST_LEASE + BigInt(i)),
     );
-    assert.deepEqual(brokenLeases(records()), []);
+    assert.deepEqual(earlyExpiries(records()), []);
     for (const lease of revoked.map(leaseName)) {
       const last = records().findLast((record) => record.lease === lease);
       assert.deepEqual([last?.action, last?.outcome], ["time-to-live", { kind: "ok", ttlSeconds: 4 }]);

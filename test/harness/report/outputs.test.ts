@@ -50,7 +50,10 @@ test("thresholds fail a consistent run, and never hide a violation, a crash or a
   assert.equal(after(verdictOf("valid", { crashed: ["n1"] }), "met"), 1);
   const { headline } = gate(passed, [threshold("met", "put.run.outage"), threshold("missed")]);
   assert.match(headline, /^Threshold missed: put\.steady\.p99 < 50ms, measured: 61\.2 ms/);
-  assert.match(gate(verdictOf("invalid"), [threshold("missed")]).headline, /^A promise was broken: linearizable\. Thr/);
+  assert.match(
+    gate(verdictOf("invalid"), [threshold("missed")]).headline,
+    /^Consistency violation: linearizable\. Thr/,
+  );
 });
 
 test("JUnit has a test for the run and for each check and threshold; what is undecided is an error", () => {
@@ -67,11 +70,11 @@ test("JUnit has a test for the run and for each check and threshold; what is und
 
 test("a crash and a fault without effect reach JUnit and the annotations, although every check passed", () => {
   const crashed = verdictOf("valid", { crashed: ["n2"], crashReasons: ["no room"] }).outcome;
-  const doubtful = verdictOf("valid", { doubts: ["fault kill was not proven"] }).outcome;
+  const doubtful = verdictOf("valid", { doubts: ["fault kill could not be verified"] }).outcome;
   assert.match(junitOf("x", crashed), /name="run" time="0.000"><failure message="n2 crashed \(no room\)">/);
-  assert.match(junitOf("x", doubtful), /name="run" time="0.000"><error message="Not decided: fault kill/);
+  assert.match(junitOf("x", doubtful), /name="run" time="0.000"><error message="Inconclusive: fault kill/);
   assert.deepEqual(annotationsOf(crashed), ["::error title=faultline run::n2 crashed (no room)"]);
-  assert.match(annotationsOf(doubtful).join(), /^::error title=faultline run::Not decided/);
+  assert.match(annotationsOf(doubtful).join(), /^::error title=faultline run::Inconclusive/);
   assert.deepEqual(annotationsOf(verdictOf("valid").outcome), []);
 });
 

@@ -30,7 +30,7 @@ test("users log in before and after a member's restart, and all that goes on bes
   assert.equal(code, 0, stderr + stdout);
   const [run = ""] = place.runs();
   const { summary = "" } = readVerdict(run).checks.find(({ check }) => check === "auth") ?? {};
-  assert.match(summary, /^[\d,]+ requests of users were served; 3 members refused a stranger\.$/);
+  assert.match(summary, /^[\d,]+ authorized requests served; 3 members rejected an unauthenticated client\.$/);
 });
 
 /** Nobody but the watch is left who could log in again. */

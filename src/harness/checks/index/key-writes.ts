@@ -4,7 +4,7 @@ import { ByRevision } from "./by-revision.ts";
 import { gatheredBy, numbersOf, type Rows, rowsWhere, sortedBy } from "./rows.ts";
 
 /** The writes of one key. Each list holds rows in order of start time. */
-export interface KeyFacts {
+export interface KeyWrites {
   /** The key's acknowledged writes are at the positions [first, end) of the index. */
   readonly first: number;
   readonly end: number;
@@ -13,7 +13,7 @@ export interface KeyFacts {
   readonly failedPuts: readonly number[];
 }
 
-const NO_WRITES: KeyFacts = { first: 0, end: 0, unknownPuts: [], unknownDeletes: [], failedPuts: [] };
+const NO_WRITES: KeyWrites = { first: 0, end: 0, unknownPuts: [], unknownDeletes: [], failedPuts: [] };
 
 /**
  * The write that explains an observed value: `known` if it was acknowledged with that revision, `unknown` if its
@@ -28,13 +28,13 @@ export type Author =
   | { readonly kind: "other-revision"; readonly row: number }
   | { readonly kind: "none" };
 
-const CACHE = new WeakMap<Operations, StoreFacts>();
+const CACHE = new WeakMap<Operations, WriteIndex>();
 
 /**
  * Indexes the writes of a history. Each acknowledged write that changed the store has a position; positions are grouped
  * by key, and sorted by revision within a key.
  */
-export class StoreFacts {
+export class WriteIndex {
   readonly operations: Operations;
   /** The store's revision before the first operation. */
   readonly initialRevision: number;
@@ -53,17 +53,17 @@ export class StoreFacts {
   readonly duplicates: Rows;
   /** Writes of unknown outcome to any key, by start time. */
   readonly unknownWrites: Rows;
-  readonly #places: ByRevision;
-  readonly #keys = new Map<number, { -readonly [Field in keyof KeyFacts]: KeyFacts[Field] }>();
+  readonly #positions: ByRevision;
+  readonly #keys = new Map<number, { -readonly [Field in keyof KeyWrites]: KeyWrites[Field] }>();
   readonly #unknownPuts = new Map<number, number[]>();
 
   /** Returns the index of a complete history. Cached, because nearly every check needs it. */
-  static of(operations: Operations, initialRevision: number): StoreFacts {
+  static of(operations: Operations, initialRevision: number): WriteIndex {
     const known = CACHE.get(operations);
     if (known?.initialRevision === initialRevision) return known;
-    const facts = new StoreFacts(operations, initialRevision);
-    CACHE.set(operations, facts);
-    return facts;
+    const index = new WriteIndex(operations, initialRevision);
+    CACHE.set(operations, index);
+    return index;
   }
 
   private constructor(operations: Operations, initialRevision: number) {
@@ -88,15 +88,15 @@ export class StoreFacts {
     this.revisions = numbersOf(this.rows, (row) => revision.get(row));
     this.versions = new Float64Array(this.rows.length);
     this.createRevisions = new Float64Array(this.rows.length);
-    this.#places = new ByRevision(initialRevision, known.length);
-    for (const [own, { first: begin, end }] of byKey.places) {
-      const facts = this.#factsOf(own);
-      facts.first = begin;
-      facts.end = end;
-      for (let place = begin; place < end; place++) {
-        const row = this.rows[place] as number;
-        if (first.get(revision.get(row)) === row) this.#places.set(revision.get(row), place);
-        this.#deriveVersion(place, place === begin);
+    this.#positions = new ByRevision(initialRevision, known.length);
+    for (const [own, { first: begin, end }] of byKey.positions) {
+      const index = this.#writesOf(own);
+      index.first = begin;
+      index.end = end;
+      for (let position = begin; position < end; position++) {
+        const row = this.rows[position] as number;
+        if (first.get(revision.get(row)) === row) this.#positions.set(revision.get(row), position);
+        this.#deriveVersion(position, position === begin);
       }
     }
   }
@@ -108,31 +108,31 @@ export class StoreFacts {
 
   /** The position of the acknowledged write with this revision (the first, if several claim it), or -1. */
   owner(revision: number): number {
-    return this.#places.get(revision);
+    return this.#positions.get(revision);
   }
 
   /** The row of the acknowledged write with this revision, or -1. */
   ownerRow(revision: number): number {
-    const place = this.owner(revision);
-    return place < 0 ? place : (this.rows[place] as number);
+    const position = this.owner(revision);
+    return position < 0 ? position : (this.rows[position] as number);
   }
 
-  ofKey(key: number): KeyFacts {
+  ofKey(key: number): KeyWrites {
     return this.#keys.get(key) ?? NO_WRITES;
   }
 
   /** Whether the write at `position` put this value to this key. */
-  isPutOf(place: number, key: number, value: number): boolean {
-    const row = this.rows[place] as number;
+  isPutOf(position: number, key: number, value: number): boolean {
+    const row = this.rows[position] as number;
     return this.#puts(row, value) && this.operations.key.get(row) === key;
   }
 
   /** Whether the write at `position` is its key's last acknowledged write up to `revision`. */
-  isNewest(place: number, revision: number): boolean {
-    const next = place + 1;
+  isNewest(position: number, revision: number): boolean {
+    const next = position + 1;
     if (next === this.rows.length || (this.revisions[next] as number) > revision) return true;
     const { key } = this.operations;
-    return key.get(this.rows[next] as number) !== key.get(this.rows[place] as number);
+    return key.get(this.rows[next] as number) !== key.get(this.rows[position] as number);
   }
 
   /** The position of the key's last acknowledged write at or below `revision`, or -1. */
@@ -177,12 +177,12 @@ export class StoreFacts {
     const { operations } = this;
     if (operations.isOk(row)) return;
     const key = operations.key.get(row);
-    const facts = this.#factsOf(key);
+    const index = this.#writesOf(key);
     if (!operations.isUnknown(row)) {
-      if (!operations.isDelete(row)) (facts.failedPuts as number[]).push(row);
+      if (!operations.isDelete(row)) (index.failedPuts as number[]).push(row);
       return;
     }
-    (operations.isDelete(row) ? (facts.unknownDeletes as number[]) : (facts.unknownPuts as number[])).push(row);
+    (operations.isDelete(row) ? (index.unknownDeletes as number[]) : (index.unknownPuts as number[])).push(row);
     if (operations.isDelete(row)) return;
     const value = operations.value.get(row);
     const alike = this.#unknownPuts.get(value);
@@ -191,20 +191,22 @@ export class StoreFacts {
   }
 
   /** Computes the version and create revision at a position from those at the previous one. */
-  #deriveVersion(place: number, isFirst: boolean): void {
-    const row = this.rows[place] as number;
+  #deriveVersion(position: number, isFirst: boolean): void {
+    const row = this.rows[position] as number;
     if (this.operations.isDelete(row)) return;
-    const version = isFirst || this.operations.recreatesKey(row) ? 0 : (this.versions[place - 1] as number);
-    this.versions[place] = version + 1;
-    this.createRevisions[place] = (version === 0 ? this.revisions[place] : this.createRevisions[place - 1]) as number;
+    const version = isFirst || this.operations.recreatesKey(row) ? 0 : (this.versions[position - 1] as number);
+    this.versions[position] = version + 1;
+    this.createRevisions[position] = (
+      version === 0 ? this.revisions[position] : this.createRevisions[position - 1]
+    ) as number;
   }
 
-  #factsOf(key: number): { -readonly [Field in keyof KeyFacts]: KeyFacts[Field] } {
-    let facts = this.#keys.get(key);
-    if (facts === undefined) {
-      facts = { first: 0, end: 0, unknownPuts: [], unknownDeletes: [], failedPuts: [] };
-      this.#keys.set(key, facts);
+  #writesOf(key: number): { -readonly [Field in keyof KeyWrites]: KeyWrites[Field] } {
+    let index = this.#keys.get(key);
+    if (index === undefined) {
+      index = { first: 0, end: 0, unknownPuts: [], unknownDeletes: [], failedPuts: [] };
+      this.#keys.set(key, index);
     }
-    return facts;
+    return index;
   }
 }

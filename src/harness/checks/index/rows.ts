@@ -21,7 +21,7 @@ export function numbersOf(rows: Rows, numberOf: (row: number) => number): Float6
 }
 
 /** The half-open range [first, end) of positions in a list. */
-export interface Places {
+export interface Positions {
   readonly first: number;
   readonly end: number;
 }
@@ -33,16 +33,16 @@ export interface Places {
 export function gatheredBy(
   rows: Rows,
   numberOf: (row: number) => number,
-): { readonly rows: Rows; readonly places: ReadonlyMap<number, Places> } {
-  const places = new Map<number, { first: number; end: number }>();
+): { readonly rows: Rows; readonly positions: ReadonlyMap<number, Positions> } {
+  const positions = new Map<number, { first: number; end: number }>();
   for (let i = 0; i < rows.length; i++) {
     const number = numberOf(rows[i] as number);
-    const own = places.get(number);
-    if (own === undefined) places.set(number, { first: 0, end: 1 });
+    const own = positions.get(number);
+    if (own === undefined) positions.set(number, { first: 0, end: 1 });
     else own.end++;
   }
   let next = 0;
-  for (const own of places.values()) {
+  for (const own of positions.values()) {
     own.first = next;
     next += own.end;
     own.end = own.first;
@@ -50,16 +50,16 @@ export function gatheredBy(
   const gathered = new Int32Array(rows.length);
   for (let i = 0; i < rows.length; i++) {
     const row = rows[i] as number;
-    const own = places.get(numberOf(row)) as { end: number };
+    const own = positions.get(numberOf(row)) as { end: number };
     gathered[own.end++] = row;
   }
-  return { rows: gathered, places };
+  return { rows: gathered, positions };
 }
 
 /** Splits the rows into groups with the same number, in the order of `gatheredBy`. */
 export function groupedBy(rows: Rows, numberOf: (row: number) => number): Rows[] {
-  const { rows: gathered, places } = gatheredBy(rows, numberOf);
-  return Array.from(places.values(), ({ first, end }) => gathered.subarray(first, end));
+  const { rows: gathered, positions } = gatheredBy(rows, numberOf);
+  return Array.from(positions.values(), ({ first, end }) => gathered.subarray(first, end));
 }
 
 const RUN = 32;

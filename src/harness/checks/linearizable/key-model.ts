@@ -58,7 +58,7 @@ export type FreeRevisions = (above: number, below: number) => number;
 export function keyProblem(records: KeyRecords, initialRevision: number, freeRevisions: FreeRevisions): KeyProblem {
   const chain = chainOf(records, initialRevision);
   const ranks = new Map(chain.map((link, rank) => [link.revision, rank]));
-  const known: KnownOperation<KeyInput>[] = records.answered.map(({ operation, response, isOwner }) => {
+  const known: KnownOperation<KeyInput>[] = records.completed.map(({ operation, response, isOwner }) => {
     const { id, startNs: start, endNs: end } = operation;
     if (changesStore(response)) {
       // A duplicate revision, or one from before the run, is not in the chain. NaN makes the write illegal in every
@@ -73,7 +73,7 @@ export function keyProblem(records: KeyRecords, initialRevision: number, freeRev
   return { model: keyModel(chain, initialRevision, freeRevisions), history: { known, uncertain } };
 }
 
-function chainOf({ answered, writes }: KeyRecords, initialRevision: number): Link[] {
+function chainOf({ completed: answered, writes }: KeyRecords, initialRevision: number): Link[] {
   const links = new Map<number, { -readonly [Field in keyof Link]: Link[Field] }>();
   for (const { revision, kind, value, recreates } of writes) {
     if (revision <= initialRevision) continue;
@@ -203,7 +203,8 @@ function keyModel(
     const version = creates ? 1 : state.version + 1;
     // Prune early: the read that observed this link can only be legal in the state right after it.
     const { observed } = link;
-    if (observed !== null && (observed.createRevision !== createRevision || observed.version !== version)) return undefined;
+    if (observed !== null && (observed.createRevision !== createRevision || observed.version !== version))
+      return undefined;
     return { rank, top: "put", createRevision, version, hidden: 0 };
   };
 

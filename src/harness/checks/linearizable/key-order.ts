@@ -2,8 +2,8 @@
  * The fast path of the linearizability check: tries revision order as the linearization of each key, without a search.
  */
 import type { Operations } from "../../history/operations.ts";
-import type { StoreFacts } from "../index/key-writes.ts";
-import type { Judged } from "./completed-ops.ts";
+import type { WriteIndex } from "../index/key-writes.ts";
+import type { CompletedOps } from "./completed-ops.ts";
 import type { FreeRevisions } from "./key-model.ts";
 
 /**
@@ -33,22 +33,22 @@ const WRITES_PER_SWEEP = 2_000_000;
  * retains none, whereas a search would hold millions in a long run. A key that is not returned is linearizable under
  * the model of `keyProblem`; a key that is returned may or may not be.
  */
-export function keysOutOfOrder(judged: Judged, free: FreeRevisions): ReadonlySet<number> {
-  const { rows } = judged.facts;
-  const observed = observedPuts(judged);
+export function keysOutOfOrder(completed: CompletedOps, free: FreeRevisions): ReadonlySet<number> {
+  const { rows } = completed.index;
+  const observed = observedPuts(completed);
   const outOfOrder = new Set<number>();
   for (let batch = 0; batch === 0 || batch * WRITES_PER_SWEEP < rows.length; batch++)
-    sweep(judged, batch, (key) => new KeyOrder(judged.facts, key, observed, free), outOfOrder);
+    sweep(completed, batch, (key) => new KeyOrder(completed.index, key, observed, free), outOfOrder);
   return outOfOrder;
 }
 
 /** The puts of unknown outcome that a read observed. */
-function observedPuts({ facts, unclaimed }: Judged): ReadonlySet<number> {
-  const { key, value, modRevision } = facts.operations;
+function observedPuts({ index, unclaimed }: CompletedOps): ReadonlySet<number> {
+  const { key, value, modRevision } = index.operations;
   const observed = new Set<number>();
   for (const row of unclaimed)
-    if (facts.owner(modRevision.get(row)) < 0)
-      for (const put of facts.unknownPutsOf(key.get(row), value.get(row))) observed.add(put);
+    if (index.owner(modRevision.get(row)) < 0)
+      for (const put of index.unknownPutsOf(key.get(row), value.get(row))) observed.add(put);
   return observed;
 }
 
@@ -56,12 +56,12 @@ function observedPuts({ facts, unclaimed }: Judged): ReadonlySet<number> {
  * Processes the keys whose first acknowledged write lies in batch number `batch`. Keys without one belong to batch 0.
  */
 function sweep(
-  { facts, byRevision }: Judged,
+  { index, byRevision }: CompletedOps,
   batch: number,
   begin: (key: number) => KeyOrder,
   outOfOrder: Set<number>,
 ): void {
-  const { operations } = facts;
+  const { operations } = index;
   const { key, revision } = operations;
   /** Null for a key that belongs to another batch or is already out of order. */
   const orders = new Map<number, KeyOrder | null>();
@@ -69,7 +69,7 @@ function sweep(
     const own = key.get(row);
     let order = orders.get(own);
     if (order === undefined) {
-      const isHere = Math.floor(facts.ofKey(own).first / WRITES_PER_SWEEP) === batch;
+      const isHere = Math.floor(index.ofKey(own).first / WRITES_PER_SWEEP) === batch;
       order = isHere ? begin(own) : null;
       orders.set(own, order);
     }
@@ -89,7 +89,7 @@ function sweep(
 
 /** Greedily linearizes the operations of one key in revision order. */
 class KeyOrder {
-  readonly #facts: StoreFacts;
+  readonly #index: WriteIndex;
   readonly #operations: Operations;
   readonly #key: number;
   readonly #free: FreeRevisions;
@@ -109,17 +109,17 @@ class KeyOrder {
   /** The latest start time of the operations linearized so far. A later operation must not have ended before it. */
   #calledNs = 0;
 
-  constructor(facts: StoreFacts, key: number, observed: ReadonlySet<number>, free: FreeRevisions) {
-    this.#facts = facts;
-    this.#operations = facts.operations;
+  constructor(index: WriteIndex, key: number, observed: ReadonlySet<number>, free: FreeRevisions) {
+    this.#index = index;
+    this.#operations = index.operations;
     this.#key = key;
     this.#free = free;
-    const { unknownPuts, unknownDeletes } = facts.ofKey(key);
+    const { unknownPuts, unknownDeletes } = index.ofKey(key);
     this.#observed = new Set(unknownPuts.filter((put) => observed.has(put)));
     // A put that deletes its key first cannot explain a higher version; leave it to the search.
-    this.#puts = unknownPuts.filter((put) => !observed.has(put) && !facts.operations.recreatesKey(put));
+    this.#puts = unknownPuts.filter((put) => !observed.has(put) && !index.operations.recreatesKey(put));
     this.#deletes = [...unknownDeletes];
-    this.#last = linkOf(facts.initialRevision);
+    this.#last = linkOf(index.initialRevision);
     this.#links = [this.#last];
   }
 
@@ -147,7 +147,7 @@ class KeyOrder {
   #write(row: number): boolean {
     const { revision, endNs } = this.#operations;
     const own = revision.get(row);
-    if (this.#facts.ownerRow(own) !== row) return false;
+    if (this.#index.ownerRow(own) !== row) return false;
     const isDelete = this.#operations.isDelete(row);
     if (isDelete && this.#version === 0 && !this.#hide("put", endNs.get(row))) return false;
     return this.#link(own, row);
@@ -183,10 +183,10 @@ class KeyOrder {
    * Links the put of unknown outcome that a read observed at `revision`, if exactly one put can have written the value.
    */
   #pin(revision: number, value: number): boolean {
-    const [put, other] = this.#facts.unknownPutsOf(this.#key, value);
+    const [put, other] = this.#index.unknownPutsOf(this.#key, value);
     if (put === undefined || other !== undefined || !this.#observed.delete(put)) return false;
     // An operation already linearized at this revision or later would have seen the put.
-    if (revision <= this.#last.seen || this.#facts.owner(revision) >= 0 || !this.#link(revision, put)) return false;
+    if (revision <= this.#last.seen || this.#index.owner(revision) >= 0 || !this.#link(revision, put)) return false;
     return this.#linearize(this.#operations.startNs.get(put), Number.POSITIVE_INFINITY);
   }
 
@@ -236,17 +236,17 @@ class KeyOrder {
    * Inserts a link for a put of unknown outcome at `revision`. No operation before `position` may have reached that
    * revision.
    */
-  #insert(place: number, revision: number, endNs: number): boolean {
-    const before = this.#links[place - 1] as Link;
-    if (revision <= before.seen || this.#facts.owner(revision) >= 0) return false;
+  #insert(position: number, revision: number, endNs: number): boolean {
+    const before = this.#links[position - 1] as Link;
+    if (revision <= before.seen || this.#index.owner(revision) >= 0) return false;
     if (this.#free(before.revision, revision) < before.hidden || !this.#use(this.#puts, endNs)) return false;
-    this.#links.splice(place, 0, linkOf(revision));
+    this.#links.splice(position, 0, linkOf(revision));
     return true;
   }
 
   /** Inserts a hidden write before the link at `position`, if the gap has a free revision left. */
-  #hideBefore(place: number, unknown: number[], endNs: number): boolean {
-    const [before, next] = [this.#links[place - 1] as Link, this.#links[place] as Link];
+  #hideBefore(position: number, unknown: number[], endNs: number): boolean {
+    const [before, next] = [this.#links[position - 1] as Link, this.#links[position] as Link];
     if (before.hidden >= this.#free(before.revision, next.revision) || !this.#use(unknown, endNs)) return false;
     before.hidden++;
     return true;

@@ -1,10 +1,10 @@
 /** Materializes the operations of one key as records, for the linearizability search. */
 import type { OperationRecord, OperationResponse } from "../../model/history.ts";
-import type { StoreFacts } from "../index/key-writes.ts";
+import type { WriteIndex } from "../index/key-writes.ts";
 import type { Rows } from "../index/rows.ts";
 
 /** A successful operation with its response. */
-export interface Answered {
+export interface Completed {
   readonly operation: OperationRecord;
   readonly response: OperationResponse;
   /** Whether the operation changed the store, with a revision that no earlier write claims. */
@@ -23,7 +23,7 @@ export interface KeyWrite {
 export interface KeyRecords {
   readonly key: string;
   /** In history order. */
-  readonly answered: readonly Answered[];
+  readonly completed: readonly Completed[];
   /** Acknowledged writes in revision order. */
   readonly writes: readonly KeyWrite[];
   /** In order of start time, like `unknownDeletes`. */
@@ -32,21 +32,21 @@ export interface KeyRecords {
 }
 
 /** `rows` are the key's successful operations that must be linearized; there must be at least one. */
-export function recordsOf(rows: Rows, facts: StoreFacts): KeyRecords {
-  const { operations } = facts;
+export function recordsOf(rows: Rows, index: WriteIndex): KeyRecords {
+  const { operations } = index;
   const { texts, revision } = operations;
   const key = operations.key.get(rows[0] as number);
-  const { first, end, unknownPuts, unknownDeletes } = facts.ofKey(key);
+  const { first, end, unknownPuts, unknownDeletes } = index.ofKey(key);
   const record = (row: number): OperationRecord => operations.record(row);
   return {
     key: texts.keys.text(key),
-    answered: Array.from(rows, (row) => {
+    completed: Array.from(rows, (row) => {
       const operation = record(row);
       const { response } = operation.outcome as { readonly response: OperationResponse };
-      const isOwner = operations.changesStore(row) && facts.ownerRow(revision.get(row)) === row;
+      const isOwner = operations.changesStore(row) && index.ownerRow(revision.get(row)) === row;
       return { operation, response, isOwner };
     }),
-    writes: Array.from(facts.rows.subarray(first, end), (row) => {
+    writes: Array.from(index.rows.subarray(first, end), (row) => {
       const isPut = !operations.isDelete(row);
       const value = isPut ? texts.values.text(operations.value.get(row)) : "";
       return {

@@ -1,7 +1,7 @@
 /** The linearizability search for one key, created lazily to save memory. */
 import type { VerdictKind } from "../../model/verdict.ts";
 import type { Findings } from "../findings.ts";
-import type { StoreFacts } from "../index/key-writes.ts";
+import type { WriteIndex } from "../index/key-writes.ts";
 import type { Rows } from "../index/rows.ts";
 import { explain } from "./explain.ts";
 import { type FreeRevisions, type KeyState, keyProblem } from "./key-model.ts";
@@ -13,7 +13,7 @@ const STEPS_PER_OPERATION = 8;
 
 interface Prepared {
   readonly ofKey: KeyRecords;
-  readonly search: Pick<LinearizationSearch<KeyState, never>, "run" | "steps" | "contradiction">;
+  readonly search: Pick<LinearizationSearch<KeyState, never>, "run" | "steps" | "counterexample">;
 }
 
 /**
@@ -26,11 +26,11 @@ export class KeySearch {
   #prepared: Prepared | null = null;
   #steps = 0;
 
-  constructor(rows: Rows, facts: StoreFacts, free: FreeRevisions) {
+  constructor(rows: Rows, index: WriteIndex, free: FreeRevisions) {
     this.#rows = rows;
     this.#prepare = () => {
-      const ofKey = recordsOf(rows, facts);
-      const { model, history } = keyProblem(ofKey, facts.initialRevision, free);
+      const ofKey = recordsOf(rows, index);
+      const { model, history } = keyProblem(ofKey, index.initialRevision, free);
       return { ofKey, search: new LinearizationSearch(model, history) };
     };
   }
@@ -51,6 +51,6 @@ export class KeySearch {
 
   /** Adds the finding for this key. Call only after `run` returned `invalid`. */
   explain(findings: Findings): void {
-    if (this.#prepared !== null) explain(this.#prepared.ofKey, this.#prepared.search.contradiction(), findings);
+    if (this.#prepared !== null) explain(this.#prepared.ofKey, this.#prepared.search.counterexample(), findings);
   }
 }

@@ -4,10 +4,10 @@ import { FINAL_PHASE, type OperationRecord } from "../../model/history.ts";
 import type { CheckResult } from "../../model/verdict.ts";
 import { asksForAny } from "../../plan/checks.ts";
 import { anomalies, count, Findings } from "../findings.ts";
-import { StoreFacts } from "../index/key-writes.ts";
+import { WriteIndex } from "../index/key-writes.ts";
 import { groupedBy, type Rows, rowsWhere } from "../index/rows.ts";
 import type { CheckKind } from "../kind.ts";
-import { freeRevisions, Judged } from "./completed-ops.ts";
+import { CompletedOps, freeRevisions } from "./completed-ops.ts";
 import { keysOutOfOrder } from "./key-order.ts";
 import { KeySearch } from "./key-search.ts";
 import { type Budget, DEFAULT_STEPS, runPartitions } from "./partitions.ts";
@@ -25,7 +25,7 @@ export interface LinearizableOptions {
   /** Skip the search once any anomaly is found: fewer findings, the same verdict. */
   readonly verdictOnly?: boolean;
   /** True if the whole history is already known to be linearizable; see `CheckOptions`. */
-  readonly isAllInOrder?: boolean;
+  readonly isFullyLinearizable?: boolean;
   readonly budget?: Budget;
 }
 
@@ -37,11 +37,11 @@ export const LINEARIZABLE: CheckKind = {
   whyNotApplicable: () => null,
   isIdle: (plan) => !asksForAny(plan, ({ serializable }) => !serializable),
   needsFinalReads: true,
-  check: ({ operations, header }, { budget, isAllInOrder }) =>
+  check: ({ operations, header }, { budget, isFullyLinearizable }) =>
     checkLinearizable(operations, {
       initialRevision: header.initialRevision,
       exclusive: header.exclusive ?? true,
-      isAllInOrder: isAllInOrder(),
+      isFullyLinearizable: isFullyLinearizable(),
       budget,
     }),
 };
@@ -60,33 +60,33 @@ export function checkLinearizable(
 ): CheckResult {
   const operations = Operations.of(records);
   const { key, phase, texts } = operations;
-  const facts = StoreFacts.of(operations, options.initialRevision);
+  const index = WriteIndex.of(operations, options.initialRevision);
   const findings = new Findings();
-  const answered = rowsWhere(
+  const successful = rowsWhere(
     operations.length,
     (row) => operations.isOk(row) && (options.serializableToo === true || !operations.isSerializable(row)),
   );
   const final = texts.phases.code(FINAL_PHASE);
   const isUsed: boolean[] = [];
   let finalReads = 0;
-  for (const row of answered) {
+  for (const row of successful) {
     isUsed[key.get(row)] = true;
     if (phase.get(row) === final) finalReads++;
   }
   const keys = isUsed.filter(Boolean).length;
-  const operationCount = answered.length - finalReads;
-  const undecided = options.isAllInOrder === true ? 0 : findAnomalies(facts, answered, options, findings);
+  const operationCount = successful.length - finalReads;
+  const undecided = options.isFullyLinearizable === true ? 0 : findAnomalies(index, successful, options, findings);
   return findings.result(
     LINEARIZABLE,
     operationCount,
     undecided > 0 ? "unknown" : "valid",
-    summarize({ operationCount, finalReads, unknown: facts.unknownWrites.length, keys, undecided }, findings),
+    summarize({ operationCount, finalReads, unknown: index.unknownWrites.length, keys, undecided }, findings),
   );
 }
 
 /** Runs all stages and adds their findings. Returns the number of keys whose search ran out of budget. */
-function findAnomalies(facts: StoreFacts, answered: Rows, options: LinearizableOptions, findings: Findings): number {
-  const { operations } = facts;
+function findAnomalies(index: WriteIndex, successful: Rows, options: LinearizableOptions, findings: Findings): number {
+  const { operations } = index;
   const { key } = operations;
   const { exclusive = true, budget = { steps: DEFAULT_STEPS, expired: () => false } } = options;
   // Keys that already have a more specific finding are not searched.
@@ -94,16 +94,16 @@ function findAnomalies(facts: StoreFacts, answered: Rows, options: LinearizableO
   const blame = (row: number): void => {
     if (operations.isOk(row)) explained.add(key.get(row));
   };
-  const judged = new Judged(facts, answered);
-  checkRevisions(judged, exclusive, findings, blame);
-  checkConditions(answered, facts, findings, blame);
-  const contents = new ContentCheck(facts, findings);
-  for (const row of answered) if (!contents.judge(row)) blame(row);
+  const completed = new CompletedOps(index, successful);
+  checkRevisions(completed, exclusive, findings, blame);
+  checkConditions(successful, index, findings, blame);
+  const contents = new ContentCheck(index, findings);
+  for (const row of successful) if (!contents.check(row)) blame(row);
   if (options.verdictOnly === true && findings.total > 0) return 0;
-  const free = exclusive ? freeRevisions(judged) : () => Infinity;
-  const outOfOrder = keysOutOfOrder(judged, free);
-  const left = answered.filter((row) => outOfOrder.has(key.get(row)) && !explained.has(key.get(row)));
-  const searches = groupedBy(left, (row) => key.get(row)).map((rows) => new KeySearch(rows, facts, free));
+  const free = exclusive ? freeRevisions(completed) : () => Infinity;
+  const outOfOrder = keysOutOfOrder(completed, free);
+  const left = successful.filter((row) => outOfOrder.has(key.get(row)) && !explained.has(key.get(row)));
+  const searches = groupedBy(left, (row) => key.get(row)).map((rows) => new KeySearch(rows, index, free));
   const verdicts = runPartitions(searches, budget);
   for (const [i, search] of searches.entries()) if (verdicts[i] === "invalid") search.explain(findings);
   return verdicts.filter((verdict) => verdict === "unknown").length;

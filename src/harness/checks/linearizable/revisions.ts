@@ -1,9 +1,9 @@
 /** Checks the revisions of all linearizable operations against real time, across keys. */
-import { answered as answeredWith, count, describe, duration, type Findings } from "../findings.ts";
-import type { StoreFacts } from "../index/key-writes.ts";
+import { count, describe, describeResponse, duration, type Findings } from "../findings.ts";
+import type { WriteIndex } from "../index/key-writes.ts";
 import { type Rows, sortedBy } from "../index/rows.ts";
 import { Acknowledged } from "./acknowledged.ts";
-import type { Judged } from "./completed-ops.ts";
+import type { CompletedOps } from "./completed-ops.ts";
 
 /** Records one anomaly. The first row is the offending operation, and its start is the finding's time. */
 type Blame = (text: string, ...rows: [number, ...number[]]) => void;
@@ -17,23 +17,23 @@ type Blame = (text: string, ...rows: [number, ...number[]]) => void;
  * row.
  */
 export function checkRevisions(
-  judged: Judged,
+  completed: CompletedOps,
   exclusive: boolean,
   findings: Findings,
   blameRow: (row: number) => void,
 ): void {
-  const { facts, rows } = judged;
-  const { operations, initialRevision } = facts;
+  const { index, rows } = completed;
+  const { operations, initialRevision } = index;
   const { startNs, endNs, revision } = operations;
   const nameOf = (row: number): string => describe(operations.record(row));
-  const responseOf = (row: number): string => answeredWith(operations.record(row), revision.get(row));
+  const responseOf = (row: number): string => describeResponse(operations.record(row), revision.get(row));
   const blame: Blame = (text, ...rows) => {
     blameRow(rows[0]);
     const involved = rows.map((row) => operations.record(row));
     findings.add(text, involved, startNs.get(rows[0]));
   };
-  for (const row of facts.duplicates) {
-    const owner = facts.ownerRow(revision.get(row));
+  for (const row of index.duplicates) {
+    const owner = index.ownerRow(revision.get(row));
     blame(`${responseOf(row)}, but so did ${nameOf(owner)}`, row, owner);
   }
   const byEnd = sortedBy(rows, (row) => endNs.get(row));
@@ -51,19 +51,19 @@ export function checkRevisions(
     const late = duration(startNs.get(row) - endNs.get(newest));
     blame(`${responseOf(row)}, ${late} after rev ${least} had been acknowledged (${nameOf(newest)})`, row, newest);
   }
-  const pinned = pinnedWrites(judged);
-  checkPins(byEnd, pinned, facts, blame);
-  if (exclusive) checkGaps(judged, pinned, findings);
+  const pinned = pinnedWrites(completed);
+  checkPins(byEnd, pinned, index, blame);
+  if (exclusive) checkGaps(completed, pinned, findings);
 }
 
 /** Maps a revision to the write of unknown outcome that a read observed at it, if only one write has that value. */
-function pinnedWrites({ facts, unclaimed }: Judged): Map<number, number> {
-  const { operations } = facts;
+function pinnedWrites({ index, unclaimed }: CompletedOps): Map<number, number> {
+  const { operations } = index;
   const pinned = new Map<number, number>();
   for (const row of unclaimed) {
     const modRevision = operations.modRevision.get(row);
-    if (facts.owner(modRevision) >= 0 || pinned.has(modRevision)) continue;
-    const [author, other] = facts.unknownPutsOf(operations.key.get(row), operations.value.get(row));
+    if (index.owner(modRevision) >= 0 || pinned.has(modRevision)) continue;
+    const [author, other] = index.unknownPutsOf(operations.key.get(row), operations.value.get(row));
     if (author !== undefined && other === undefined) pinned.set(modRevision, author);
   }
   return pinned;
@@ -73,9 +73,9 @@ function pinnedWrites({ facts, unclaimed }: Judged): Map<number, number> {
  * A write that starts after a revision was acknowledged must get a higher one, even if only a read reveals its
  * revision.
  */
-function checkPins(byEnd: Rows, pinned: ReadonlyMap<number, number>, facts: StoreFacts, blame: Blame): void {
+function checkPins(byEnd: Rows, pinned: ReadonlyMap<number, number>, index: WriteIndex, blame: Blame): void {
   if (pinned.size === 0) return;
-  const { operations } = facts;
+  const { operations } = index;
   const { startNs, revision: revisions } = operations;
   const acknowledged = new Acknowledged(operations, byEnd);
   for (const [revision, author] of [...pinned].sort(([, a], [, b]) => startNs.get(a) - startNs.get(b))) {
@@ -92,18 +92,18 @@ function checkPins(byEnd: Rows, pinned: ReadonlyMap<number, number>, facts: Stor
  * first response at or above that revision. Later gaps have later deadlines, so matching writes to gaps in order is
  * optimal.
  */
-function checkGaps({ facts, byRevision }: Judged, pinned: ReadonlyMap<number, number>, findings: Findings): void {
-  const { operations, initialRevision } = facts;
+function checkGaps({ index, byRevision }: CompletedOps, pinned: ReadonlyMap<number, number>, findings: Findings): void {
+  const { operations, initialRevision } = index;
   const { startNs, endNs, revision: revisions } = operations;
   const newest = byRevision.at(-1);
   if (newest === undefined) return;
   const highest = revisions.get(newest);
   const span = highest - initialRevision;
   const isWithin = (revision: number): boolean => revision > initialRevision && revision <= highest;
-  let claims = [...pinned.keys()].filter((revision) => isWithin(revision) && facts.owner(revision) < 0).length;
-  for (const row of facts.owners) if (isWithin(revisions.get(row))) claims++;
+  let claims = [...pinned.keys()].filter((revision) => isWithin(revision) && index.owner(revision) < 0).length;
+  for (const row of index.owners) if (isWithin(revisions.get(row))) claims++;
   const taken = new Set(pinned.values());
-  const authors = facts.unknownWrites.filter((write) => !taken.has(write));
+  const authors = index.unknownWrites.filter((write) => !taken.has(write));
   const gaps = span - claims;
   if (gaps > authors.length) {
     const unobserved = `${count(authors.length, "write")} of unknown outcome that no read observed`;
@@ -120,7 +120,7 @@ function checkGaps({ facts, byRevision }: Judged, pinned: ReadonlyMap<number, nu
   let witness = newest;
   let next = byRevision.length - 1;
   for (let revision = highest, gap = gaps - 1; gap >= 0; revision--) {
-    if (facts.owner(revision) >= 0 || pinned.has(revision)) continue;
+    if (index.owner(revision) >= 0 || pinned.has(revision)) continue;
     for (; next >= 0 && revisions.get(byRevision[next] as number) >= revision; next--)
       if (endNs.get(byRevision[next] as number) < endNs.get(witness)) witness = byRevision[next] as number;
     if (startNs.get(authors[gap--] as number) > endNs.get(witness)) problem = { revision, witness };

@@ -39,7 +39,7 @@ export interface SearchHistory<Input> {
 }
 
 /** A counterexample: everything that returned before `operation` can be linearized, but not together with it. */
-export interface Contradiction<State> {
+export interface Counterexample<State> {
   readonly operation: number;
   /** Other operations that were in flight when it returned. */
   readonly concurrent: readonly number[];
@@ -170,7 +170,7 @@ export class LinearizationSearch<State, Input> {
   }
 
   /** The counterexample. Call only after `run` returned `invalid`. */
-  contradiction(): Contradiction<State> {
+  counterexample(): Counterexample<State> {
     assert(this.#verdict === "invalid", "only an invalid history has a counterexample");
     const blocked = this.#operations[this.#furthest] as KnownOperation<Input>;
     const concurrent = this.#operations

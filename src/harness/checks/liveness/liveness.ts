@@ -11,7 +11,7 @@ import type { PlannedFault } from "../../model/plan.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import { count } from "../findings.ts";
-import type { RunTables } from "../kind.ts";
+import type { RunHistory } from "../kind.ts";
 import { type Disruptions, disruptionsOf } from "./disruptions.ts";
 import { type ClassTotal, classTotals, type ErrorRate, errorRates } from "./error-rates.ts";
 import { SpanSet } from "./span-set.ts";
@@ -41,13 +41,15 @@ export interface LivenessOptions {
   readonly starvation: readonly Starvation[];
 }
 
-type Run = Pick<RunTables, "header" | "operations" | "events">;
+type Run = Pick<RunHistory, "header" | "operations" | "events">;
 
 /** Returns failures and inconclusive evidence, or else one pass and its warnings. An interrupted run gets no pass. */
 export function checkLiveness(run: Run, options: LivenessOptions): readonly Evidence[] {
   const { header, operations, events } = run;
   if (events.some(({ kind }) => kind === "harness-broke"))
-    return [evidence("inconclusive", "Liveness was not checked: faultline itself failed and may have caused the errors")];
+    return [
+      evidence("inconclusive", "Liveness was not checked: faultline itself failed and may have caused the errors"),
+    ];
   const electionNs = options.electionTimeoutMs * 1e6;
   const recoveryNs = RECOVERY_ELECTIONS * electionNs;
   const disruptions = disruptionsOf(events, header.members, options.faults, recoveryNs);

@@ -1,5 +1,5 @@
 /** The Bookmarkable watch guarantee. */
-import { moment } from "../findings.ts";
+import { timestamp } from "../findings.ts";
 import { changeName, eventName, type WatchCheck } from "./model.ts";
 
 /**
@@ -8,7 +8,7 @@ import { changeName, eventName, type WatchCheck } from "./model.ts";
  */
 export const bookmarkable: WatchCheck = {
   name: "Bookmarkable",
-  judge(session, { events }, wrong) {
+  check(session, { events }, report) {
     const rows = session.events;
     let notices = 0;
     let next = 0;
@@ -26,7 +26,7 @@ export const bookmarkable: WatchCheck = {
           before ??= new Set(Array.from(rows.subarray(0, next), (each) => changeName(events, each)));
           if (before.has(changeName(events, row))) continue;
           const when = `after a progress notification for rev ${progress}`;
-          wrong(`received ${eventName(events.record(row))} ${when} at ${moment(atNs)}`, [], atNs);
+          report(`received ${eventName(events.record(row))} ${when} at ${timestamp(atNs)}`, [], atNs);
         }
         last = Math.max(last, revision);
         lastAtNs = atNs;
@@ -40,8 +40,8 @@ export const bookmarkable: WatchCheck = {
       // On equal timestamps, the order of a notification and an event is known only if responses are numbered.
       const isLater = record.response !== undefined || atNs > lastAtNs;
       if (revision < progress || (revision < last && isLater))
-        wrong(
-          `received a progress notification for rev ${revision} after rev ${Math.max(last, progress)} at ${moment(atNs)}`,
+        report(
+          `received a progress notification for rev ${revision} after rev ${Math.max(last, progress)} at ${timestamp(atNs)}`,
           [],
           atNs,
         );

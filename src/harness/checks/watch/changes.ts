@@ -3,7 +3,7 @@ import { IntColumn } from "../../history/numbers.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
 import { ByRevision } from "../index/by-revision.ts";
-import type { StoreFacts } from "../index/key-writes.ts";
+import type { WriteIndex } from "../index/key-writes.ts";
 
 const NONE = -1;
 
@@ -33,7 +33,7 @@ export class Changes {
   #length = 0;
 
   /** Starts with the acknowledged writes. */
-  constructor({ operations, owners, initialRevision }: StoreFacts, events: WatchEvents) {
+  constructor({ operations, owners, initialRevision }: WriteIndex, events: WatchEvents) {
     this.#operations = operations;
     this.#events = events;
     this.#first = new ByRevision(initialRevision, owners.length);
@@ -61,7 +61,7 @@ export class Changes {
   }
 
   /** Adds a put that is known only because `by` observed it. */
-  show(revision: number, key: number, value: number, by: string): void {
+  addObserved(revision: number, key: number, value: number, by: string): void {
     this.#observed.set(this.add(revision, key, NONE, NONE), { value, by });
   }
 
@@ -88,7 +88,7 @@ export class Changes {
   }
 
   /** The observer of a change that is known only indirectly; null if it was acknowledged or delivered. */
-  shownBy(change: number): string | null {
+  observedBy(change: number): string | null {
     return this.#observed.get(change)?.by ?? null;
   }
 }

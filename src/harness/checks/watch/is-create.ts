@@ -1,5 +1,5 @@
 /** The IsCreate watch guarantee. */
-import type { Truth } from "./known-changes.ts";
+import type { KnownChanges } from "./known-changes.ts";
 import { eventName, type Session, type WatchCheck } from "./model.ts";
 
 /**
@@ -10,34 +10,34 @@ import { eventName, type Session, type WatchCheck } from "./model.ts";
  */
 export const isCreate: WatchCheck = {
   name: "IsCreate",
-  judge(session, truth, wrong) {
-    const { events } = truth;
-    let judged = 0;
+  check(session, known, report) {
+    const { events } = known;
+    let checked = 0;
     for (const row of session.events) {
       if (events.isDelete(row)) continue;
-      judged++;
-      const problem = problemOf(session, row, truth);
+      checked++;
+      const problem = problemOf(session, row, known);
       if (problem === null) continue;
       const event = events.record(row);
-      wrong(`received ${eventName(event)} ${problem}`, [], event.atNs);
+      report(`received ${eventName(event)} ${problem}`, [], event.atNs);
     }
-    return judged;
+    return checked;
   },
 };
 
-function problemOf(session: Session, row: number, truth: Truth): string | null {
-  const { events, changes } = truth;
+function problemOf(session: Session, row: number, known: KnownChanges): string | null {
+  const { events, changes } = known;
   const [revision, version] = [events.revision.get(row), events.version.get(row)];
   const createRevision = events.createRevision(row);
   const creates = version === 1;
   if (createRevision !== undefined && (creates !== (createRevision === revision) || createRevision > revision))
     return `with version ${version}, created at rev ${createRevision}: these contradict each other`;
-  const before = truth.before(revision, events.key.get(row));
-  const since = before < 0 ? truth.initialRevision : changes.revision.get(before);
+  const before = known.before(revision, events.key.get(row));
+  const since = before < 0 ? known.initialRevision : changes.revision.get(before);
   if (!coversSince(session, since)) return null;
   const wasAbsent = before < 0 || changes.isDelete(before);
   if (events.recreatesKey(row)) return wasAbsent ? "after a delete of the key, but the key did not exist" : null;
-  if (creates && !wasAbsent && revision === session.first && mayBeRewrite(revision, row, truth)) return null;
+  if (creates && !wasAbsent && revision === session.first && mayBeRewrite(revision, row, known)) return null;
   if (creates && !wasAbsent) return `as a creation, but the key had existed since rev ${since}`;
   if (!creates && wasAbsent) {
     const why = before < 0 ? "the key had never been written" : `the key was deleted at rev ${since}`;
@@ -50,7 +50,7 @@ function problemOf(session: Session, row: number, truth: Truth): string | null {
 }
 
 /** Whether the change may be a delete-and-put transaction, as any unacknowledged write may. */
-function mayBeRewrite(revision: number, row: number, { changes, events, operations }: Truth): boolean {
+function mayBeRewrite(revision: number, row: number, { changes, events, operations }: KnownChanges): boolean {
   const change = changes.find(revision, events.key.get(row));
   if (change < 0) return false;
   const write = changes.write.get(change);

@@ -3,10 +3,10 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { WatchEventRecord } from "../../model/history.ts";
-import type { StoreFacts } from "../index/key-writes.ts";
-import { gatheredBy, type Places, type Rows, rowsWhere, sortedBy } from "../index/rows.ts";
+import type { WriteIndex } from "../index/key-writes.ts";
+import { gatheredBy, type Positions, type Rows, rowsWhere, sortedBy } from "../index/rows.ts";
 import { Changes } from "./changes.ts";
-import { type Contradiction, Sights } from "./observations.ts";
+import { type Contradiction, Observations } from "./observations.ts";
 
 /** A range of revisions, `first` to `last` inclusive, with no known change. */
 export interface Gap {
@@ -20,7 +20,7 @@ export interface Gap {
  * access to the members would use. `contradictions` lists events that were never written, or that differ between
  * watchers.
  */
-export class Truth {
+export class KnownChanges {
   readonly initialRevision: number;
   readonly operations: Operations;
   readonly events: WatchEvents;
@@ -31,39 +31,39 @@ export class Truth {
   /** The changes sorted by revision. `#byKey` has them grouped by key, then by revision. */
   readonly byRevision: Rows;
   readonly #byKey: Rows;
-  readonly #places: ReadonlyMap<number, Places>;
+  readonly #positions: ReadonlyMap<number, Positions>;
   /** Each change's position in `#byKey`. */
-  readonly #placeOf: Int32Array;
+  readonly #positionOf: Int32Array;
   readonly #gaps: readonly Gap[];
 
   /** If the history is the store's `exclusive` writer, every revision is a change of one of its keys. */
-  constructor(facts: StoreFacts, events: WatchEvents, exclusive: boolean) {
-    const { initialRevision, operations } = facts;
+  constructor(index: WriteIndex, events: WatchEvents, exclusive: boolean) {
+    const { initialRevision, operations } = index;
     this.initialRevision = initialRevision;
     this.operations = operations;
     this.events = events;
     this.keys = outermostKeys(operations);
-    this.changes = new Changes(facts, events);
-    this.contradictions = new Sights(facts, events, this.changes).contradictions;
+    this.changes = new Changes(index, events);
+    this.contradictions = new Observations(index, events, this.changes).contradictions;
     const { revision, key } = this.changes;
     const all = rowsWhere(this.changes.length, () => true);
     this.byRevision = sortedBy(all, (change) => revision.get(change));
     this.#gaps = exclusive ? gapsOf(this.byRevision, this.changes, initialRevision) : [];
-    const { rows: byKey, places } = gatheredBy(this.byRevision, (change) => key.get(change));
+    const { rows: byKey, positions } = gatheredBy(this.byRevision, (change) => key.get(change));
     this.#byKey = byKey;
-    this.#places = places;
-    this.#placeOf = new Int32Array(byKey.length);
-    for (let place = 0; place < byKey.length; place++) this.#placeOf[byKey[place] as number] = place;
+    this.#positions = positions;
+    this.#positionOf = new Int32Array(byKey.length);
+    for (let position = 0; position < byKey.length; position++) this.#positionOf[byKey[position] as number] = position;
   }
 
   /** The key's last known change below `revision`, or -1. */
   before(revision: number, key: number): number {
-    const { first, end } = this.#places.get(key) ?? { first: 0, end: 0 };
+    const { first, end } = this.#positions.get(key) ?? { first: 0, end: 0 };
     // Fast path: the revision is usually that of a known change of this key.
     const own = this.changes.find(revision, key);
-    const next = own < 0 ? this.#from(revision, this.#byKey, first, end) : (this.#placeOf[own] as number);
-    const place = next - 1;
-    return place < first ? -1 : (this.#byKey[place] as number);
+    const next = own < 0 ? this.#from(revision, this.#byKey, first, end) : (this.#positionOf[own] as number);
+    const position = next - 1;
+    return position < first ? -1 : (this.#byKey[position] as number);
   }
 
   /** The changes in revisions `first` to `last`, inclusive. */
@@ -102,7 +102,7 @@ export class Truth {
   }
 }
 
-function outermostKeys({ length, key, texts }: Operations): Truth["keys"] {
+function outermostKeys({ length, key, texts }: Operations): KnownChanges["keys"] {
   const codes = new Set<number>();
   for (let row = 0; row < length; row++) codes.add(key.get(row));
   const names = [...codes].map((code) => texts.keys.text(code)).sort();

@@ -2,7 +2,7 @@
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { OperationRecord, WatchEventRecord, WatcherRecord, WatchSelection } from "../../model/history.ts";
 import type { Rows } from "../index/rows.ts";
-import type { Truth } from "./known-changes.ts";
+import type { KnownChanges } from "./known-changes.ts";
 
 /** One watch from its start revision on. Reopening a watcher begins a new session. */
 export interface Session {
@@ -29,7 +29,7 @@ export interface Notice {
 }
 
 /** Reports one violation. `text` follows the watcher's name: "received rev 3 twice". */
-export type Wrong = (text: string, operations: readonly OperationRecord[], atNs: number) => void;
+export type ReportViolation = (text: string, operations: readonly OperationRecord[], atNs: number) => void;
 
 /**
  * One of the nine watch guarantees, named as in etcd's robustness tests. `check` examines one session in one pass and
@@ -37,7 +37,7 @@ export type Wrong = (text: string, operations: readonly OperationRecord[], atNs:
  */
 export interface WatchCheck {
   readonly name: string;
-  judge(session: Session, truth: Truth, wrong: Wrong): number;
+  check(session: Session, known: KnownChanges, report: ReportViolation): number;
 }
 
 export function watcherName({ watcher, member }: { readonly watcher: number; readonly member: string }): string {

@@ -2,8 +2,8 @@
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { OperationRecord, WatchEventRecord } from "../../model/history.ts";
-import { describe, moment } from "../findings.ts";
-import type { StoreFacts } from "../index/key-writes.ts";
+import { describe, timestamp } from "../findings.ts";
+import type { WriteIndex } from "../index/key-writes.ts";
 import { rowsWhere, sortedBy } from "../index/rows.ts";
 import type { Changes } from "./changes.ts";
 import { eventName, watcherName } from "./model.ts";
@@ -16,16 +16,16 @@ export interface Contradiction {
 }
 
 /** Merges events, reads and prev_kvs into `changes` when constructed, collecting `contradictions`. */
-export class Sights {
+export class Observations {
   readonly contradictions: Contradiction[] = [];
-  readonly #facts: StoreFacts;
+  readonly #index: WriteIndex;
   readonly #operations: Operations;
   readonly #events: WatchEvents;
   readonly #changes: Changes;
 
-  constructor(facts: StoreFacts, events: WatchEvents, changes: Changes) {
-    this.#facts = facts;
-    this.#operations = facts.operations;
+  constructor(index: WriteIndex, events: WatchEvents, changes: Changes) {
+    this.#index = index;
+    this.#operations = index.operations;
     this.#events = events;
     this.#changes = changes;
     const all = rowsWhere(events.length, () => true);
@@ -96,37 +96,37 @@ export class Sights {
 
   /** Adds an observed put only if a write of unknown outcome explains it. Other rules report impossible values. */
   #addObserved(key: number, value: number, revision: number, by: () => string): void {
-    if (this.#facts.author(key, value, revision).kind !== "unknown") return;
-    this.#changes.show(revision, key, value, by());
+    if (this.#index.author(key, value, revision).kind !== "unknown") return;
+    this.#changes.addObserved(revision, key, value, by());
   }
 
   #checkAuthor(row: number): void {
     const { key, revision, value, atNs } = this.#events;
-    const facts = this.#facts;
-    const wrong = (text: (operation: string) => string, author?: number): void => {
+    const index = this.#index;
+    const report = (text: (operation: string) => string, author?: number): void => {
       const event = this.#events.record(row);
       const operation = author === undefined ? undefined : this.#operations.record(author);
       const why = text(operation === undefined ? "" : describe(operation));
-      this.#contradict(row, `received ${eventName(event)} at ${moment(event.atNs)}, but ${why}`, operation);
+      this.#contradict(row, `received ${eventName(event)} at ${timestamp(event.atNs)}, but ${why}`, operation);
     };
     const startsLater = (author: number): boolean => this.#operations.startNs.get(author) > atNs.get(row);
     if (!this.#events.isDelete(row)) {
-      const author = facts.author(key.get(row), value.get(row), revision.get(row));
-      if (author.kind === "none") wrong(() => "that value was never written");
-      else if (author.kind === "conflict") wrong((name) => `that revision belongs to ${name}`, author.row);
-      else if (author.kind === "failed") wrong((name) => `${name} had failed`, author.row);
-      else if (author.kind === "other-revision") wrong((name) => `${name} got a different revision`, author.row);
-      else if (startsLater(author.row)) wrong((name) => `${name} had not started yet`, author.row);
+      const author = index.author(key.get(row), value.get(row), revision.get(row));
+      if (author.kind === "none") report(() => "that value was never written");
+      else if (author.kind === "conflict") report((name) => `that revision belongs to ${name}`, author.row);
+      else if (author.kind === "failed") report((name) => `${name} had failed`, author.row);
+      else if (author.kind === "other-revision") report((name) => `${name} got a different revision`, author.row);
+      else if (startsLater(author.row)) report((name) => `${name} had not started yet`, author.row);
       return;
     }
-    const owner = facts.ownerRow(revision.get(row));
+    const owner = index.ownerRow(revision.get(row));
     if (owner >= 0 && !(this.#operations.isDelete(owner) && this.#operations.key.get(owner) === key.get(row))) {
-      wrong((name) => `that revision belongs to ${name}`, owner);
+      report((name) => `that revision belongs to ${name}`, owner);
       return;
     }
-    const author = owner >= 0 ? owner : facts.ofKey(key.get(row)).unknownDeletes[0];
-    if (author === undefined) wrong(() => "that key was never deleted");
-    else if (startsLater(author)) wrong((name) => `${name} had not started yet`, author);
+    const author = owner >= 0 ? owner : index.ofKey(key.get(row)).unknownDeletes[0];
+    if (author === undefined) report(() => "that key was never deleted");
+    else if (startsLater(author)) report((name) => `${name} had not started yet`, author);
   }
 
   #contradict(row: number, text: string, operation?: OperationRecord): void {

@@ -1,7 +1,7 @@
 /** The PrevKV watch guarantee. */
 import type { DeliveredEvent } from "../../history/watch-events.ts";
 import { content } from "../findings.ts";
-import type { Truth } from "./known-changes.ts";
+import type { KnownChanges } from "./known-changes.ts";
 import { eventName, type WatchCheck } from "./model.ts";
 
 /**
@@ -10,25 +10,25 @@ import { eventName, type WatchCheck } from "./model.ts";
  */
 export const prevKv: WatchCheck = {
   name: "PrevKV",
-  judge(session, truth, wrong) {
-    const { events } = truth;
-    let judged = 0;
+  check(session, known, report) {
+    const { events } = known;
+    let checked = 0;
     for (const row of session.events) {
       const previous = events.previous(row);
       if (previous == null) continue;
-      judged++;
-      const problem = problemOf(row, previous, truth);
+      checked++;
+      const problem = problemOf(row, previous, known);
       if (problem === null) continue;
       const event = events.record(row);
       const previousText = content(event.key, event.previous ?? null);
-      wrong(`received ${eventName(event)} with prev_kv ${previousText}, but ${problem}`, [], event.atNs);
+      report(`received ${eventName(event)} with prev_kv ${previousText}, but ${problem}`, [], event.atNs);
     }
-    return judged;
+    return checked;
   },
 };
 
-function problemOf(row: number, previous: NonNullable<DeliveredEvent["previous"]>, truth: Truth): string | null {
-  const { events, changes, initialRevision } = truth;
+function problemOf(row: number, previous: NonNullable<DeliveredEvent["previous"]>, known: KnownChanges): string | null {
+  const { events, changes, initialRevision } = known;
   const { modRevision, version, createRevision, value } = previous;
   const [revision, key] = [events.revision.get(row), events.key.get(row)];
   if (modRevision >= revision) return "that is not an earlier revision";
@@ -37,13 +37,13 @@ function problemOf(row: number, previous: NonNullable<DeliveredEvent["previous"]
     if (eventVersion === 1) return "the event creates the key";
     if (eventVersion !== version + 1) return `the event has version ${eventVersion}`;
   }
-  const before = truth.before(revision, key);
+  const before = known.before(revision, key);
   if (before >= 0 && changes.revision.get(before) > modRevision)
     return `the key was changed again at rev ${changes.revision.get(before)}`;
   const change = changes.find(modRevision, key);
   if (change < 0) return modRevision <= initialRevision ? "nothing had been written by then" : null;
   if (changes.isDelete(change)) return "that revision deleted the key";
-  if (changes.value(change) !== value) return `that revision put ${truth.nameOf(change).value}`;
+  if (changes.value(change) !== value) return `that revision put ${known.nameOf(change).value}`;
   const seen = changes.event.get(change);
   if (seen < 0) return null;
   const created = events.createRevision(seen);

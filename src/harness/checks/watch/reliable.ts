@@ -1,7 +1,7 @@
 /** The Reliable watch guarantee. */
-import { type Evidence, evidenceOf, evidenceOfGap, gapsOwedBetween, owedBetween } from "./expected.ts";
-import type { Truth } from "./known-changes.ts";
-import { eventName, type Session, type WatchCheck, type Wrong } from "./model.ts";
+import { type ChangeEvidence, evidenceOf, evidenceOfGap, expectedBetween, expectedGapsBetween } from "./expected.ts";
+import type { KnownChanges } from "./known-changes.ts";
+import { eventName, type ReportViolation, type Session, type WatchCheck } from "./model.ts";
 
 /**
  * Reliable: from its first event (or its start, if it has none) to its last event or progress notification, a session
@@ -11,8 +11,8 @@ import { eventName, type Session, type WatchCheck, type Wrong } from "./model.ts
  */
 export const reliable: WatchCheck = {
   name: "Reliable",
-  judge(session, truth, wrong) {
-    const { events, changes } = truth;
+  check(session, known, report) {
+    const { events, changes } = known;
     const { first, last } = session;
     const seen = new Uint8Array(changes.length);
     let start = Number.POSITIVE_INFINITY;
@@ -22,25 +22,25 @@ export const reliable: WatchCheck = {
       seen[changes.find(revision, events.key.get(row))] = 1;
     }
     start = session.events.length === 0 ? first : Math.max(start, first);
-    const miss = ({ text, operations, atNs }: Evidence): void => {
+    const miss = ({ text, operations, atNs }: ChangeEvidence): void => {
       const lack = `covered rev ${first} to ${last} but never received ${text}`;
-      wrong(lack, operations, atNs ?? lastMoment(session, truth));
+      report(lack, operations, atNs ?? lastMoment(session, known));
     };
-    let judged = session.events.length;
-    for (const change of owedBetween(session, truth, start, last)) {
-      judged++;
-      if (seen[change] === 0) miss(evidenceOf(change, truth));
+    let checked = session.events.length;
+    for (const change of expectedBetween(session, known, start, last)) {
+      checked++;
+      if (seen[change] === 0) miss(evidenceOf(change, known));
     }
-    for (const gap of gapsOwedBetween(session, truth, start, last)) {
-      judged++;
+    for (const gap of expectedGapsBetween(session, known, start, last)) {
+      checked++;
       miss(evidenceOfGap(gap));
     }
-    if (session.selects === null || session.selects.kinds === "all") countVersions(session, truth, wrong);
-    return judged;
+    if (session.selects === null || session.selects.kinds === "all") countVersions(session, known, report);
+    return checked;
   },
 };
 
-function countVersions(session: Session, { events }: Truth, wrong: Wrong): void {
+function countVersions(session: Session, { events }: KnownChanges, report: ReportViolation): void {
   const versions = new Map<number, number>();
   for (const row of session.events) {
     const [key, version, isDelete] = [events.key.get(row), events.version.get(row), events.isDelete(row)];
@@ -49,12 +49,12 @@ function countVersions(session: Session, { events }: Truth, wrong: Wrong): void 
     // Whether a put may create its key is left to the IsCreate rule.
     if (isDelete || before === 0 || version === 1 || version === before + 1) continue;
     const event = events.record(row);
-    wrong(`received ${eventName(event)} with version ${version} after version ${before}`, [], event.atNs);
+    report(`received ${eventName(event)} with version ${version} after version ${before}`, [], event.atNs);
   }
 }
 
 /** The time of the session's last event or notification. */
-function lastMoment({ events: rows, notices }: Session, { events }: Truth): number {
+function lastMoment({ events: rows, notices }: Session, { events }: KnownChanges): number {
   const notice = notices.at(-1);
   const row = rows.at(-1);
   if (notice !== undefined && notice.eventsBefore === rows.length) return notice.record.atNs;

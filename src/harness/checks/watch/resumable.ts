@@ -1,6 +1,6 @@
 /** The Resumable watch guarantee. */
-import { moment } from "../findings.ts";
-import { type Evidence, evidenceOf, evidenceOfGap, gapsOwedBetween, owedBetween } from "./expected.ts";
+import { timestamp } from "../findings.ts";
+import { type ChangeEvidence, evidenceOf, evidenceOfGap, expectedBetween, expectedGapsBetween } from "./expected.ts";
 import { eventName, type WatchCheck } from "./model.ts";
 
 /**
@@ -9,8 +9,8 @@ import { eventName, type WatchCheck } from "./model.ts";
  */
 export const resumable: WatchCheck = {
   name: "Resumable",
-  judge(session, truth, wrong) {
-    const { events } = truth;
+  check(session, known, report) {
+    const { events } = known;
     const { from } = session;
     const [head] = session.events;
     if (from === null || head === undefined) return 0;
@@ -20,14 +20,18 @@ export const resumable: WatchCheck = {
       first = Math.min(first, revision);
       if (revision >= from) continue;
       const event = events.record(row);
-      wrong(`received ${eventName(event)}, below its start at rev ${from}, at ${moment(event.atNs)}`, [], event.atNs);
+      report(
+        `received ${eventName(event)}, below its start at rev ${from}, at ${timestamp(event.atNs)}`,
+        [],
+        event.atNs,
+      );
     }
-    const miss = ({ text, operations }: Evidence): void => {
+    const miss = ({ text, operations }: ChangeEvidence): void => {
       const lack = `started at rev ${from} and first received rev ${first}, skipping ${text}`;
-      wrong(lack, operations, events.atNs.get(head));
+      report(lack, operations, events.atNs.get(head));
     };
-    for (const change of owedBetween(session, truth, from, first - 1)) miss(evidenceOf(change, truth));
-    for (const gap of gapsOwedBetween(session, truth, from, first - 1)) miss(evidenceOfGap(gap));
+    for (const change of expectedBetween(session, known, from, first - 1)) miss(evidenceOf(change, known));
+    for (const gap of expectedGapsBetween(session, known, from, first - 1)) miss(evidenceOfGap(gap));
     return 1;
   },
 };

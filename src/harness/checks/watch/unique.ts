@@ -1,11 +1,11 @@
 /** The Unique watch guarantee. */
-import { moment } from "../findings.ts";
+import { timestamp } from "../findings.ts";
 import { changeName, eventName, type WatchCheck } from "./model.ts";
 
 /** Unique: no change is delivered twice. */
 export const unique: WatchCheck = {
   name: "Unique",
-  judge(session, { events }, wrong) {
+  check(session, { events }, report) {
     const rows = session.events;
     const { revision, key } = events;
     let last = 0;
@@ -24,7 +24,7 @@ export const unique: WatchCheck = {
       } else keys ??= new Set(Array.from(rows.subarray(first, i), (before) => key.get(before)));
       if (all === null ? keys?.has(key.get(row)) : all.has(changeName(events, row))) {
         const event = events.record(row);
-        wrong(`received ${eventName(event)} twice, the second time at ${moment(event.atNs)}`, [], event.atNs);
+        report(`received ${eventName(event)} twice, the second time at ${timestamp(event.atNs)}`, [], event.atNs);
       }
       keys?.add(key.get(row));
       all?.add(changeName(events, row));

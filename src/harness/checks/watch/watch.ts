@@ -6,14 +6,14 @@ import type { OperationRecord, WatchEventRecord, WatcherRecord } from "../../mod
 import type { CheckResult } from "../../model/verdict.ts";
 import { lacksWrites } from "../../plan/checks.ts";
 import { count, describe, Findings } from "../findings.ts";
-import { StoreFacts } from "../index/key-writes.ts";
-import type { CheckKind, RunTables } from "../kind.ts";
+import { WriteIndex } from "../index/key-writes.ts";
+import type { CheckKind, RunHistory } from "../kind.ts";
 import { atomic } from "./atomic.ts";
 import { bookmarkable } from "./bookmarkable.ts";
 import { filter } from "./filter.ts";
 import { isCreate } from "./is-create.ts";
-import { Truth } from "./known-changes.ts";
-import { isSelected, type Session, type WatchCheck, type Wrong, watcherName } from "./model.ts";
+import { KnownChanges } from "./known-changes.ts";
+import { isSelected, type ReportViolation, type Session, type WatchCheck, watcherName } from "./model.ts";
 import { ordered } from "./ordered.ts";
 import { prevKv } from "./prev-kv.ts";
 import { reliable } from "./reliable.ts";
@@ -48,7 +48,7 @@ export interface WatchOptions {
    * inconclusive.
    */
   readonly waited: {
-    readonly silentMembers: readonly string[];
+    readonly unresponsiveMembers: readonly string[];
     /** Members whose watchers need not catch up. */
     readonly exemptMembers?: readonly string[];
     /** Whether events were still arriving when the wait ended. */
@@ -63,9 +63,7 @@ export const WATCH: CheckKind = {
   whenEmpty: "No watch event was delivered",
   rules: WATCH_CHECKS.map(({ name }) => name),
   whyNotApplicable: (plan) =>
-    plan.clients.watchersPerMember === 0
-      ? "requires watchers (clients.watchersPerMember)"
-      : lacksWrites(plan),
+    plan.clients.watchersPerMember === 0 ? "requires watchers (clients.watchersPerMember)" : lacksWrites(plan),
   check: (records) => {
     const { operations, watchEvents, watchers, header } = records;
     return checkWatch(operations, watchEvents, watchers, {
@@ -95,29 +93,29 @@ export function checkWatch(
   if (options.eventsLost > 0)
     return inconclusive(`${count(options.eventsLost, "event")} could not be recorded: the history was full.`);
   const violations = new Map<string, number>();
-  const wrong = (name: string, who: string, ...[text, involved, atNs]: Parameters<Wrong>): void => {
+  const report = (name: string, who: string, ...[text, involved, atNs]: Parameters<ReportViolation>): void => {
     violations.set(name, (violations.get(name) ?? 0) + 1);
     findings.add(`${name}: ${who} ${text}`, involved, atNs);
   };
-  const truth = new Truth(StoreFacts.of(operations, options.initialRevision), events, options.exclusive);
-  for (const { event, text, operations: involved } of truth.contradictions)
-    wrong(reliable.name, watcherName(event), text, involved, event.atNs);
+  const known = new KnownChanges(WriteIndex.of(operations, options.initialRevision), events, options.exclusive);
+  for (const { event, text, operations: involved } of known.contradictions)
+    report(reliable.name, watcherName(event), text, involved, event.atNs);
   const sessions = sessionsOf(events, watchers);
   // A watch from a future revision that receives nothing is correct, and counts as checked.
-  const newest = truth.byRevision.length === 0 ? 0 : truth.changes.revision.get(truth.byRevision.at(-1) as number);
+  const newest = known.byRevision.length === 0 ? 0 : known.changes.revision.get(known.byRevision.at(-1) as number);
   const ahead = sessions.filter(
     ({ from, events: sent }) => newest > 0 && (from ?? 0) > newest + 1 && sent.length === 0,
   );
   const checkedEvents = events.length + ahead.length;
   const unexercised: string[] = [];
-  for (const { name, judge } of WATCH_CHECKS) {
-    let judged = 0;
+  for (const { name, check: judge } of WATCH_CHECKS) {
+    let checked = 0;
     for (const session of sessions)
-      judged += judge(session, truth, (...finding) => wrong(name, watcherName(session), ...finding));
-    if (judged === 0) unexercised.push(name);
+      checked += judge(session, known, (...finding) => report(name, watcherName(session), ...finding));
+    if (checked === 0) unexercised.push(name);
   }
-  const doubt = checkTails(sessions, truth, options, (session, ...finding) =>
-    wrong(reliable.name, watcherName(session), ...finding),
+  const doubt = checkTails(sessions, known, options, (session, ...finding) =>
+    report(reliable.name, watcherName(session), ...finding),
   );
   const active = new Set(sessions.filter((session) => session.events.length > 0).map(({ watcher }) => watcher)).size;
   const empty = new Set(sessions.map(({ watcher }) => watcher)).size - active;
@@ -142,12 +140,12 @@ export function checkWatch(
 /** Checks that each watcher's last session caught up. Returns why the check is inconclusive, or null. */
 function checkTails(
   sessions: readonly Session[],
-  truth: Truth,
+  known: KnownChanges,
   options: WatchOptions,
-  wrong: (session: Session, ...finding: Parameters<Wrong>) => void,
+  report: (session: Session, ...finding: Parameters<ReportViolation>) => void,
 ): string | null {
   const latest = new Map(sessions.map((session) => [session.watcher, session]));
-  const { operations, changes } = truth;
+  const { operations, changes } = known;
   let doubt: string | null = null;
   for (let watcher = 0; watcher < options.watchers; watcher++) {
     const session = latest.get(watcher);
@@ -156,9 +154,9 @@ function checkTails(
       continue;
     }
     if (options.waited === null || options.waited.exemptMembers?.includes(session.member)) continue;
-    const missing = newestMissing(session, truth);
+    const missing = newestMissing(session, known);
     if (missing < 0) continue;
-    if (options.waited.silentMembers.includes(session.member)) {
+    if (options.waited.unresponsiveMembers.includes(session.member)) {
       doubt = `${session.member} was unresponsive at the end, so watcher ${watcher} could not catch up`;
       continue;
     }
@@ -169,13 +167,13 @@ function checkTails(
     const operation = operations.record(changes.write.get(missing));
     const revision = changes.revision.get(missing);
     const text = `stopped at rev ${session.last}, but rev ${revision} had been acknowledged: ${describe(operation)}`;
-    wrong(session, text, [operation], operation.endNs);
+    report(session, text, [operation], operation.endNs);
   }
   return doubt;
 }
 
 /** The newest acknowledged change that the session should have received after its last event, or -1. */
-function newestMissing(session: Session, { byRevision, changes, operations }: Truth): number {
+function newestMissing(session: Session, { byRevision, changes, operations }: KnownChanges): number {
   const { revision, key, write } = changes;
   for (let i = byRevision.length - 1; i >= 0; i--) {
     const change = byRevision[i] as number;
@@ -187,12 +185,14 @@ function newestMissing(session: Session, { byRevision, changes, operations }: Tr
 }
 
 /** The details of the final wait for watchers, or null if the run did not wait. */
-function waitedFor({ events, header }: RunTables): WatchOptions["waited"] {
+function waitedFor({ events, header }: RunHistory): WatchOptions["waited"] {
   const waited = events.find((event) => event.kind === "watchers-waited");
   if (waited === undefined) return null;
   const { revisions = {}, unserved = {} } = events.find((event) => event.kind === "converged") ?? {};
   return {
-    silentMembers: header.members.filter((member) => (revisions[member] ?? -1) < 0 || unserved[member] === "reads"),
+    unresponsiveMembers: header.members.filter(
+      (member) => (revisions[member] ?? -1) < 0 || unserved[member] === "reads",
+    ),
     exemptMembers: exemptMembers(events, header.members),
     progressing: waited.progressing === true,
   };

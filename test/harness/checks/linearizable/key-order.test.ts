@@ -2,9 +2,9 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
-import { StoreFacts } from "../../../../src/harness/checks/index/key-writes.ts";
+import { WriteIndex } from "../../../../src/harness/checks/index/key-writes.ts";
 import { groupedBy, rowsWhere } from "../../../../src/harness/checks/index/rows.ts";
-import { freeRevisions, Judged } from "../../../../src/harness/checks/linearizable/completed-ops.ts";
+import { CompletedOps, freeRevisions } from "../../../../src/harness/checks/linearizable/completed-ops.ts";
 import { keyProblem } from "../../../../src/harness/checks/linearizable/key-model.ts";
 import { keysOutOfOrder } from "../../../../src/harness/checks/linearizable/key-order.ts";
 import { recordsOf } from "../../../../src/harness/checks/linearizable/key-records.ts";
@@ -49,13 +49,13 @@ test("the fast path accepts only keys that the search accepts, and over a third 
       const prng = new Prng(seed);
       const right = simulate(prng, SHAPE).operations;
       const operations = Operations.of(isRight ? right : shuffled(prng, right));
-      const facts = StoreFacts.of(operations, 1);
+      const index = WriteIndex.of(operations, 1);
       const answered = rowsWhere(operations.length, (row) => operations.isOk(row));
-      const judged = new Judged(facts, answered);
-      const free = exclusive ? freeRevisions(judged) : unlimited;
-      const outOfOrder = keysOutOfOrder(judged, free);
+      const completed = new CompletedOps(index, answered);
+      const free = exclusive ? freeRevisions(completed) : unlimited;
+      const outOfOrder = keysOutOfOrder(completed, free);
       for (const rows of groupedBy(answered, (row) => operations.key.get(row))) {
-        const { model, history } = keyProblem(recordsOf(rows, facts), 1, free);
+        const { model, history } = keyProblem(recordsOf(rows, index), 1, free);
         const verdict = new LinearizationSearch(model, history).run(1e6);
         const isOrdered = !outOfOrder.has(operations.key.get(rows[0] as number));
         if (isOrdered) equal(verdict, "valid");
@@ -79,10 +79,10 @@ test("the fast path explains a key created by an unobserved put, if that put fit
       .put("a", "3", 9, { at: [60, 90] })
       .get("a", kv("3", 9, 2, 6), 9, { at: [100, 110] });
     const operations = Operations.of(history.operations);
-    const facts = StoreFacts.of(operations, 1);
+    const index = WriteIndex.of(operations, 1);
     const answered = rowsWhere(operations.length, (row) => operations.isOk(row));
-    const problem = keyProblem(recordsOf(answered, facts), 1, unlimited);
-    const ordered = keysOutOfOrder(new Judged(facts, answered), unlimited).size === 0;
+    const problem = keyProblem(recordsOf(answered, index), 1, unlimited);
+    const ordered = keysOutOfOrder(new CompletedOps(index, answered), unlimited).size === 0;
     equal(new LinearizationSearch(problem.model, problem.history).run(1e6), ordered ? "valid" : "invalid");
     return ordered;
   };

@@ -93,7 +93,7 @@ test("the operations that returned before the counterexample are linearizable", 
       const uncertain = uncertainClasses(unknown);
       const search = new LinearizationSearch(registerModel, { known, uncertain });
       if (search.run(GENEROUS) !== "invalid") return;
-      const { operation, concurrent } = search.contradiction();
+      const { operation, concurrent } = search.counterexample();
       const blocked = known.find((candidate) => candidate.id === operation) as KnownOperation<RegisterInput>;
       for (const id of concurrent) {
         const other = known.find((candidate) => candidate.id === id) as KnownOperation<RegisterInput>;

@@ -82,7 +82,7 @@ function runOf({ put = () => false, form, phase, events = [], end, thresholds = 
   all.sort((a, b) => a.atNs - b.atNs);
   const phases = [{ ...STEADY, ...phase }];
   const liveness: LivenessOptions = {
-    stretches: measuredIntervals(phases, all, 62 * S),
+    intervals: measuredIntervals(phases, all, 62 * S),
     faults: [],
     thresholds: readThresholds({ phases, faults: [], thresholds }).thresholds,
     electionTimeoutMs: 1000,

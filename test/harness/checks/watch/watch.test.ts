@@ -183,14 +183,14 @@ test("after the final wait every watcher must have every acknowledged write, unl
     checkWatch(history.operations, history.watchEvents, history.watchers, {
       ...OPEN_END,
       watchers: 1,
-      waited: { silentMembers: [] },
+      waited: { unresponsiveMembers: [] },
       ...options,
     });
   equal(resultOf(whole, {}).verdict, "valid");
   const short = resultOf(tail, {});
   equal(short.verdict, "invalid");
   match(short.findings[0]?.text ?? "", /watcher 0 on n0 stopped at rev 3, but rev 4 had been acknowledged/);
-  equal(resultOf(tail, { waited: { silentMembers: ["n0"] } }).verdict, "unknown");
+  equal(resultOf(tail, { waited: { unresponsiveMembers: ["n0"] } }).verdict, "unknown");
   equal(resultOf(tail, { waited: null }).verdict, "valid");
   match(resultOf(tail, { waited: null }).summary, /none missing up to each watcher's last/);
   const missing = resultOf(whole, { watchers: 2 });

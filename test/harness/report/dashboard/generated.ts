@@ -59,7 +59,7 @@ export function generatedNights({ nights, plans, figures, seed, failures }: Shap
             ? "etcd lost 12 leases that it had acknowledged as kept alive"
             : failed
               ? "2 acknowledged writes are gone: n2 answered put writes/017 at revision 4,212, and no member has it"
-              : "Every promise was kept: linearizable, serializable, watch, converged",
+              : "All checks passed: linearizable, serializable, watch, converged",
           command: `faultline run ${plan} --target ${target} --seed ${runSeed}`,
           report: `${night}/${night.slice(0, 8)}-${clock}-${name}-${runSeed}/report.html`,
           broken: isKnown ? ["lease"] : failed ? ["acknowledged"] : [],

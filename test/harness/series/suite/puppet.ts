@@ -107,7 +107,7 @@ export class PuppetNights {
     writeFileSync(join(folder, name, "data", "wal"), Buffer.alloc(50_000));
     return {
       ...{ part: pair.part, plan: pair.entry.name, target: pair.target, seed, command, tookMs: 1, exitCode: 0 },
-      ...{ headline: "Every promise was kept", version: `${pair.target} 1.0`, folder: name },
+      ...{ headline: "All checks passed", version: `${pair.target} 1.0`, folder: name },
       ...{ build: null, evidence: [], broken: [], rules: {}, crashes: [], missed: [], figures: [] },
     };
   }
