@@ -27,8 +27,7 @@ export const AUTH: CheckKind = {
   description:
     "Authorized requests are never rejected, and after the faults no member serves an unauthenticated client.",
   whenEmpty: "No authenticated request succeeded",
-  whyNotApplicable: ({ clients: { users = 0 } }) =>
-    users > 0 ? null : "requires users (clients.users)",
+  whyNotApplicable: ({ clients: { users = 0 } }) => (users > 0 ? null : "requires users (clients.users)"),
   needsEvents: true,
   needsFinalReads: true,
   async observe(members) {
@@ -48,7 +47,11 @@ export const AUTH: CheckKind = {
         if (all.phase.get(row) !== final) served++;
       } else if (AUTH_ERRORS.some((error) => all.reason(row).includes(error))) {
         const operation = all.record(row);
-        findings.add(`${operation.member} rejected an authorized user: ${all.reason(row)}`, [operation], operation.endNs);
+        findings.add(
+          `${operation.member} rejected an authorized user: ${all.reason(row)}`,
+          [operation],
+          operation.endNs,
+        );
       }
     }
     const observations = events.filter((event) => event.kind === "observed").filter(({ check }) => check === AUTH.name);
@@ -60,7 +63,9 @@ export const AUTH: CheckKind = {
     if (last === undefined)
       return findings.result(AUTH, 0, "unknown", `${count(findings.total, "authorized request")} rejected.`);
     const exempt = exemptMembers(events, Object.keys(last.members));
-    const required = Object.entries(last.members).flatMap(([name, response]) => (exempt.includes(name) ? [] : [response]));
+    const required = Object.entries(last.members).flatMap(([name, response]) =>
+      exempt.includes(name) ? [] : [response],
+    );
     const refused = `${count(required.filter((response) => response === REFUSED).length, "member")} rejected an unauthenticated client`;
     const summary =
       findings.total > 0

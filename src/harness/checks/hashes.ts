@@ -21,7 +21,8 @@ export const HASHES: CheckKind = {
   needsEvents: true,
   async observe(members) {
     const revisions = Object.values(await members.revisions()).filter((revision) => revision !== null);
-    if (revisions.length === 0) return { members: {}, text: "no member reported a revision at which to compare hashes" };
+    if (revisions.length === 0)
+      return { members: {}, text: "no member reported a revision at which to compare hashes" };
     const revision = Math.min(...revisions);
     const byMember = await members.hashes(revision);
     const texts = Object.entries(byMember).map(([name, hash]) => `${name} ${hash ?? "no response"}`);
@@ -33,7 +34,8 @@ export const HASHES: CheckKind = {
     const writes = rowsWhere(all.length, (row) => !all.isGet(row) && all.isOk(row)).length;
     const readings = events.filter((event) => event.kind === "observed").filter(({ check }) => check === HASHES.name);
     const last = readings.at(-1);
-    if (last === undefined) return findings.result(HASHES, writes, "unknown", "The run did not collect the members' hashes.");
+    if (last === undefined)
+      return findings.result(HASHES, writes, "unknown", "The run did not collect the members' hashes.");
     // Includes hashes that a fault compared during the run: a divergence counts even if the members agree again later.
     for (const { members, text, atNs } of readings)
       if (hashesDiverge(members)) findings.add(`members hold different data: ${text}`, [], atNs);

@@ -49,7 +49,10 @@ export function worstOf(verdicts: readonly VerdictKind[]): VerdictKind {
 /** The verdict of a run before its thresholds are applied. */
 export function combine(input: VerdictInput): Verdict {
   const missing = input.planned.filter((name) => !input.checks.some((result) => result.check === name));
-  const checks = [...input.checks, ...missing.map((name) => inconclusive(name, "The check was planned but did not run."))];
+  const checks = [
+    ...input.checks,
+    ...missing.map((name) => inconclusive(name, "The check was planned but did not run.")),
+  ];
   const kinds = checks.map((result) => result.verdict);
   const verdict = worstOf(input.doubts.length > 0 ? [...kinds, "unknown"] : kinds);
   const interrupted = input.interruptedBy !== null;

@@ -22,7 +22,7 @@ test("stored histories get the verdicts and findings that an earlier implementat
   const found = new Set<string>();
   for (const line of lines) {
     const { records, options, verdict: stored }: Fixture = JSON.parse(line);
-const verdict = withoutProse(stored);
+    const verdict = withoutProse(stored);
     const now = runChecks(records, { ...options, nowMs: () => 0 });
     // A verdict and its checks may gain fields.
     const written = withoutProse(now);

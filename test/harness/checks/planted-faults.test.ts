@@ -55,7 +55,8 @@ function altering(change: (certain: Certain, all: readonly Certain[]) => Partial
     return all.flatMap((certain) => {
       const by = change(certain, all);
       if (by === null) return [];
-      const planted = (each: OperationRecord): OperationRecord => (each === certain.operation ? { ...each, ...by } : each);
+      const planted = (each: OperationRecord): OperationRecord =>
+        each === certain.operation ? { ...each, ...by } : each;
       return [() => ({ ...right, operations: right.operations.map(planted) })];
     });
   };

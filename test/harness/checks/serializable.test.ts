@@ -33,7 +33,11 @@ test("a serializable read may be arbitrarily stale", () => {
 });
 
 test("a serializable read must return its key as of its own revision", () => {
-  expect(written().read("a", kv("1", 2), 3, { at: [40, 50] }), "invalid", /a newer write existed: rev 3 was client 1's put of a = 2/);
+  expect(
+    written().read("a", kv("1", 2), 3, { at: [40, 50] }),
+    "invalid",
+    /a newer write existed: rev 3 was client 1's put of a = 2/,
+  );
   expect(written().read("a", null, 2, { at: [40, 50] }), "invalid", /the key was not deleted since/);
   expect(written().read("a", kv("2", 3, 2, 2), 2, { at: [40, 50] }), "invalid", /later than the read's own revision/);
   expect(written().read("a", kv("x", 3, 2, 2), 3, { at: [40, 50] }), "invalid", /that revision belongs to client 1's/);
@@ -71,7 +75,11 @@ test("reads must be monotonic per client and member, but not across them", () =>
   expect(forward().read("a", kv("1", 2), 2, { at: [60, 70], client: 7, member: "n3" }), "valid");
   expect(forward().read("a", kv("1", 2), 2, { at: [45, 70], client: 7, member: "n2" }), "valid");
   const back = forward().read("a", kv("1", 2), 2, { at: [60, 70], client: 7, member: "n2" });
-  expect(back, "invalid", /^client 7 read rev 2 from n2 at 0\.060 s, but the same client had already seen rev 3 from n2/);
+  expect(
+    back,
+    "invalid",
+    /^client 7 read rev 2 from n2 at 0\.060 s, but the same client had already seen rev 3 from n2/,
+  );
 });
 
 test("the check is inconclusive without serializable reads", () => {

@@ -69,13 +69,13 @@ function convergedAt(revisions: Readonly<Record<string, number>>, converged: boo
   const history = new HistoryBuilder().put("a", "1", 20, { at: [0, 10] }).get("a", kv("1", 20), 30, final);
   const { operations, watchEvents, watchers } = history;
   const header = readHeader({
-      type: "history",
-      version: 1,
-      run: "r",
-      members: MEMBERS,
-      initialRevision: 10,
-      watchers: 0,
-      watchEventsLost: 0,
+    type: "history",
+    version: 1,
+    run: "r",
+    members: MEMBERS,
+    initialRevision: 10,
+    watchers: 0,
+    watchEventsLost: 0,
     exclusive: false,
   });
   const events: RunEvent[] = [{ atNs: 9e8, kind: "converged", converged, revisions, needed: 20 }];

@@ -196,7 +196,13 @@ class Simulation {
         }
         this.#operations.push({
           type: "operation",
-          id: 0, client, member: nameOf(member), phase, intendedNs: startNs, startNs, endNs,
+          id: 0,
+          client,
+          member: nameOf(member),
+          phase,
+          intendedNs: startNs,
+          startNs,
+          endNs,
           // A client without a response does not know that the comparison failed, and records the write.
           request: fate === "ok" && done !== null ? done.request : sent,
           outcome: outcomeOf(fate, done && { kind: "ok" as const, response: done.response }),

@@ -64,7 +64,12 @@ test("members that return different values at one revision have diverged", () =>
   const split = written()
     .get("a", kv("2", 3, 2, 2), 5, final)
     .get("a", kv("x", 4, 3, 2), 5, { ...final, member: "n2" });
-  converged(split, [together(5)], "invalid", /at the same revision disagree: n1 returned a = 2 .* and n2 returned a = x/);
+  converged(
+    split,
+    [together(5)],
+    "invalid",
+    /at the same revision disagree: n1 returned a = 2 .* and n2 returned a = x/,
+  );
 });
 
 test("members at different revisions are a violation; a member that was down, or no final read, is inconclusive", () => {

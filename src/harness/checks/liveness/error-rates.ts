@@ -54,15 +54,16 @@ export interface ErrorRate extends Span {
 export function errorRates(operations: Operations, context: ErrorContext): readonly ErrorRate[] {
   const { disruptions, members, elections } = context;
   const gaps = context.intervals.flatMap((interval) =>
-    disruptions.spans.gapsIn(interval).map((span) => ({ ...span, interval, counts: new Map<OperationClass, Counts>() })),
+    disruptions.spans
+      .gapsIn(interval)
+      .map((span) => ({ ...span, interval, counts: new Map<OperationClass, Counts>() })),
   );
   const classOf = classesOf(operations);
   const { texts } = operations;
   for (let row = operations.length - 1; row >= 0; row--) {
     const [intendedNs, endNs] = [operations.intendedNs.get(row), operations.endNs.get(row)];
     const gap = gaps[partitionPoint(gaps, (one) => one.endNs <= intendedNs)];
-    if (gap === undefined || intendedNs < gap.startNs || disruptions.spans.touches(intendedNs, endNs))
-      continue;
+    if (gap === undefined || intendedNs < gap.startNs || disruptions.spans.touches(intendedNs, endNs)) continue;
     const member = texts.members.text(operations.member.get(row));
     if (!members.includes(member) || endNs >= (disruptions.lostNs.get(member) ?? Number.POSITIVE_INFINITY)) continue;
     const name = classOf(row);

@@ -18,7 +18,11 @@ function expect(history: HistoryBuilder, verdict: string, finding?: RegExp): voi
   const result = check(history);
   equal(result.verdict, verdict, JSON.stringify(result, null, 1));
   // The brute-force reference model confirms every expected verdict.
-  equal(storeLinearizable(history.operations), verdict === "valid", "the reference model disagrees with the expected verdict");
+  equal(
+    storeLinearizable(history.operations),
+    verdict === "valid",
+    "the reference model disagrees with the expected verdict",
+  );
   if (finding !== undefined) match(result.findings[0]?.text ?? "", finding);
 }
 
@@ -75,7 +79,11 @@ test("a read that returns an old value at a new revision is a violation", () => 
     .put("a", "1", 2, { at: [0, 10] })
     .put("a", "2", 3, { at: [20, 30] })
     .put("b", "3", 4, { at: [40, 50] });
-  expect(lost.get("a", kv("1", 2), 4, { at: [60, 70] }), "invalid", /a newer write existed: rev 3 was client 1's put of a = 2/);
+  expect(
+    lost.get("a", kv("1", 2), 4, { at: [60, 70] }),
+    "invalid",
+    /a newer write existed: rev 3 was client 1's put of a = 2/,
+  );
 });
 
 test("a lost write: acknowledged, then absent", () => {
@@ -205,11 +213,7 @@ test("an unknown write cannot have a revision that was acknowledged before its c
     .put("a", "1", "unknown", { at: [40, 50] })
     .put("c", "1", "unknown", { at: [0, 5] });
   const read = backwards.get("a", kv("1", 3), 4, { at: [60, 70] });
-  expect(
-    read,
-    "invalid",
-    /client 2's put of a = 1 .* was read as rev 3, but started after rev 4 was acknowledged/,
-  );
+  expect(read, "invalid", /client 2's put of a = 1 .* was read as rev 3, but started after rev 4 was acknowledged/);
 });
 
 test("an unobserved unknown write explains a revision and a version, but only once", () => {

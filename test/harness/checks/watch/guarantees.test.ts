@@ -64,7 +64,10 @@ const CASES: Readonly<Record<string, Cases>> = {
       sent({ 2: null, 3: null, 4: null, 6: null }, only("", null, "deletes")),
     ],
     violated: [
-      [sent({}, only("a", "b", "all")), /watcher 0 on n0 received rev 4 \(put of b = 3\), which does not match its filter/],
+      [
+        sent({}, only("a", "b", "all")),
+        /watcher 0 on n0 received rev 4 \(put of b = 3\), which does not match its filter/,
+      ],
       [sent({ 2: null }, only("b", null, "all")), /rev 3 \(put of a = 2\), which does not match/],
       [sent({}, only("a", null, "puts")), /rev 5 \(delete of a\), which does not match/],
       [sent({ 2: null, 3: null, 4: null }, only("", null, "deletes")), /rev 6 \(put of a = 4\), which does not match/],
@@ -99,10 +102,7 @@ const CASES: Readonly<Record<string, Cases>> = {
       sent().progress(0, 6, 92).opened(0, 4, 95).progress(0, 3, 96),
     ],
     violated: [
-      [
-        sent({ 6: (to) => event(6)(to.progress(0, 6, 85)) }),
-        /rev 6 .* after a progress notification for rev 6/,
-      ],
+      [sent({ 6: (to) => event(6)(to.progress(0, 6, 85)) }), /rev 6 .* after a progress notification for rev 6/],
       [sent().progress(0, 5, 92), /received a progress notification for rev 5 after rev 6/],
       [
         sent({ 4: null }, only("a", "b", "all"))
@@ -143,7 +143,10 @@ const CASES: Readonly<Record<string, Cases>> = {
       [sent({ 4: null }), /covered rev 2 to 6 but never received rev 4: client 2's put of b = 3/],
       [sent({ 6: null }).progress(0, 6, 99), /never received rev 6/],
       [written().opened(0, 4, 0).progress(0, 4, 99).event(1, "b", "3", 4, 1, 51), /n0 .* never received rev 4/],
-      [sent({ 4: (to) => to.event(0, "b", "x", 4, 1, 51) }), /rev 4 \(put of b = x\) .* but that revision belongs to client 2/],
+      [
+        sent({ 4: (to) => to.event(0, "b", "x", 4, 1, 51) }),
+        /rev 4 \(put of b = x\) .* but that revision belongs to client 2/,
+      ],
       [sent().event(1, "b", "3", 4, 2, 51), /n1 received rev 4 .* but watcher 0 on n0 received rev 4/],
       [sent({ 5: bareDelete, 3: (to) => to.event(0, "a", "2", 3, 3, 31) }), /with version 3 after version 1/],
       [sent().event(0, "c", "z", 7, 1, 95), /that value was never written/],
@@ -187,7 +190,10 @@ const CASES: Readonly<Record<string, Cases>> = {
         sent({ 6: (to) => to.event(0, "a", "4", 6, 3, 91) }),
         /with version 3 as an update, but the key was deleted at rev 5/,
       ],
-      [sent({ 2: (to) => to.event(0, "a", "1", 2, 2, 11), 3: null, 4: null, 5: null, 6: null }), /the key had never been written/],
+      [
+        sent({ 2: (to) => to.event(0, "a", "1", 2, 2, 11), 3: null, 4: null, 5: null, 6: null }),
+        /the key had never been written/,
+      ],
       [
         sent({ 5: bareDelete, 3: (to) => to.event(0, "a", "2", 3, 2, 31, { createRevision: 3 }) }),
         /version 2, created at rev 3: these/,
