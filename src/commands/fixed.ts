@@ -10,10 +10,11 @@ import { Series } from "../harness/series/series.ts";
 import { type FixedAnswer, verifyFix } from "../harness/series/trials/fixed.ts";
 import { recordedFailures, TrialRunner } from "../harness/series/trials/runner.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
+import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
-interface FixedCommandOptions {
+interface FixedCommandOptions extends PluginOptions {
   readonly old: string;
   readonly new: string;
   readonly was?: Rate;
@@ -29,8 +30,7 @@ const EXITS: Readonly<Record<FixedAnswer["kind"], number>> = {
 
 /** `faultline fixed <plan> --old A --new B`: whether B no longer breaks what A does. */
 export function addFixed(program: Command, exit: (code: number) => void): void {
-  program
-    .command("fixed")
+  addPluginOptions(program.command("fixed"))
     .argument("<plan>", "a plan that breaks a promise of the old build, or the folder of such a run")
     .requiredOption("--old <target>", `the build that has the bug: ${TARGET_FORMS}`)
     .requiredOption("--new <target>", "the build that should not")
@@ -43,16 +43,13 @@ export function addFixed(program: Command, exit: (code: number) => void): void {
 async function fixed(argument: string, options: FixedCommandOptions): Promise<number> {
   const read = (flag: "old" | "new") => readLaunchedTarget(options[flag], BUILT_IN.targets, `faultline: --${flag}`);
   const targets = { old: read("old"), new: read("new") };
-  const { plan, registry } = await loadPlanFile(argument, { target: targets.old, seed: null });
+  const plugins = { registry: await registryOf(options), trust: options.trust };
+  const { plan, registry } = await loadPlanFile(argument, { ...plugins, target: targets.old, seed: null });
+  const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
   const known = { failure: recordedFailures(argument)?.[0] ?? null, was: options.was ?? null };
   return await withSeriesContext("this run is the last", async (context) => {
     const series = new Series(context, { firstSeed: plan.seed });
-    const answer = await verifyFix(
-      plan,
-      targets,
-      known,
-      new TrialRunner(series, { registry, reportsDir: options.out }),
-    );
+    const answer = await verifyFix(plan, targets, known, new TrialRunner(series, trials));
     context.progress.end();
     await print(options.json ? JSON.stringify(answer, null, 2) : answer.text);
     return EXITS[answer.kind];

@@ -6,7 +6,6 @@ import { shellWord } from "../base/shell-word.ts";
 import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import { BUILT_IN } from "../harness/registry.ts";
 import type { Kind } from "../harness/series/hunt/hunt.ts";
 import { huntTarget, PLAN_NAME_PREFIX } from "../harness/series/hunt/hunt-target.ts";
 import { outcomeOfHunt } from "../harness/series/hunt/outcome.ts";
@@ -14,9 +13,10 @@ import { SHRUNK_FILE } from "../harness/series/shrink/shrink-run.ts";
 import { drawSeed, parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
+import { addPluginOption, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
-interface HuntCommandOptions extends OutputOptions {
+interface HuntCommandOptions extends OutputOptions, PluginOptions {
   readonly target: string;
   readonly budget: number;
   readonly plans?: number;
@@ -30,7 +30,7 @@ const PLANS_MAX = 1_000_000;
 
 /** `faultline hunt`: drawn plans, until something breaks or the time is over. */
 export function addHunt(program: Command, exit: (code: number) => void): void {
-  addOutputOptions(program.command("hunt"))
+  addPluginOption(addOutputOptions(program.command("hunt")))
     .option("--target <target>", TARGET_FORMS, "ts")
     .option("--budget <time>", "how long, shrinking included: 30m, 3h", parseBudget, 3_600_000)
     .option("--plans <n>", "at most so many plans", (text: string) => parseCount(text, PLANS_MAX, "plans"))
@@ -44,11 +44,13 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
   const target = readLaunchedTarget(options.target, BUILT_IN.targets, "faultline: --target");
   const seed = options.seed ?? drawSeed();
   const request = { target, targetText: options.target, seed, budgetMs: options.budget, plansMax: options.plans };
+  const registry = await registryOf(options);
+  const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
   return await withSeriesContext("this run is the last", async (context) => {
-    const hunted = await huntTarget(request, { registry: BUILT_IN, reportsDir: options.out }, context);
+    const hunted = await huntTarget(request, trials, context);
     context.progress.end();
     const interruptedBy = context.interruption.by;
-    const detailsOf = (kind: Kind): readonly string[] => reproductionLines(kind, options.target);
+    const detailsOf = (kind: Kind): readonly string[] => reproductionLines(kind, options);
     const outcome = outcomeOfHunt(hunted, { interruptedBy, durationMs: performance.now(), detailsOf });
     const tally = `${hunted.plans} plans on ${options.target} from seed ${seed}, ${hunted.passed} of them passed`;
     const headline = headlineOf(outcome, `Nothing found: ${tally}`);
@@ -65,10 +67,11 @@ function huntText(outcome: Outcome, headline: string, tally: string): string {
   return [statusLine(outcome, headline), ...reasons, ...(reasons.length > 0 ? [tally] : [])].join("\n");
 }
 
-function reproductionLines({ first: { plan, folder }, shrunk }: Kind, target: string): readonly string[] {
+function reproductionLines({ first: { plan, folder }, shrunk }: Kind, options: HuntCommandOptions): readonly string[] {
   const number = plan.name.slice(PLAN_NAME_PREFIX.length);
+  const words = ["--target", options.target, "--seed", number, "--plans", "1", ...pluginArguments(options)];
   return [
-    `again    faultline hunt --target ${shellWord(target)} --seed ${number} --plans 1`,
+    `again    faultline hunt ${words.map(shellWord).join(" ")}`,
     ...(folder === "" ? [] : [`first    ${folder}`]),
     ...(shrunk === null ? [] : [`smaller  ${join(folder, SHRUNK_FILE)}`]),
   ];

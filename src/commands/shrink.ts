@@ -11,10 +11,11 @@ import { TrialRunner } from "../harness/series/trials/runner.ts";
 import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
 import { parseCount } from "./shared/option-values.ts";
+import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
-interface ShrinkCommandOptions {
+interface ShrinkCommandOptions extends PluginOptions {
   readonly target?: string;
   readonly promise?: string;
   readonly runs: number;
@@ -26,8 +27,7 @@ const RUNS_MAX = 10_000;
 
 /** `faultline shrink <run>`: the smallest plan that still fails in the same way, on standard output. */
 export function addShrink(program: Command, exit: (code: number) => void): void {
-  program
-    .command("shrink")
+  addPluginOptions(program.command("shrink"))
     .argument("<run>", "the folder of a run that broke a promise or crashed a member, or a plan that does")
     .option("--target <target>", `${TARGET_FORMS}: wins over the plan's`)
     .option("--promise <name>", "which failure, where there are several: linearizable, watch (Ordered), crash")
@@ -38,14 +38,26 @@ export function addShrink(program: Command, exit: (code: number) => void): void 
 }
 
 async function shrink(run: string, options: ShrinkCommandOptions): Promise<number> {
+<<<<<<< main
   const { plan, registry } = await loadPlanFile(run, { target: options.target, seed: null });
   if (isExternal(plan.target))
+||||||| base
+  const target = options.target === undefined ? null : parseTarget(options.target);
+  const { plan, registry } = await loadPlanFile(run, { target, seed: null });
+  if (plan.target.kind === "endpoints")
+=======
+  const target = options.target === undefined ? null : parseTarget(options.target);
+  const plugins = { registry: await registryOf(options), trust: options.trust };
+  const { plan, registry } = await loadPlanFile(run, { ...plugins, target, seed: null });
+  if (plan.target.kind === "endpoints")
+>>>>>>> yours
     throw new CommandError("shrink starts a new cluster for each run: name a --target that faultline can launch");
   return await withSeriesContext("this run is the last", async (context) => {
     const { progress, interruption } = context;
     const trials = new TrialRunner(new Series(context, { firstSeed: plan.seed }), {
       registry,
       reportsDir: options.out,
+      pluginArguments: pluginArguments(options),
     });
     const shrunk = await shrinkRun({ source: run, plan, wanted: options.promise, runsMax: options.runs }, trials);
     progress.end();

@@ -97,6 +97,8 @@ async function validateSuite(
   // The baseline build usually comes from `suite --against`, and its absence is no error of the file.
   const lacksBaseline = !keys.includes("against") && (keys.includes("upgrades") || keys.includes("compare"));
   const asked = {
+    registry: await registryOf(options),
+    trust: options.trust,
     ...(options.target === undefined ? {} : { target: [options.target] }),
     ...(options.thresholds === undefined ? {} : { thresholds: options.thresholds }),
     ...(lacksBaseline ? { against: "ts" } : {}),

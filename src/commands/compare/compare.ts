@@ -18,11 +18,12 @@ import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/series
 import { CommandError } from "../shared/exit.ts";
 import { addTo, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { calibrationText, comparisonText } from "./text.ts";
 
-interface Options extends OutputOptions {
+interface Options extends OutputOptions, PluginOptions {
   readonly plan: string;
   readonly safetyPlan: string;
   readonly duration?: string;
@@ -43,7 +44,7 @@ const DURATION_MS = { min: 1000, max: 60_000 } as const;
 
 /** `faultline compare A B`: whether B regressed against A, once both have passed a safety run. */
 export function addCompare(program: Command, exit: (code: number) => void): void {
-  addOutputOptions(program.command("compare"))
+  addPluginOptions(addOutputOptions(program.command("compare")))
     .argument("[a]", `the baseline: ${TARGET_FORMS}`)
     .argument("[b]", "the build under test")
     .option("--plan <plan>", "whose load both are put under, without its faults", DEFAULTS.plan)
@@ -74,14 +75,15 @@ async function run(a: string, b: string, options: Options): Promise<number> {
   const request = {
     a: askedTarget(a),
     b: askedTarget(b),
-    ...(await prepareComparison(options, { seed })),
+    ...(await prepareComparison(options, { seed, registry: await registryOf(options), trust: options.trust })),
     label: options.label,
     durationMs: durationOf(options),
     budgetMs: budgetOf(options, COMPARE_MS),
     seed,
     reportsDir: options.out,
     command: commandText(["compare", a, b, ...argumentsOf(options), "--seed", String(seed)]),
-    runCommand: (folder: string, target: string) => commandText(["run", folder, "--target", target]),
+    runCommand: (folder: string, target: string) =>
+      commandText(["run", folder, "--target", target, ...pluginArguments(options)]),
     version: faultlineVersion(),
   };
   return await withSeriesContext("stopping", async (context) => {
@@ -97,7 +99,11 @@ async function run(a: string, b: string, options: Options): Promise<number> {
 /** `faultline compare --calibrate`. */
 async function measureMachine(options: Options): Promise<number> {
   const seed = options.seed ?? drawSeed();
-  const compared = await loadComparedPlan(options.plan, { seed });
+  const compared = await loadComparedPlan(options.plan, {
+    seed,
+    registry: await registryOf(options),
+    trust: options.trust,
+  });
   return await withSeriesContext("stopping", async (context) => {
     const calibration = await calibrate({
       ...compared,
@@ -143,6 +149,7 @@ function argumentsOf(options: Options): readonly string[] {
     ...(thresholds === undefined ? [] : ["--thresholds", thresholds]),
     ...(label === undefined ? [] : ["--label", label]),
     ...(out === DEFAULTS.out ? [] : ["--out", out]),
+    ...pluginArguments(options),
   ];
 }
 

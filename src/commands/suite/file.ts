@@ -29,11 +29,13 @@ export interface SuiteAsked extends Pick<LoadPlanOptions, "registry" | "trust"> 
   /** A file. */
   readonly thresholds?: string;
   readonly label?: string;
+  /** The flags that stand for `registry` and `trust`. */
+  readonly pluginArguments?: readonly string[];
 }
 
 /** A suite from a file, from standard input ("-"), or by name from those that ship. Rejects with `PlanError`. */
 export async function loadSuite(argument: string, asked: SuiteAsked, known?: string): Promise<Suite> {
-  const { target = null, against = null, budget, thresholds, label = null } = asked;
+  const { target = null, against = null, budget, thresholds, label = null, pluginArguments = [] } = asked;
   const kinds = (asked.registry ?? BUILT_IN).targets;
   for (const text of target ?? []) readTarget(text, kinds, "faultline: --target");
   if (against !== null) readTarget(against, kinds, "faultline: --against");
@@ -42,7 +44,7 @@ export async function loadSuite(argument: string, asked: SuiteAsked, known?: str
   const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file), asked);
   const text = known ?? (await readInputFile(file));
   const parsed = await parseSuite(text, displayName(file), find, { targets: target, against }, kinds);
-  const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label };
+  const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, pluginArguments };
   if (thresholds === undefined) return suite;
   const judged = withThresholds(suite, await readThresholdFile(thresholds));
   if (judged.mistakes.length === 0) return judged.suite;

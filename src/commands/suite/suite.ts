@@ -11,13 +11,14 @@ import { runNight } from "../../harness/series/suite/suite-run.ts";
 import { CommandError } from "../shared/exit.ts";
 import { addTo, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { programText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
 import { loadSuite } from "./file.ts";
 import { nightResult } from "./text.ts";
 
-interface SuiteOptions extends OutputOptions {
+interface SuiteOptions extends OutputOptions, PluginOptions {
   readonly target?: readonly string[];
   readonly budget?: number;
   readonly against?: string;
@@ -35,7 +36,7 @@ const BUDGET_MAX_MS = 7 * 24 * 3_600_000;
 
 /** `faultline suite <file>`: runs plans on targets within a time budget, and compares them with the history. */
 export function addSuite(program: Command, exit: (code: number) => void): void {
-  addOutputOptions(program.command("suite"))
+  addPluginOptions(addOutputOptions(program.command("suite")))
     .argument("[suite]", "a file, or the name of a suite that ships: nightly, release")
     .option("--target <target>", `${TARGET_FORMS}: instead of the suite's; may be repeated`, addTo)
     .option("--against <target>", "the build before, which members are upgraded from and speed is compared with")
@@ -54,7 +55,8 @@ export function addSuite(program: Command, exit: (code: number) => void): void {
 
 async function run(argument: string, options: SuiteOptions): Promise<number> {
   const shard = options.shard ?? UNSHARDED;
-  const suite = await loadSuite(argument, options);
+  const plugins = { registry: await registryOf(options), pluginArguments: pluginArguments(options) };
+  const suite = await loadSuite(argument, { ...options, ...plugins });
   if (shareOf(suite, shard).entries.every(({ part }) => part === "mustFail"))
     throw new CommandError(`${argument}: has no \`search\`, and only that is spread over machines`);
   return await withSeriesContext("the run that is under way is ended", async (context) => {

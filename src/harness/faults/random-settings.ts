@@ -7,7 +7,7 @@ import type { FaultSpec } from "../plan/faults.ts";
  * Returns settings in plan syntax. JSON Schema cannot express constraints between settings, so this retries until the
  * fault's own schema accepts them. Throws if it never does.
  */
-export function randomSettings(prng: Prng, { name, settings }: FaultSpec): object {
+export function randomSettings(prng: Prng, { name, settings }: Pick<FaultSpec, "name" | "settings">): object {
   const schema = z.toJSONSchema(settings, { io: "input" });
   for (let tries = 0; tries < 100; tries++) {
     const written = randomValue(prng, schema) as object;
@@ -24,7 +24,11 @@ function randomValue(prng: Prng, schema: z.core.JSONSchema._JSONSchema): unknown
   if (examples !== undefined) return prng.pick(examples);
   if (schema.enum !== undefined) return prng.pick(schema.enum);
   if (anyOf !== undefined) return randomValue(prng, prng.pick(anyOf));
-  if (type === "integer" || type === "number") return minimum + prng.below(maximum - minimum + 1);
+  if (type === "integer" || type === "number") {
+    // zod gives an integer without bounds those of the safe range, which are no sensible settings.
+    const low = minimum === Number.MIN_SAFE_INTEGER ? 0 : minimum;
+    return low + prng.below((maximum === Number.MAX_SAFE_INTEGER ? low + 100 : maximum) - low + 1);
+  }
   if (type === "boolean") return prng.below(2) === 0;
   // A string without `enum` or `examples` is taken for a duration.
   if (type === "string") return prng.pick(["5ms", "50ms", "300ms"]);

@@ -12,7 +12,7 @@ import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { drawPlan } from "../../../src/harness/series/hunt/random-plan.ts";
+import { drawPlan, randomKinds } from "../../../src/harness/series/hunt/random-plan.ts";
 import fc from "../../support/fast-check.ts";
 
 const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail("the seed is kept"), BUILT_IN);
@@ -142,7 +142,7 @@ test("any plan reads back from its record and from its text, whatever it is call
           new Prng(seed),
           "drawn",
           { progress: false, starts: false, locks: false, operations: [] },
-          BUILT_IN,
+          randomKinds(BUILT_IN),
         ),
         description,
         seed,

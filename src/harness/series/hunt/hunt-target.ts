@@ -2,15 +2,12 @@
 
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { stringify } from "yaml";
-import { Prng } from "../../../base/prng.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { findProgram } from "../../cluster/targets/resolve.ts";
 import type { KnownIssue } from "../../cluster/targets/target.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import { parsePlan } from "../../plan/plan.ts";
-import type { Registry } from "../../registry.ts";
+import { type Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { isEnvironmental } from "../../run/runtime.ts";
 import { Series, type SeriesContext } from "../series.ts";
@@ -18,7 +15,7 @@ import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { Catch } from "../trials/trial.ts";
 import { type Hunted, hunt } from "./hunt.ts";
-import { type Avoided, drawPlan } from "./random-plan.ts";
+import { type Avoided, randomKinds, randomPlan } from "./random-plan.ts";
 
 /** A random plan's name is this prefix followed by its seed. */
 export const PLAN_NAME_PREFIX = "drawn-";
@@ -42,6 +39,8 @@ export async function huntTarget(request: HuntRequest, options: TrialOptions, co
   const { registry } = options;
   const avoided = await avoidedOn(target, registry, context);
   context.progress.say(`drawn plans on ${targetText}, from seed ${seed}`);
+  const kinds = randomKinds(registry);
+  for (const note of kinds.notes) context.progress.say(note);
   const series = new Series(context, { budgetMs, firstSeed: seed });
   const trials = new TrialRunner(series, options);
   const run = (plan: Plan, what: string): Promise<Catch> =>
@@ -50,8 +49,7 @@ export async function huntTarget(request: HuntRequest, options: TrialOptions, co
     plansMax,
     run: (index) => {
       const name = `${PLAN_NAME_PREFIX}${seed + index}`;
-      const text = stringify(drawPlan(new Prng(seed + index), name, avoided, registry));
-      return run({ ...parsePlan(text, name, () => seed + index, registry), target }, `plan ${index + 1}`);
+      return run({ ...randomPlan(seed + index, name, avoided, kinds, registry), target }, `plan ${index + 1}`);
     },
     shrink: async ({ plan, folder }, failure, stopped) => {
       context.progress.say(`making ${plan.name} smaller: ${failure}`);

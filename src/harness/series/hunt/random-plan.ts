@@ -1,9 +1,12 @@
-import type { Prng } from "../../../base/prng.ts";
+import { stringify } from "yaml";
+import { Prng } from "../../../base/prng.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { CORRUPT } from "../../faults/kinds/corrupt.ts";
 import { randomSettings } from "../../faults/random-settings.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../model/operations.ts";
+import type { Plan } from "../../model/plan.ts";
+import { parsePlan } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 
 type Mix = Partial<Record<OperationClass, number>>;
@@ -39,6 +42,54 @@ export interface Avoided {
   readonly builds?: ClusterBuilds;
 }
 
+/** The kinds whose settings random plans generate from their schemas. */
+export interface RandomKinds {
+  readonly faults: Registry["faults"];
+  readonly workloads: Registry["workloads"];
+  /** One line for each kind that cannot be used, with the reason. */
+  readonly notes: readonly string[];
+}
+
+/** The workloads for which `drawPlan` has settings of its own. */
+const TUNED_WORKLOADS = ["kubernetes", "leases", "compactions", "locks"];
+
+/** Leaves out, without a note, faults that start members from other builds: those may not exist on this machine. */
+export function randomKinds({ faults, workloads }: Registry): RandomKinds {
+  const notes: string[] = [];
+  const canGenerate = (what: string) => (kind: Parameters<typeof randomSettings>[1]) => {
+    try {
+      randomSettings(new Prng(0), kind);
+      return true;
+    } catch {
+      notes.push(`the ${what} ${kind.name} is left out: cannot generate its settings; add \`examples\` to its schema`);
+      return false;
+    }
+  };
+  return {
+    faults: faults.filter(({ programs }) => programs === undefined).filter(canGenerate("fault")),
+    workloads: workloads.filter(({ name }) => !TUNED_WORKLOADS.includes(name)).filter(canGenerate("workload")),
+    notes,
+  };
+}
+
+/** Attempts at a valid plan for one seed. */
+const ATTEMPTS_MAX = 50;
+
+/**
+ * The plan of this seed. A plugin may reject a plan that its schema allows; the plan is then generated again. Throws
+ * the last error if no attempt is valid.
+ */
+export function randomPlan(seed: number, name: string, known: Avoided, kinds: RandomKinds, registry: Registry): Plan {
+  const prng = new Prng(seed);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return parsePlan(stringify(drawPlan(prng, name, known, kinds)), name, () => seed, registry);
+    } catch (error) {
+      if (registry.pluginFiles.length === 0 || attempt === ATTEMPTS_MAX) throw error;
+    }
+  }
+}
+
 /** To measure a latency takes some answers that come late. */
 const FAULT_MS = { least: 2000, most: 3000, latestStart: 2000 };
 /** Longer than any fault: a leader that was paused for longer than its leases live revokes them (etcd-io/etcd 15247). */
@@ -48,7 +99,7 @@ const LEASE_SECONDS = 6;
  * A plan of a few seconds as a person would write it, with few keys and many clients so that they meet: one, three or five members, any mix of
  * operations, leases, API servers, watchers and faults. It names no checks, and so has every one that it gives something to judge.
  */
-export function drawPlan(prng: Prng, name: string, known: Avoided, registry: Registry): object {
+export function drawPlan(prng: Prng, name: string, known: Avoided, kinds: RandomKinds): object {
   const chance = (percent: number): boolean => prng.below(100) < percent;
   const members = prng.pick([1, 1, 3, 3, 3, 5]);
   const watchersPerMember = prng.below(3);
@@ -59,7 +110,7 @@ export function drawPlan(prng: Prng, name: string, known: Avoided, registry: Reg
   const progress = !avoided.progress && watchersPerMember > 0 && chance(50);
   const starts = !avoided.starts && watchersPerMember > 0 && chance(40);
   const compactions = !avoided.starts && chance(25);
-  const faults = chance(60) ? drawFaults(prng, drawableFaults(registry), members, avoided) : [];
+  const faults = chance(60) ? drawFaults(prng, kinds.faults, members, avoided) : [];
   const phases = [
     ...(chance(50) ? [rush(prng, "rush", avoided)] : []),
     steady(prng, members, 1000 + (faults.length > 0 ? FAULT_MS.latestStart + FAULT_MS.most : 0), avoided),
@@ -98,6 +149,9 @@ export function drawPlan(prng: Prng, name: string, known: Avoided, registry: Reg
     clients: { ...plan.clients, users },
     ...(mayOverload ? { thresholds: ["request.run.errors <= 100%"] } : {}),
     ...(locks ? { locks: drawLocks(prng) } : {}),
+    ...Object.fromEntries(
+      kinds.workloads.flatMap((kind) => (chance(50) ? [[kind.name, randomSettings(prng, kind)]] : [])),
+    ),
   };
 }
 
@@ -143,11 +197,6 @@ function drawLeases(prng: Prng, members: number): object {
 function drawLocks(prng: Prng): object {
   const [clients, names] = [1 + prng.below(30), 1 + prng.below(3)];
   return { clients, names, ttl: `${LEASE_SECONDS}s`, hold: prng.pick(["10ms", "200ms"]) };
-}
-
-/** Without those that start members with other programs: these need not be on this machine. */
-export function drawableFaults({ faults }: Registry): readonly FaultKind[] {
-  return faults.filter(({ programs }) => programs === undefined);
 }
 
 /** One or two, one after the other or at once. */

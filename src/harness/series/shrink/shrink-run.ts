@@ -1,10 +1,12 @@
 /** Shrinks a plan on real clusters: picks the failure to preserve, runs the search, and writes the smaller plan. */
+
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "../../history/run-files.ts";
 import type { Plan } from "../../model/plan.ts";
 import { checksByDefault } from "../../plan/checks.ts";
-import { planText, validatePlan } from "../../plan/plan.ts";
+import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
+import { PlanError } from "../../plan/text.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
@@ -60,11 +62,24 @@ export function shrinkWith(
     run: (candidate) => trials.run(candidate),
     stopped: () => series.isInterrupted,
     say: (text) => series.context.progress.say(text),
-    isPlan: (candidate) => validatePlan(candidate, registry).length === 0,
+    isPlan: (candidate) => isValid(candidate, registry),
     loads: registry.workloads.map(({ name }) => name),
     checksOf: (candidate) => checksByDefault(candidate, registry.checks),
     ...options,
   });
+}
+
+function isValid(plan: Plan, registry: Registry): boolean {
+  if (validatePlan(plan, registry).length > 0) return false;
+  if (plan.plugins === undefined) return true;
+  // The search knows the limits of built-in settings only. Parsing applies those in a plugin's schema.
+  try {
+    parsePlan(planText(plan, registry), plan.name, () => plan.seed, registry);
+    return true;
+  } catch (error) {
+    if (error instanceof PlanError) return false;
+    throw error;
+  }
 }
 
 /** Runs the plan until it fails in the wanted way. Returns null if it does not within `FIRST_RUNS` runs. */

@@ -74,9 +74,15 @@ export function openNight(options: NightOptions): OpenNight {
   return { night, header, attempts: [], probes: [] };
 }
 
-/** A hash of all that decides what runs and what passes. The budget and the paths of plans may differ between machines. */
-export function digestOf({ entries, against, known, failsOnRegression, accepted }: Suite): string {
-  const plans = entries.map(({ argument: _, registry: __, ...entry }) => entry);
+/**
+ * A hash of everything that decides what runs and what passes. It leaves out the budget and the paths of plans and
+ * plugins, which may differ between machines; a plugin counts by its content.
+ */
+export function digestOf({ entries, against, known, failsOnRegression, accepted, pluginHashes }: Suite): string {
+  const plans = entries.map(({ part, name, scale, targets, thresholds, limits, figures, plan }) => {
+    const hashed = { ...plan, plugins: plan.plugins?.map((file) => pluginHashes.get(file)) };
+    return { part, name, scale, targets, thresholds, limits, figures, plan: hashed };
+  });
   const text = JSON.stringify([plans, against, known, failsOnRegression, accepted]);
   return createHash("sha256").update(text).digest("hex").slice(0, 16);
 }

@@ -1,5 +1,7 @@
 import { TARGET_KINDS } from "../../cluster/targets/catalogue.ts";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { withFigures } from "./metrics.ts";
 import { type EntrySettings, LISTS, readSettings, type SuiteSettings } from "./schema.ts";
@@ -52,6 +54,8 @@ export async function parseSuite(
     failsOnRegression: data.regressions === "fail",
     accepted: data.accepted.map(({ since, plan, target, metric }) => ({ since, plan, target, metric })),
     label: null,
+    pluginArguments: [],
+    pluginHashes: hashPlugins(entries),
     keep: { ...keep, totalBytes },
   };
   const asked = withThresholds(suite, data.thresholds);
@@ -77,6 +81,11 @@ function targetErrors(data: SuiteSettings, kinds: TargetSpecs): readonly Validat
     ...data.known.flatMap(({ target }, i) => check(target, "known", i, "target")),
     ...data.accepted.flatMap(({ target }, i) => check(target, "accepted", i, "target")),
   ];
+}
+
+function hashPlugins(entries: readonly SuitePlan[]): Suite["pluginHashes"] {
+  const files = new Set(entries.flatMap(({ plan }) => plan.plugins ?? []));
+  return new Map([...files].map((file) => [file, createHash("sha256").update(readFileSync(file)).digest("hex")]));
 }
 
 interface EntryFound {

@@ -26,7 +26,7 @@ export function seedOf(nightSeed: number, pair: Pair, { index, of }: Shard): num
 /** What a run is called with, `faultline` itself left out. */
 export function wordsOf(
   { part, entry, target }: Pick<Pair, "part" | "entry" | "target">,
-  { against, label }: Pick<Suite, "against" | "label">,
+  { against, label, pluginArguments }: Pick<Suite, "against" | "label" | "pluginArguments">,
   seed: number,
 ): readonly string[] {
   return [
@@ -35,6 +35,7 @@ export function wordsOf(
     ...entry.thresholds.flatMap((text) => (refersToBaseline(text) ? [] : ["--threshold", text])),
     ...entry.limits.flatMap((text) => ["--limit", text]),
     ...(label === null || OWN_CHECKS.includes(part) ? [] : ["--label", label]),
+    ...pluginArguments,
     "--seed",
     String(seed),
   ];

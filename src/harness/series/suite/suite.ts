@@ -30,6 +30,10 @@ export interface Suite {
   readonly accepted: readonly Acceptance[];
   /** From `--label`. */
   readonly label: string | null;
+  /** `--plugin` and `--trust` as they were given; every run gets them. */
+  readonly pluginArguments: readonly string[];
+  /** A hash of each plugin file that the plans were loaded with, by its path. */
+  readonly pluginHashes: ReadonlyMap<string, string>;
   readonly keep: Keep;
 }
 

@@ -2,22 +2,22 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stringify } from "yaml";
-import { Prng } from "../../../../src/base/prng.ts";
+import { z } from "zod";
 import { CHECK_NAMES } from "../../../../src/harness/checks/catalogue.ts";
 import { WORKLOAD_KINDS } from "../../../../src/harness/load/catalogue.ts";
 import { LEASES } from "../../../../src/harness/load/kinds/leases.ts";
 import { LOCKS } from "../../../../src/harness/load/kinds/locks.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
-import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
+import { withPlugin } from "../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { type Avoided, drawableFaults, drawPlan } from "../../../../src/harness/series/hunt/random-plan.ts";
+import { type Avoided, randomKinds, randomPlan } from "../../../../src/harness/series/hunt/random-plan.ts";
+
+const KINDS = randomKinds(BUILT_IN);
 
 function draw(seed: number, avoided: Avoided = { progress: false, starts: false, locks: false, operations: [] }): Plan {
-  const written = stringify(drawPlan(new Prng(seed), `drawn-${seed}`, avoided, BUILT_IN));
-  return parsePlan(written, "drawn.yaml", () => 1, BUILT_IN);
+  return randomPlan(seed, `drawn-${seed}`, avoided, KINDS, BUILT_IN);
 }
 
 test("every drawn plan is taken, and the same seed draws the same", () => {
@@ -27,7 +27,7 @@ test("every drawn plan is taken, and the same seed draws the same", () => {
   for (const members of [1, 3, 5]) some(`${members} members`, (plan) => plan.members === members);
   for (const check of CHECK_NAMES) some(check, (plan) => plan.checks.includes(check));
   for (const one of OPERATION_CLASSES) some(one, ({ phases }) => phases.some(({ mix }) => (mix[one] ?? 0) > 0));
-  for (const kind of drawableFaults(BUILT_IN))
+  for (const kind of KINDS.faults)
     some(kind.name, ({ faults }) => faults.some(({ fault }) => fault.kind === kind.name));
   for (const kind of WORKLOAD_KINDS) some(kind.name, (plan) => settingsOf(plan, kind) !== null);
   some("leases that are replaced", (plan) => settingsOf(plan, LEASES)?.replaceEveryMs !== undefined);
@@ -54,4 +54,38 @@ test("a fault that a store is known not to survive is not drawn", () => {
   const avoided = { progress: false, starts: false, locks: false, operations: [], faults: ["grow"] };
   const plans = Array.from({ length: 400 }, (_, seed) => draw(seed, avoided));
   assert.ok(plans.every(({ faults }) => faults.every(({ fault }) => fault.kind !== "grow")));
+});
+
+test("plugins' faults and workloads are used, except those whose settings cannot be generated", () => {
+  assert.deepEqual([KINDS.workloads, KINDS.notes], [[], []]);
+  const unused = (): Promise<never> => Promise.reject(new Error("nothing runs here"));
+  const kind = (name: string, settings: z.ZodType) => ({
+    name,
+    description: name,
+    settings,
+    inject: unused,
+    open: unused,
+  });
+  const url = z.strictObject({ url: z.url() });
+  const queue = {
+    ...kind("queue", z.strictObject({ count: z.int().positive() })),
+    validate: (_: unknown, { members }: Plan) => (members === 1 ? [{ path: ["queue"], message: "needs peers" }] : []),
+  };
+  const plugin = {
+    faults: [kind("hiccup", z.strictObject({})), kind("webhook", url)],
+    workloads: [queue, kind("feed", url)],
+  };
+  const registry = { ...withPlugin(BUILT_IN, plugin, "plugin"), pluginFiles: ["/plugin.js"] };
+  const kinds = randomKinds(registry);
+  assert.deepEqual(
+    kinds.notes.map((note) => note.split(":")[0]),
+    ["the fault webhook is left out", "the workload feed is left out"],
+  );
+  const avoided = { progress: false, starts: false, locks: false, operations: [] };
+  const plans = Array.from({ length: 150 }, (_, seed) => randomPlan(seed, "random", avoided, kinds, registry));
+  assert.ok(plans.some(({ faults }) => faults.some(({ fault }) => fault.kind === "hiccup")));
+  const queued = plans.filter((plan) => plan["queue"] !== null);
+  assert.ok(queued.length > 0 && queued.length < plans.length);
+  assert.ok(queued.every((plan) => plan.members > 1 && (plan["queue"] as { count: number }).count <= 100));
+  assert.deepEqual(plans[0]?.plugins, ["/plugin.js"]);
 });
