@@ -1,6 +1,6 @@
-# What a release waits for: faultline suite release --target ts=DIR --against ts=LAST
+# The release gate: faultline suite release --target ts=DIR --against ts=LAST
 name: release
-description: A build under faults, members that go over to it from the last release, and its speed beside that release's (--against).
+description: Fault tests of a build, plus a rolling upgrade from the last release (--against) and a performance comparison with it.
 budget: 45m
 targets: [ts]
 
@@ -8,6 +8,6 @@ upgrades: [upgrade]
 plans: [quickstart, faults, kubernetes, lease-churn, bugs/etcd-15247]
 compare:
   - { plan: steady, budget: 15m }
-# What time is left.
+# Uses the rest of the budget.
 search:
   - { plan: faults, name: faults again }

@@ -1,10 +1,9 @@
 /** `faultline fixed`: its options and its output. */
 
-import { type Command, InvalidArgumentError } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import { BUILT_IN } from "../harness/registry.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/series/series.ts";
 import { type FixedAnswer, verifyFix } from "../harness/series/trials/fixed.ts";
@@ -17,6 +16,8 @@ import { withSeriesContext } from "./shared/series-context.ts";
 interface FixedCommandOptions extends PluginOptions {
   readonly old: string;
   readonly new: string;
+  readonly oldRate?: Rate;
+  /** The older spelling of `oldRate`. */
   readonly was?: Rate;
   readonly out: string;
   readonly json?: true;
@@ -34,19 +35,21 @@ export function addFixed(program: Command, exit: (code: number) => void): void {
     .argument("<plan>", "a plan that breaks a promise of the old build, or the folder of such a run")
     .requiredOption("--old <target>", `the build that has the bug: ${TARGET_FORMS}`)
     .requiredOption("--new <target>", "the build that should not")
-    .option("--was <k/n>", "it failed in k of n runs elsewhere: here it has to fail only once", parseRate)
+    .option("--old-rate <k/n>", "the old build failed in k of n earlier runs, so one failure here is enough", parseRate)
+    .addOption(new Option("--was <k/n>").argParser(parseRate).conflicts("oldRate").hideHelp())
     .option("--out <dir>", "where the folders of runs that fail go", "reports")
     .option("--json", "print the answer as JSON")
     .action(async (plan: string, options: FixedCommandOptions) => exit(await fixed(plan, options)));
 }
 
 async function fixed(argument: string, options: FixedCommandOptions): Promise<number> {
-  const read = (flag: "old" | "new") => readLaunchedTarget(options[flag], BUILT_IN.targets, `faultline: --${flag}`);
-  const targets = { old: read("old"), new: read("new") };
   const plugins = { registry: await registryOf(options), trust: options.trust };
+  const read = (flag: "old" | "new") =>
+    readLaunchedTarget(options[flag], plugins.registry.targets, `faultline: --${flag}`);
+  const targets = { old: read("old"), new: read("new") };
   const { plan, registry } = await loadPlanFile(argument, { ...plugins, target: targets.old, seed: null });
   const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
-  const known = { failure: recordedFailures(argument)?.[0] ?? null, was: options.was ?? null };
+  const known = { failure: recordedFailures(argument)?.[0] ?? null, was: options.oldRate ?? options.was ?? null };
   return await withSeriesContext("this run is the last", async (context) => {
     const series = new Series(context, { firstSeed: plan.seed });
     const answer = await verifyFix(plan, targets, known, new TrialRunner(series, trials));

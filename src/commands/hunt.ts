@@ -41,10 +41,10 @@ export function addHunt(program: Command, exit: (code: number) => void): void {
 }
 
 async function huntFor(options: HuntCommandOptions): Promise<number> {
-  const target = readLaunchedTarget(options.target, BUILT_IN.targets, "faultline: --target");
+  const registry = await registryOf(options);
+  const target = readLaunchedTarget(options.target, registry.targets, "faultline: --target");
   const seed = options.seed ?? drawSeed();
   const request = { target, targetText: options.target, seed, budgetMs: options.budget, plansMax: options.plans };
-  const registry = await registryOf(options);
   const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
   return await withSeriesContext("this run is the last", async (context) => {
     const hunted = await huntTarget(request, trials, context);

@@ -1,6 +1,6 @@
 /** `faultline shrink`: its options and its output. */
 
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { isExternal } from "../harness/model/plan.ts";
@@ -17,6 +17,8 @@ import { withSeriesContext } from "./shared/series-context.ts";
 
 interface ShrinkCommandOptions extends PluginOptions {
   readonly target?: string;
+  readonly check?: string;
+  /** The older spelling of `check`. */
   readonly promise?: string;
   readonly runs: number;
   readonly out: string;
@@ -30,7 +32,8 @@ export function addShrink(program: Command, exit: (code: number) => void): void 
   addPluginOptions(program.command("shrink"))
     .argument("<run>", "the folder of a run that broke a promise or crashed a member, or a plan that does")
     .option("--target <target>", `${TARGET_FORMS}: wins over the plan's`)
-    .option("--promise <name>", "which failure, where there are several: linearizable, watch (Ordered), crash")
+    .option("--check <name>", "the failure to preserve, if there are several: linearizable, 'watch (Ordered)', crash")
+    .addOption(new Option("--promise <name>").conflicts("check").hideHelp())
     .option("--runs <n>", "at most so many runs", (text: string) => parseCount(text, RUNS_MAX, "runs"), 200)
     .option("--out <dir>", "where the folders of runs that fail go", "reports")
     .option("--json", "print the plan and its rates as JSON")
@@ -38,19 +41,9 @@ export function addShrink(program: Command, exit: (code: number) => void): void 
 }
 
 async function shrink(run: string, options: ShrinkCommandOptions): Promise<number> {
-<<<<<<< main
-  const { plan, registry } = await loadPlanFile(run, { target: options.target, seed: null });
-  if (isExternal(plan.target))
-||||||| base
-  const target = options.target === undefined ? null : parseTarget(options.target);
-  const { plan, registry } = await loadPlanFile(run, { target, seed: null });
-  if (plan.target.kind === "endpoints")
-=======
-  const target = options.target === undefined ? null : parseTarget(options.target);
   const plugins = { registry: await registryOf(options), trust: options.trust };
-  const { plan, registry } = await loadPlanFile(run, { ...plugins, target, seed: null });
-  if (plan.target.kind === "endpoints")
->>>>>>> yours
+  const { plan, registry } = await loadPlanFile(run, { ...plugins, target: options.target, seed: null });
+  if (isExternal(plan.target))
     throw new CommandError("shrink starts a new cluster for each run: name a --target that faultline can launch");
   return await withSeriesContext("this run is the last", async (context) => {
     const { progress, interruption } = context;
@@ -59,7 +52,10 @@ async function shrink(run: string, options: ShrinkCommandOptions): Promise<numbe
       reportsDir: options.out,
       pluginArguments: pluginArguments(options),
     });
-    const shrunk = await shrinkRun({ source: run, plan, wanted: options.promise, runsMax: options.runs }, trials);
+    const shrunk = await shrinkRun(
+      { source: run, plan, wanted: options.check ?? options.promise, runsMax: options.runs },
+      trials,
+    );
     progress.end();
     if (shrunk !== null) await print(options.json ? JSON.stringify(shrunk, null, 2) : shrunk.text.trimEnd());
     return interruption.by === null ? EXIT.pass : stoppedBy(interruption.by);

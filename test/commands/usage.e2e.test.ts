@@ -49,6 +49,10 @@ test("an unknown flag, command or seed is one clear line and exit code 64", asyn
     ],
     [["shrink", place.plan, "--target", "mutant:skipsync"], /^faultline: .*there is no mutant "skipsync"; the nearest/],
     [["fixed", place.plan, "--old", "ts", "--new", "endpoints=a"], /^faultline: .*--new.*is an external cluster/],
+    [["shrink", place.plan, "--check", "wach"], /^--check wach: expected crash or one of the checks/],
+    [["shrink", place.plan, "--promise", "wach"], /^--check wach: expected crash or one of the checks/],
+    [["shrink", place.plan, "--check", "watch", "--promise", "watch"], /--promise.*cannot be used with.*--check/],
+    [["fixed", place.plan, "--old", "ts", "--new", "ts", "--old-rate", "1/2", "--was", "1/2"], /--was.*cannot be used/],
     [["schema", "verdict"], /^faultline: unknown schema "verdict"; expected one of: plan, suite/],
   ] as const) {
     const { code, stdout, stderr } = await faultline(...args);

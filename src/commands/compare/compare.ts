@@ -7,7 +7,7 @@ import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../harness/model/outcome.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
-import { BUILT_IN } from "../../harness/registry.ts";
+import type { Registry } from "../../harness/registry.ts";
 import { codeBlock } from "../../harness/report/markdown.ts";
 import { calibrate } from "../../harness/series/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../../harness/series/compare/compare.ts";
@@ -72,10 +72,11 @@ export function addCompare(program: Command, exit: (code: number) => void): void
 
 async function run(a: string, b: string, options: Options): Promise<number> {
   const seed = options.seed ?? drawSeed();
+  const registry = await registryOf(options);
   const request = {
-    a: askedTarget(a),
-    b: askedTarget(b),
-    ...(await prepareComparison(options, { seed, registry: await registryOf(options), trust: options.trust })),
+    a: askedTarget(a, registry),
+    b: askedTarget(b, registry),
+    ...(await prepareComparison(options, { seed, registry, trust: options.trust })),
     label: options.label,
     durationMs: durationOf(options),
     budgetMs: budgetOf(options, COMPARE_MS),
@@ -134,8 +135,8 @@ function durationOf({ duration }: Options): number | undefined {
   return duration === undefined ? undefined : (parseDurationMs(duration) as number);
 }
 
-function askedTarget(text: string): AskedTarget {
-  return { text, target: readLaunchedTarget(text, BUILT_IN.targets, "faultline compare") };
+function askedTarget(text: string, { targets }: Registry): AskedTarget {
+  return { text, target: readLaunchedTarget(text, targets, "faultline compare") };
 }
 
 function argumentsOf(options: Options): readonly string[] {

@@ -7,6 +7,8 @@ import { CommandError } from "../../../src/commands/shared/exit.ts";
 import { loadSuite, type SuiteAsked } from "../../../src/commands/suite/file.ts";
 import { shippedSuites } from "../../../src/harness/plan/shipped.ts";
 import { PlanError } from "../../../src/harness/plan/text.ts";
+import { suiteJsonSchema } from "../../../src/harness/series/suite/schema.ts";
+import type { Suite } from "../../../src/harness/series/suite/suite.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-suites-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -101,4 +103,29 @@ test("at most 30 figures are kept, those of all plans together", async () => {
   );
   const text = `name: own\nbudget: 5m\nplans:\n${plans}figures: [${figures.join(", ")}]\n`;
   assert.match(await refusal(text), /figures: 36 with those of each plan, and at most 30 are kept/);
+});
+
+test("older spellings of keys mean the same as the standard ones, but cannot be mixed with them", async () => {
+  const head = "name: own\nbudget: 5m\n";
+  const load = (metrics: string, keep: string): Promise<Suite> => {
+    const file = join(folder, "spelling.yaml");
+    const plans = `plans: [{ plan: steady, ${metrics}: [put.steady.p99] }]`;
+    writeFileSync(file, `${head}${plans}\n${metrics}: [put.steady.p50]\nkeep: { ${keep} }\n`);
+    return loadSuite(file, {});
+  };
+  const standard = await load("metrics", "suiteRuns: 7, failuresPerKind: 2");
+  assert.deepEqual(await load("figures", "nights: 7, failedOfAKind: 2"), standard);
+  assert.deepEqual(standard.keep, { suiteRuns: 7, failuresPerKind: 2, totalBytes: 1e10 });
+  assert.deepEqual(standard.entries.at(-1)?.figures, ["put.steady.p99", "put.steady.p50"]);
+  for (const [lines, message] of [
+    ["plans: [steady]\nmetrics: []\nfigures: []", /^5:1 figures: an older spelling of metrics/],
+    ["plans: [{ plan: steady, metrics: [], figures: [] }]", /plans\.0\.figures: an older spelling of metrics/],
+    ["plans: [steady]\nkeep: { suiteRuns: 1, nights: 1 }", /keep\.nights: an older spelling of suiteRuns/],
+    ["plans: [steady]\nkeep: { failuresPerKind: 1, failedOfAKind: 1 }", /older spelling of failuresPerKind/],
+    ["plans: [steady]\nmetrics: [put.stedy.p99]", /^4:11 metrics\.0: .* did you mean put\.steady\.p99/],
+    ["plans: [steady]\nfigurs: []", /figurs: unknown setting; remove or correct it/],
+  ] as const)
+    assert.match(await refusal(`${head}${lines}\n`), message);
+  const { properties } = suiteJsonSchema() as { properties: Record<string, { deprecated?: true }> };
+  assert.deepEqual([properties["metrics"]?.deprecated, properties["figures"]?.deprecated], [undefined, true]);
 });

@@ -7,7 +7,7 @@ import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { findProgram } from "../../cluster/targets/resolve.ts";
 import type { KnownIssue } from "../../cluster/targets/target.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import { type Registry } from "../../registry.ts";
+import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { isEnvironmental } from "../../run/runtime.ts";
 import { Series, type SeriesContext } from "../series.ts";

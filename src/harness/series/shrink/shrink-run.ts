@@ -113,10 +113,7 @@ function isWanted(failure: Failure, wanted: string | undefined): boolean {
 function validateWanted(wanted: string, { checks }: Registry): void {
   const names = checks.map(({ name }) => name);
   if (!names.includes(checkOf(wanted)) && !isCrashFailure(wanted))
-    throw new RunError(
-      `--promise ${wanted}: it begins with crash or the name of a check: ${names.join(", ")}`,
-      "usage",
-    );
+    throw new RunError(`--check ${wanted}: expected crash or one of the checks ${names.join(", ")}`, "usage");
 }
 
 /** A plan file whose first lines say what is known of it. */

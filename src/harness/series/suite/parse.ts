@@ -1,10 +1,10 @@
-import { TARGET_KINDS } from "../../cluster/targets/catalogue.ts";
-import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { TARGET_KINDS } from "../../cluster/targets/catalogue.ts";
+import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { withFigures } from "./metrics.ts";
-import { type EntrySettings, LISTS, readSettings, type SuiteSettings } from "./schema.ts";
+import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
 import type { Part, Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
 import { mistakesInSuite } from "./validate.ts";
@@ -16,7 +16,7 @@ export type PlanWanted = Pick<SuitePlan, "part" | "argument" | "scale" | "target
 export type PlanFinder = (wanted: PlanWanted) => Promise<Pick<SuitePlan, "plan" | "registry" | "argument"> | string>;
 
 /** CPU tells builds apart, and machines: it counts what was done, however long others took. */
-const REFERENCE = { plan: "steady", duration: "4s", figures: ["request.steady.cpu"] } as const;
+const REFERENCE = { plan: "steady", duration: "4s", metrics: ["request.steady.cpu"] } as const;
 
 /**
  * Reads a suite: YAML, as plans are. `file` is only named in errors. Rejects with `PlanError`, with one line for each mistake:
@@ -39,11 +39,10 @@ export async function parseSuite(
   for (const { part, path, entry, targets } of entriesOf(data, overrides.targets)) {
     const found = await planOf(part, entry, targets, against, find);
     if (typeof found === "string") missing.push({ path, message: found });
-    else entries.push(part === "plans" ? withFigures(found, data.figures) : found);
+    else entries.push(part === "plans" ? withFigures(found, listedMetrics(data).names) : found);
   }
   // All else would only say again that a plan is not there.
   if (missing.length > 0) throw written.refusal(missing);
-  const { total: totalBytes, ...keep } = data.keep;
   const suite: Suite = {
     name: data.name,
     description: data.description,
@@ -56,7 +55,7 @@ export async function parseSuite(
     label: null,
     pluginArguments: [],
     pluginHashes: hashPlugins(entries),
-    keep: { ...keep, totalBytes },
+    keep: data.keep,
   };
   const asked = withThresholds(suite, data.thresholds);
   const mistakes = [
@@ -122,7 +121,8 @@ async function planOf(
   against: string | null,
   find: PlanFinder,
 ): Promise<SuitePlan | string> {
-  const { plan: argument, rate, duration, members, budget, thresholds = [], limits = [], figures = [] } = entry;
+  const { plan: argument, rate, duration, members, budget, thresholds = [], limits = [] } = entry;
+  const figures = listedMetrics(entry).names;
   const name = entry.name ?? (part === "compare" ? `compare ${argument}` : argument);
   const scale = {
     ...(rate === undefined ? {} : { rate }),

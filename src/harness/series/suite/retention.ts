@@ -25,8 +25,8 @@ export async function packData(folder: string): Promise<void> {
 /** Removes the oldest nights, and of the others' runs what is more than the suite wants to keep. */
 export function tidyNights(reportsDir: string, suite: string, keep: Keep): void {
   const nights = nightFiles(reportsDir, suite);
-  const kept = nights.slice(-keep.nights);
-  for (const { night } of nights.slice(0, -keep.nights)) remove(join(reportsDir, night));
+  const kept = nights.slice(-keep.suiteRuns);
+  for (const { night } of nights.slice(0, -keep.suiteRuns)) remove(join(reportsDir, night));
   const runs = kept.flatMap((night) => runsIn(reportsDir, night));
   for (const path of tooMany(runs, keep)) remove(path);
 }
@@ -39,13 +39,13 @@ export interface KeptRun {
 }
 
 /** Which of the runs, oldest first, have to go: the newest stay. */
-export function tooMany(runs: readonly KeptRun[], { failedOfAKind, totalBytes }: Keep): readonly string[] {
+export function tooMany(runs: readonly KeptRun[], { failuresPerKind, totalBytes }: Keep): readonly string[] {
   const count = new Map<string, number>();
   let bytes = 0;
   return runs.toReversed().flatMap(({ path, bytes: more, kind }) => {
     const alike = (count.get(kind ?? "") ?? 0) + 1;
     count.set(kind ?? "", alike);
-    if (kind !== null && alike > failedOfAKind) return [path];
+    if (kind !== null && alike > failuresPerKind) return [path];
     bytes += more;
     return bytes > totalBytes ? [path] : [];
   });

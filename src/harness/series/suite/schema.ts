@@ -7,7 +7,7 @@ import { mistakesOf } from "../../plan/issues.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import type { PlanText } from "../../plan/text.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../compare/schedule.ts";
-import type { KnownFailure, Part } from "./suite.ts";
+import type { Keep, KnownFailure, Part } from "./suite.ts";
 
 /** Those of a suite's parts that are lists of plans. */
 export type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "search">;
@@ -22,7 +22,9 @@ export interface EntrySettings {
   readonly members?: number | undefined;
   readonly targets?: readonly string[] | undefined;
   readonly thresholds?: readonly string[];
-  readonly figures?: readonly string[];
+  readonly metrics?: readonly string[] | undefined;
+  /** The older spelling of `metrics`. */
+  readonly figures?: readonly string[] | undefined;
   /** Of a comparison. */
   readonly budget?: string;
   readonly limits?: readonly string[];
@@ -38,11 +40,13 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly reference?: string | undefined;
   readonly mustFail: { readonly plan: string; readonly target: string } | null;
   readonly thresholds: readonly string[];
-  readonly figures: readonly string[];
+  readonly metrics?: readonly string[] | undefined;
+  /** The older spelling of `metrics`. */
+  readonly figures?: readonly string[] | undefined;
   readonly known: readonly (Omit<KnownFailure, "rules"> & { readonly rule: readonly string[] })[];
   readonly regressions: "warn" | "fail";
   readonly accepted: readonly Acceptance[];
-  readonly keep: { readonly nights: number; readonly failedOfAKind: number; readonly total: number };
+  readonly keep: Keep;
 }
 
 /** Of all plans together: each is a chart. */
@@ -62,7 +66,35 @@ const SIZE = /^\s*(\d+(?:\.\d+)?)\s*(KB|MB|GB|TB)\s*$/i;
 const target = z.string();
 const targets = z.array(target).min(1).max(TARGETS_MAX);
 const thresholds = z.array(z.string().max(200)).max(THRESHOLDS_MAX).default([]);
-const figures = z.array(z.string().max(200)).max(FIGURES_MAX, `at most ${FIGURES_MAX} figures`).default([]);
+const metrics = z.array(z.string().max(200)).max(FIGURES_MAX, `at most ${FIGURES_MAX} metrics`).optional();
+
+/** An older spelling of the key `standard`. It stays valid, and editors show it as deprecated. */
+function aliasOf<Schema extends z.ZodType>(standard: string, schema: Schema): Schema {
+  return schema.meta({ deprecated: true, description: `Older spelling of \`${standard}\`.` });
+}
+
+/** A refinement that rejects a map with both spellings of a key. */
+function oneSpelling(
+  standard: string,
+  alias: string,
+): (map: Record<string, unknown>, context: z.RefinementCtx) => void {
+  return (map, context) => {
+    if (map[standard] === undefined || map[alias] === undefined) return;
+    context.addIssue({
+      code: "custom",
+      path: [alias],
+      message: `an older spelling of ${standard}; use only ${standard}`,
+    });
+  };
+}
+
+/** The metrics that a suite or an entry lists, and the key that they are written under. */
+export function listedMetrics({ metrics, figures }: Pick<EntrySettings, "metrics" | "figures">): {
+  readonly key: string;
+  readonly names: readonly string[];
+} {
+  return figures === undefined ? { key: "metrics", names: metrics ?? [] } : { key: "figures", names: figures };
+}
 
 const size = z.string().transform((text, context) => {
   const match = SIZE.exec(text);
@@ -72,16 +104,19 @@ const size = z.string().transform((text, context) => {
   return z.NEVER;
 });
 
-const entry = z.strictObject({
-  plan: z.string().min(1).describe("A file, or the name of a plan that ships."),
-  name: z.string().min(1).max(60).describe("By itself the plan's; for one that stands here twice.").optional(),
-  rate: z.number().positive().describe("As --rate of faultline run.").optional(),
-  duration: z.string().describe("As --duration of faultline run.").optional(),
-  members: z.int().positive().describe("As --members of faultline run.").optional(),
-  targets: targets.describe("Instead of the suite's.").optional(),
-  thresholds,
-  figures: figures.describe("What the history keeps of this plan, beside the suite's."),
-});
+const entry = z
+  .strictObject({
+    plan: z.string().min(1).describe("A file, or the name of a plan that ships."),
+    name: z.string().min(1).max(60).describe("By itself the plan's; for one that stands here twice.").optional(),
+    rate: z.number().positive().describe("As --rate of faultline run.").optional(),
+    duration: z.string().describe("As --duration of faultline run.").optional(),
+    members: z.int().positive().describe("As --members of faultline run.").optional(),
+    targets: targets.describe("Instead of the suite's.").optional(),
+    thresholds,
+    metrics: metrics.describe("Metrics of this plan that the history tracks, in addition to the suite's."),
+    figures: aliasOf("metrics", metrics),
+  })
+  .superRefine(oneSpelling("metrics", "figures"));
 const compared = z.strictObject({
   plan: entry.shape.plan,
   name: entry.shape.name,
@@ -149,51 +184,74 @@ const mustFail = z.strictObject({
   target: target.default("mutant:read-locally"),
 });
 
-const keep = z.strictObject({
-  nights: z.int().min(1).max(NIGHTS_MAX).default(30),
-  failedOfAKind: z.int().min(1).max(NIGHTS_MAX).default(3),
-  total: size.default(10 * UNIT_BYTES.GB),
-});
+const folderCount = z.int().min(1).max(NIGHTS_MAX).optional();
+const keep = z
+  .strictObject({
+    suiteRuns: folderCount.describe("How many suite runs keep their folders. Default: 30."),
+    failuresPerKind: folderCount.describe(
+      "How many runs with the same plan, target and failure keep theirs. Default: 3.",
+    ),
+    total: size.describe("The size limit for all folders together. Default: 10GB.").default(10 * UNIT_BYTES.GB),
+    nights: aliasOf("suiteRuns", folderCount),
+    failedOfAKind: aliasOf("failuresPerKind", folderCount),
+  })
+  .superRefine(oneSpelling("suiteRuns", "nights"))
+  .superRefine(oneSpelling("failuresPerKind", "failedOfAKind"))
+  .transform(
+    (written): Keep => ({
+      suiteRuns: written.suiteRuns ?? written.nights ?? 30,
+      failuresPerKind: written.failuresPerKind ?? written.failedOfAKind ?? 3,
+      totalBytes: written.total,
+    }),
+  );
 
-const suiteSchema = z.strictObject({
-  name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "lower-case letters, digits and dashes, at most 40"),
-  description: z.string().max(500).default(""),
-  budget: duration.describe("For the whole night, its own checks included."),
-  targets: targets.default(["ts"]),
-  against: target.describe("The build before, for `upgrades` and `compare`; --against wins over it.").optional(),
-  reference: target
-    .refine((text) => /^(ts|etcd)[=@]/.test(text), "a build that stays the same: etcd@3.7.3, etcd=BINARY or ts=DIR")
-    .describe("A build that stays the same: its CPU before and after the night says whether the machine did, too.")
-    .optional(),
-  mustFail: mustFail
-    .nullable()
-    .describe("A server broken on purpose: a night that does not find it proves nothing. Null: without this check.")
-    .default(mustFail.parse({})),
-  upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the build before to each target."),
-  plans: listOf(entry).describe("Run once on each target, and compared from night to night."),
-  compare: listOf(compared).describe("Speed of each target beside the build before."),
-  search: listOf(entry).describe("Run with fresh seeds for as long as there is time."),
-  thresholds,
-  figures: figures.describe("What the history keeps of each plan that has them: at most 30 charts."),
-  known: z.array(known).max(KNOWN_MAX).describe("Violations and crashes that do not fail the suite.").default([]),
-  regressions: z
-    .enum(["warn", "fail"])
-    .describe("`fail`: a confirmed regression fails the suite until it is fixed or listed under `accepted`.")
-    .default("warn"),
-  accepted: z.array(accepted).max(ACCEPTED_MAX).describe("Regressions that become the new baseline.").default([]),
-  keep: keep
-    .describe("Folders of so many nights, of failed runs of a kind, and bytes; the history keeps every line.")
-    .default(keep.parse({})),
-});
+const suiteSchema = z
+  .strictObject({
+    name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "lower-case letters, digits and dashes, at most 40"),
+    description: z.string().max(500).default(""),
+    budget: duration.describe("For the whole night, its own checks included."),
+    targets: targets.default(["ts"]),
+    against: target.describe("The build before, for `upgrades` and `compare`; --against wins over it.").optional(),
+    reference: target
+      .refine((text) => /^(ts|etcd)[=@]/.test(text), "a build that stays the same: etcd@3.7.3, etcd=BINARY or ts=DIR")
+      .describe("A build that stays the same: its CPU before and after the night says whether the machine did, too.")
+      .optional(),
+    mustFail: mustFail
+      .nullable()
+      .describe("A server broken on purpose: a night that does not find it proves nothing. Null: without this check.")
+      .default(mustFail.parse({})),
+    upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the build before to each target."),
+    plans: listOf(entry).describe("Run once on each target, and compared from night to night."),
+    compare: listOf(compared).describe("Speed of each target beside the build before."),
+    search: listOf(entry).describe("Run with fresh seeds for as long as there is time."),
+    thresholds,
+    metrics: metrics.describe("Metrics that the history tracks for every plan that has them; at most 30 in total."),
+    figures: aliasOf("metrics", metrics),
+    known: z.array(known).max(KNOWN_MAX).describe("Violations and crashes that do not fail the suite.").default([]),
+    regressions: z
+      .enum(["warn", "fail"])
+      .describe("`fail`: a confirmed regression fails the suite until it is fixed or listed under `accepted`.")
+      .default("warn"),
+    accepted: z.array(accepted).max(ACCEPTED_MAX).describe("Regressions that become the new baseline.").default([]),
+    keep: keep
+      .describe("Folders of so many nights, of failed runs of a kind, and bytes; the history keeps every line.")
+      .prefault({}),
+  })
+  .superRefine(oneSpelling("metrics", "figures"));
 
 /** JSON schema of a suite, for editors. */
 export function suiteJsonSchema(): object {
   return { ...z.toJSONSchema(suiteSchema, { io: "input" }), patternProperties: { "^x-": {} } };
 }
 
+/** For "did you mean", which should suggest only the standard spellings. */
+function withoutAliases(schema: object): object {
+  return JSON.parse(JSON.stringify(schema, (_, value) => (value?.deprecated === true ? undefined : value)));
+}
+
 /** Throws `PlanError` with a line for each setting that cannot stand there. */
 export function readSettings(written: PlanText): SuiteSettings {
   const parsed = parseAsWanted(suiteSchema, withoutExtensions(written.value), written.source);
-  if (!parsed.success) throw written.refusal(mistakesOf(parsed.error.issues, suiteJsonSchema()));
+  if (!parsed.success) throw written.refusal(mistakesOf(parsed.error.issues, withoutAliases(suiteJsonSchema())));
   return parsed.data;
 }

@@ -82,9 +82,9 @@ export interface KnownFailure {
 
 export interface Keep {
   /** Folders of so many nights; their lines stay in the history. */
-  readonly nights: number;
+  readonly suiteRuns: number;
   /** Failed runs of one plan on one target with the same broken checks. */
-  readonly failedOfAKind: number;
+  readonly failuresPerKind: number;
   /** Of all nights together. */
   readonly totalBytes: number;
 }

@@ -24,7 +24,7 @@ export function withThresholds(
   const judged = suite.entries.filter(({ part }) => JUDGED.includes(part));
   const mistakes = texts.flatMap((text, place) => {
     const message = thresholdMistake(text, judged);
-    return message === null ? [] : [{ place, message: message.replace("of this plan", "of these plans") }];
+    return message === null ? [] : [{ place, message }];
   });
   const entries = suite.entries.map((entry) => {
     if (!judged.includes(entry)) return entry;
@@ -47,7 +47,7 @@ export function thresholdMistake(text: string, entries: readonly SuitePlan[]): s
   if (metricsOf(entries).has(metric))
     return `${metric}: a search has no baseline, as each of its runs has another seed`;
   const close = nearest(metric, [...metricsOf(entries).keys()]);
-  return `the history can keep no metric named "${metric}" of this plan${close === null ? "" : `; did you mean ${close}?`}`;
+  return `unknown metric "${metric}", or one that the history cannot track${close === null ? "" : `; did you mean ${close}?`}`;
 }
 
 /** The thresholds of one plan that refer to the baseline. */

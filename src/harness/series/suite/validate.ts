@@ -4,7 +4,7 @@ import type { ValidationError } from "../../plan/text.ts";
 import { readLimits } from "../compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../compare/load.ts";
 import { rulesOfCheck } from "./known.ts";
-import { FIGURES_MAX, LISTS, type SuiteSettings } from "./schema.ts";
+import { FIGURES_MAX, LISTS, listedMetrics, type SuiteSettings } from "./schema.ts";
 import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { thresholdMistake, trackedMetrics } from "./thresholds.ts";
 
@@ -69,17 +69,20 @@ function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): reado
   const known = plans.map(({ plan }) => [...knownMetrics(plan).keys()]);
   const count = plans.reduce((sum, { figures }) => sum + figures.length, 0);
   const isIdleGate = data.regressions === "fail" && plans.every((entry) => trackedMetrics(entry).length === 0);
+  const { key, names } = listedMetrics(data);
   const tooMany = `${count} with those of each plan, and at most ${FIGURES_MAX} are kept: name some at their plan`;
   return [
-    ...data.figures.flatMap((figure, i) => notOneOf(["figures", i], "figure of these plans", figure, known.flat())),
-    ...data.plans.flatMap(({ figures = [] }, i) =>
-      figures.flatMap((figure, place) =>
-        notOneOf(["plans", i, "figures", place], "figure of this plan", figure, known[i] as readonly string[]),
+    ...names.flatMap((name, i) => notOneOf([key, i], "metric of these plans", name, known.flat())),
+    ...data.plans
+      .map(listedMetrics)
+      .flatMap((own, i) =>
+        own.names.flatMap((name, place) =>
+          notOneOf(["plans", i, own.key, place], "metric of this plan", name, known[i] as readonly string[]),
+        ),
       ),
-    ),
-    ...(count > FIGURES_MAX ? [{ path: ["figures"], message: tooMany }] : []),
+    ...(count > FIGURES_MAX ? [{ path: [key], message: tooMany }] : []),
     ...(isIdleGate
-      ? [{ path: ["regressions"], message: "no metric is tracked, so nothing could fail: list some under `figures`" }]
+      ? [{ path: ["regressions"], message: "no metric is tracked, so nothing could fail: list some under `metrics`" }]
       : []),
   ];
 }

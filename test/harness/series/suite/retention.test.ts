@@ -9,7 +9,7 @@ import { PuppetNights, suiteOf } from "./puppet.ts";
 test("the oldest of what is too much goes: failures of one kind, and whatever goes past the size", () => {
   const run = (path: string, bytes: number, kind: string | null) => ({ path, bytes, kind });
   const runs = [run("a", 1, "x"), run("b", 1, "x"), run("c", 1, null), run("d", 1, "y"), run("e", 1, "x")];
-  const keep = { nights: 9, failedOfAKind: 2, totalBytes: 100 };
+  const keep = { suiteRuns: 9, failuresPerKind: 2, totalBytes: 100 };
   assert.deepEqual(tooMany(runs, keep), ["a"]);
   assert.deepEqual(tooMany(runs, { ...keep, totalBytes: 2 }), ["c", "b", "a"]);
   assert.deepEqual(tooMany([], keep), []);
