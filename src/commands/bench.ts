@@ -4,7 +4,6 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { headlineOf } from "../harness/model/outcome.ts";
 import { MEMBERS_MAX } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import { BUILT_IN } from "../harness/registry.ts";
 import { plain, table } from "../harness/report/markdown.ts";
 import { benchmarkReadModes } from "../harness/series/read-modes/benchmark.ts";
 import { answers } from "../harness/series/read-modes/conclusions.ts";
@@ -14,6 +13,7 @@ import { withinBudget } from "../harness/series/read-modes/time.ts";
 import { parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
+import { registryOf } from "./shared/plugin-options.ts";
 import { commandText } from "./shared/program-text.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 import { formatTable, paint } from "./shared/table.ts";
@@ -51,12 +51,13 @@ export function addBench(program: Command, exit: (code: number) => void): void {
 
 async function readModes(options: ReadModesOptions): Promise<number> {
   const { targets, members, delays: delaysMs, budget, out } = options;
-  for (const target of targets) readLaunchedTarget(target, BUILT_IN.targets, "faultline: --targets");
+  const registry = await registryOf({});
+  for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --targets");
   const question = withinBudget({ targets, members, delaysMs }, budget);
   const command = commandLine(options);
   const runCommand = (folder: string): string => commandText(["run", folder]);
   return await withSeriesContext("this run is ended, and what there is written", async (context) => {
-    const benchmark = { question, registry: BUILT_IN, reportsDir: out, command, runCommand };
+    const benchmark = { question, registry, reportsDir: out, command, runCommand };
     const { result, reportPath: path } = await benchmarkReadModes(benchmark, context);
     context.progress.end();
     const json = { command, ...result };

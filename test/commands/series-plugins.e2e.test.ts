@@ -4,7 +4,7 @@ import { appendFileSync, readFileSync, realpathSync, writeFileSync } from "node:
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { parse } from "yaml";
-import { faultline, Workplace } from "../support/faultline.ts";
+import { faultline, Workspace } from "../support/faultline.ts";
 
 /** Its check fails whenever its workload `alarm` ran. Its fault does nothing, and `feed` needs a URL. */
 const PLUGIN = `
@@ -42,8 +42,8 @@ known: [{ target: ts, plan: alarmed, check: quiet }]
 /** With the plugin, this seed's plan is short, has one member and no fault, and enables `alarm`. */
 const HUNT_SEED = "188";
 
-function setUp(t: TestContext, plan: string): { place: Workplace; plugin: string; flags: readonly string[] } {
-  const place = new Workplace(plan);
+function setUp(t: TestContext, plan: string): { place: Workspace; plugin: string; flags: readonly string[] } {
+  const place = new Workspace(plan);
   t.after(() => place.remove());
   const plugin = join(realpathSync(place.folder), "plugin.mjs");
   writeFileSync(plugin, PLUGIN);

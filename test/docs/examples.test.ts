@@ -68,7 +68,7 @@ async function yamlProblem({ place, text }: Block): Promise<string | null> {
     if (keys.includes("budget")) {
       const file = join(folder, "suite.yaml");
       writeFileSync(file, text);
-      await loadSuite(file, {});
+      await loadSuite(file, { registry: BUILT_IN });
       return null;
     }
     const whole = keys.includes("phases") ? text : JSON.stringify({ ...BASE_PLAN, ...(value as object) });

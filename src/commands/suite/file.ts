@@ -6,7 +6,7 @@ import { scaleOf } from "../../harness/plan/scale.ts";
 import { noSuchSuite, shippedFile } from "../../harness/plan/shipped.ts";
 import { readTarget } from "../../harness/plan/target.ts";
 import { PlanError } from "../../harness/plan/text.ts";
-import { BUILT_IN } from "../../harness/registry.ts";
+import type { Registry } from "../../harness/registry.ts";
 import {
   type LoadedPlan,
   type LoadPlanOptions,
@@ -21,7 +21,8 @@ import { accessOf } from "../run/endpoints.ts";
 import { exitCodeOf } from "../shared/exit.ts";
 
 /** What a command line says about a suite. */
-export interface SuiteAsked extends Pick<LoadPlanOptions, "registry" | "trust"> {
+export interface SuiteAsked extends Pick<LoadPlanOptions, "trust"> {
+  readonly registry: Registry;
   readonly target?: readonly string[];
   readonly against?: string;
   /** Milliseconds. */
@@ -36,7 +37,7 @@ export interface SuiteAsked extends Pick<LoadPlanOptions, "registry" | "trust"> 
 /** A suite from a file, from standard input ("-"), or by name from those that ship. Rejects with `PlanError`. */
 export async function loadSuite(argument: string, asked: SuiteAsked, known?: string): Promise<Suite> {
   const { target = null, against = null, budget, thresholds, label = null, pluginArguments = [] } = asked;
-  const kinds = (asked.registry ?? BUILT_IN).targets;
+  const kinds = asked.registry.targets;
   for (const text of target ?? []) readTarget(text, kinds, "faultline: --target");
   if (against !== null) readTarget(against, kinds, "faultline: --against");
   const file = findSuite(argument);

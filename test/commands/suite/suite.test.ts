@@ -7,17 +7,18 @@ import { CommandError } from "../../../src/commands/shared/exit.ts";
 import { loadSuite, type SuiteAsked } from "../../../src/commands/suite/file.ts";
 import { shippedSuites } from "../../../src/harness/plan/shipped.ts";
 import { PlanError } from "../../../src/harness/plan/text.ts";
+import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
 import { suiteJsonSchema } from "../../../src/harness/series/suite/schema.ts";
 import type { Suite } from "../../../src/harness/series/suite/suite.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-suites-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-async function refusal(text: string, asked: SuiteAsked = {}): Promise<string> {
+async function refusal(text: string, asked: Partial<SuiteAsked> = {}): Promise<string> {
   const file = join(folder, "own.yaml");
   writeFileSync(file, text);
   try {
-    await loadSuite(file, asked);
+    await loadSuite(file, { registry, ...asked });
   } catch (error) {
     assert.ok(error instanceof CommandError || error instanceof PlanError, String(error));
     return error.message.replaceAll(`${file}:`, "");
@@ -27,7 +28,7 @@ async function refusal(text: string, asked: SuiteAsked = {}): Promise<string> {
 
 test("every suite that ships can be run as it is", async () => {
   const suites = await Promise.all(
-    shippedSuites().map(({ name }) => loadSuite(name, name === "release" ? { against: "ts" } : {})),
+    shippedSuites().map(({ name }) => loadSuite(name, name === "release" ? { registry, against: "ts" } : { registry })),
   );
   assert.deepEqual(suites.map(({ name }) => name).sort(), ["nightly", "release"]);
 });
@@ -92,7 +93,7 @@ test("the time of an accepted regression may be written as YAML and `date` write
   const file = join(folder, "times.yaml");
   const accepted = times.map((since) => `  - since: ${since}\n`).join("");
   writeFileSync(file, `name: own\nbudget: 5m\nplans: [steady]\naccepted:\n${accepted}`);
-  const read = (await loadSuite(file, {})).accepted.map(({ since }) => Date.parse(since));
+  const read = (await loadSuite(file, { registry })).accepted.map(({ since }) => Date.parse(since));
   assert.deepEqual(read, new Array(3).fill(Date.UTC(2026, 11, 18, 2)));
 });
 
@@ -111,7 +112,7 @@ test("older spellings of keys mean the same as the standard ones, but cannot be 
     const file = join(folder, "spelling.yaml");
     const plans = `plans: [{ plan: steady, ${metrics}: [put.steady.p99] }]`;
     writeFileSync(file, `${head}${plans}\n${metrics}: [put.steady.p50]\nkeep: { ${keep} }\n`);
-    return loadSuite(file, {});
+    return loadSuite(file, { registry });
   };
   const standard = await load("metrics", "suiteRuns: 7, failuresPerKind: 2");
   assert.deepEqual(await load("figures", "nights: 7, failedOfAKind: 2"), standard);

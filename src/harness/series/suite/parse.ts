@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { TARGET_KINDS } from "../../cluster/targets/catalogue.ts";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { withFigures } from "./metrics.ts";
@@ -27,7 +26,7 @@ export async function parseSuite(
   file: string,
   find: PlanFinder,
   overrides: SuiteOverrides,
-  targetKinds: TargetSpecs = TARGET_KINDS,
+  targetKinds: TargetSpecs,
 ): Promise<Suite> {
   const written = readPlanText(text, file, "suite");
   const data = readSettings(written);

@@ -6,6 +6,7 @@ import type { StopSignal } from "../../../../src/harness/model/events.ts";
 import { type Evidence, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
 import type { Shard } from "../../../../src/harness/model/suite-run.ts";
 import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../../../src/harness/model/verdict.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import type { Attempt } from "../../../../src/harness/series/suite/attempt.ts";
 import type { ProbeTimes } from "../../../../src/harness/series/suite/host-probes.ts";
 import type { DecidedNight } from "../../../../src/harness/series/suite/outcome.ts";
@@ -121,5 +122,5 @@ export function nights(t: TestContext): PuppetNights {
 }
 
 export function suiteOf(text: string): Promise<Suite> {
-  return parseSuite(text, "suite.yaml", findShipped, { targets: null, against: null });
+  return parseSuite(text, "suite.yaml", findShipped, { targets: null, against: null }, BUILT_IN.targets);
 }
