@@ -1,6 +1,6 @@
-# The quickest look at every promise, when nobody disturbs the store: done within ten seconds.
+# A quick check of every guarantee without faults; finishes within ten seconds.
 name: clients
-description: Readers, writers, transactions, watchers, API servers and holders of leases, all at once, and nothing is broken.
+description: Reads, writes, transactions, watches, Kubernetes-style lists and leases, all at once and without faults.
 keys: { prefix: clients/, count: 24 }
 clients: { connectionsPerMember: 2, deadline: 2s, watchersPerMember: 2, progressEvery: 250ms }
 kubernetes: { apiServers: 2, pageKeys: 10, listEvery: 250ms, compactEvery: 1s, keysPerLease: 50 }

@@ -1,7 +1,7 @@
-# Everybody comes back at once, as after a restart of what stood between clients and store: each `connect` is a connection of its own, its first
-# read, and its end. What the others notice stands beside it.
+# A reconnect storm, as after the restart of a load balancer: each `connect` opens a connection, reads once and
+# closes it. The phases before and after show the effect on the other clients.
 name: connection-storm
-description: New connections by the hundred a second, beside clients that go on reading and writing.
+description: Hundreds of new connections per second, while other clients keep reading and writing.
 target: ts
 members: 3
 

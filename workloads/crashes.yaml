@@ -1,7 +1,7 @@
-# What happens to machines: one freezes for longer than leases live, and then all are killed, twice, when the last write has just been
-# acknowledged. What was in memory is read from the disk from then on.
+# Host failures: the leader freezes for longer than the lease TTL, then all members are killed twice, right after
+# acknowledging writes. From then on, everything must be recovered from disk.
 name: crashes
-description: The leader freezes for longer than leases live; after a compaction all members die at once, twice.
+description: The leader is paused for longer than the lease TTL; after a compaction, all members are killed twice.
 keys: { prefix: crashes/, count: 24 }
 clients: { connectionsPerMember: 2, deadline: 1s, watchersPerMember: 1 }
 leases: { count: 48, ttl: 2s, keepAliveEvery: 300ms }

@@ -1,6 +1,7 @@
-# Who may lead: the leader dies just when a member comes back that has missed the last seconds' writes. It may not be elected.
+# Election safety: the leader is killed just as a follower that missed the latest writes rejoins. That follower must
+# not be elected.
 name: elections
-description: A follower is cut off, and when it comes back the leader dies; whoever leads next must have everything.
+description: The leader is killed as a partitioned follower rejoins; the next leader must have every committed write.
 keys: { prefix: elections/, count: 24 }
 clients: { connectionsPerMember: 2, deadline: 1s }
 phases:

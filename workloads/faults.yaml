@@ -1,6 +1,6 @@
-# The faults that stores meet, one after the other, each healed before the next: what a search for broken promises runs again and again.
+# The common faults, one at a time, each healed before the next. A suite's `search` repeats this plan with new seeds.
 name: faults
-description: A mixed load with leases while members are killed, frozen, cut off and slowed down, one after the other.
+description: A mixed load with leases while members are killed, paused, partitioned and delayed, one fault at a time.
 target: ts
 runtime: process
 members: 3
@@ -16,8 +16,8 @@ clients:
   deadline: 2s
   watchersPerMember: 1
 
-# Longer than any of the faults lasts, and kept alive through every member.
-leases: { count: 32, ttl: 10s, keepAliveEvery: 1s, through: every }
+# The TTL is longer than any fault, and the keepalives go through every member.
+leases: { count: 32, ttl: 10s, keepAliveEvery: 1s, via: every }
 
 phases:
   - name: warm-up

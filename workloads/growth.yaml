@@ -1,6 +1,6 @@
-# Go etcd takes a change of its members only when those it has have been connected for 5 s: that is why the fault is so long.
+# The fault is long because Go etcd accepts a membership change only after all members have been connected for 5 s.
 name: growth
-description: Three members become five and three again, while the leadership moves and a leader is killed; clients ask the new ones, too.
+description: The cluster grows from three members to five and back, with leadership transfers and a killed leader; new members get requests too.
 phases:
   - name: steady
     open: { ratePerSecond: 300, arrivals: poisson }

@@ -1,7 +1,7 @@
-# What Kubernetes' API servers do to their store, while the leader is cut off: every write a transaction that compares, lists in pages at
-# one revision and as a stream, counts, watches with progress, and compaction by whoever is first.
+# The access pattern of Kubernetes' API servers, during a leader partition: compare-and-swap writes, paginated and
+# streamed lists, counts, watches with progress requests, and compaction by whichever API server is first.
 name: kubernetes
-description: Conditional writes with leases, paged and streamed lists, watches and compaction while the leader is cut off for three seconds.
+description: Conditional writes with leases, paginated and streamed lists, watches and compaction during a 3 s leader partition.
 target: ts
 runtime: process
 members: 3
@@ -15,10 +15,10 @@ keys:
 clients:
   connectionsPerMember: 2
   deadline: 2s
-  # The second watches half the keys; every second asks for what was there before.
+  # The second watcher on each member covers half the keys. Every second watcher requests prev_kv.
   watchersPerMember: 2
-  # As they do where the answer can be trusted: etcd from 3.4.31 and 3.5.13 on. Before, the check of watches finds etcd issue 15220, progress
-  # and events that overtake each other, and the run ends with exit code 2 (on 3.4.23 three times of three; every other check passes).
+  # Kubernetes requests progress only from etcd 3.4.31 and 3.5.13 on. On older releases the watch check finds etcd
+  # issue 15220 (progress overtakes events) and the run exits with 2: on 3.4.23 in 3 of 3 runs, with no other finding.
   progressEvery: 250ms
 
 kubernetes:

@@ -1,4 +1,4 @@
-# Values as etcd was not made for, and as people store them all the same: its limit for a request is 1.5 MiB.
+# etcd is not designed for large values, but gets them anyway. Its default request limit is 1.5 MiB.
 name: large-values
 description: Reads and writes of values from 10 KB to 1 MB.
 target: ts

@@ -1,6 +1,6 @@
-# What each read mode costs when the members are further apart: the same load with 0, 5 and 20 ms between them, each way.
+# The cost of each read mode as members move apart: the same load with a one-way peer delay of 0, 5 and 20 ms.
 name: latency
-description: Reads in both modes and writes while the ways between the members are 0, 5 and 20 ms longer.
+description: Reads in both modes and writes, with a one-way delay of 0, 5 and 20 ms between the members.
 target: ts
 runtime: process
 members: 3
@@ -35,7 +35,7 @@ phases:
     duration: 12s
     mix: { get-linearizable: 45, get-serializable: 45, put: 10 }
 
-# Without `at` and `duration` a fault is there for the whole phase.
+# Without `at` and `duration` a fault lasts for the whole phase.
 faults:
   - latency: { between: members, delay: 5ms }
     phase: 5 ms apart

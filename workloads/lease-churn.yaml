@@ -1,6 +1,6 @@
-# Leases come and go, as those of services that are deployed all day: 100 a second are granted, kept alive, revoked and replaced.
+# Lease churn, as from services that are redeployed all day: 100 leases per second are revoked and replaced.
 name: lease-churn
-description: Holds 500 leases and replaces 100 of them a second, beside a few reads and writes.
+description: Holds 500 leases and replaces 100 of them per second, alongside a few reads and writes.
 target: ts
 members: 3
 
@@ -13,7 +13,7 @@ clients:
   connectionsPerMember: 1
   deadline: 2s
 
-# Each lives for five seconds, and is given back by its holder.
+# Each lease is revoked by its holder after five seconds.
 leases: { count: 500, ttl: 10s, keepAliveEvery: 2s, replaceEvery: 5s }
 
 phases:

@@ -1,6 +1,6 @@
-# Every class of operations at once, on values of several sizes.
+# The common classes of operation together, on values of several sizes.
 name: mixed
-description: Reads in both modes, puts, deletes and transactions that compare before they write, on small and larger values.
+description: Reads in both modes, puts, deletes and compare-and-swap transactions, on values of mixed sizes.
 target: ts
 members: 3
 
@@ -8,7 +8,7 @@ keys:
   prefix: mixed/
   count: 500
   distribution: zipfian
-  # A size, or sizes with their weights.
+  # One size, or a map from sizes to weights.
   valueBytes: { 100: 80, 1000: 15, 10000: 5 }
 
 clients:

@@ -1,6 +1,6 @@
-# Operators' work: this is where etcd's users, and this project's own, have lost data.
+# Routine maintenance, a frequent source of data loss in both Go etcd and etcd-ts.
 name: operators
-description: A store is defragmented and compacted while it is quiet; then snapshots are saved and a member is replaced under load.
+description: Defragmentation and compaction without writes; then snapshots and a member replacement under load.
 keys: { prefix: operators/, count: 8, valueBytes: { 64: 1, 200000: 2 } }
 clients: { deadline: 2s, watchersPerMember: 1 }
 phases:
@@ -9,7 +9,7 @@ phases:
     duration: 2s
     mix: { put: 1 }
     measured: false
-  # What comes first after a defragmentation is a large deletion, as nobody writes.
+  # Without writes, the first change after the defragmentation is the compaction's large deletion.
   - name: quiet
     open: { ratePerSecond: 40 }
     duration: 4s

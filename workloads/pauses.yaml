@@ -1,6 +1,6 @@
-# A leader that wakes up does not know yet that others have replaced it: what it answers then may be out of date.
+# A resumed leader does not yet know that it has been replaced, and could serve stale reads.
 name: pauses
-description: Whoever leads freezes for longer than the others wait, four times; when it wakes up it may not answer from before.
+description: The leader is paused four times for longer than the election timeout; it must not serve stale reads when it resumes.
 keys: { prefix: pauses/, count: 6 }
 clients: { connectionsPerMember: 2, deadline: 1s, watchersPerMember: 1 }
 phases:

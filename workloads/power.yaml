@@ -1,6 +1,6 @@
-# A kill leaves what the system has cached; a loss of power does not. This plan needs root on Linux: each member gets an ext4 of its own.
+# A kill preserves the page cache; a power loss does not. Needs root on Linux: each member gets its own ext4 image.
 name: power
-description: All members lose power three times, while they write, compact and defragment; nothing that was acknowledged may be missing.
+description: All members lose power three times, while writing, compacting and defragmenting; no acknowledged write may be lost.
 flags: { snapshot-count: 200 }
 x-load: &load
   open: { ratePerSecond: 200, arrivals: poisson }

@@ -1,6 +1,6 @@
-# What `npm start` runs: three members, a partition of the leader in the middle of a mixed load, and every check.
+# The plan that `npm start` runs: three members, a mixed load, a leader partition, and the main checks.
 name: quickstart
-description: Reads in both modes, writes and watches while the leader is cut off from its peers for five seconds.
+description: Reads in both modes, writes and watches, with a 5 s leader partition.
 target: ts
 runtime: process
 members: 3
@@ -17,7 +17,7 @@ clients:
   watchersPerMember: 1
 
 phases:
-  # Closed loop: the most each read mode can do.
+  # Closed loop: each read mode's maximum throughput.
   - name: warm-up
     closed: { concurrency: 60 }
     duration: 1500ms
@@ -31,7 +31,7 @@ phases:
     closed: { concurrency: 60 }
     duration: 2s
     mix: { get-linearizable: 1 }
-  # Open loop at a fixed rate: latency counts from when an operation was due.
+  # Open loop at a fixed rate: latency counts from each operation's scheduled start.
   - name: steady
     open: { ratePerSecond: 2400, arrivals: poisson }
     duration: 26s

@@ -1,6 +1,6 @@
-# What a client does that fills its cache, a controller or an API server that starts: reads of 1,000 keys at once, while others write.
+# The reads of a controller or API server that fills its cache: 1,000 keys at a time, while others write.
 name: ranges
-description: Ranges of 1,000 keys; first as many as there can be, then at a steady rate beside writes and single reads.
+description: "Range reads of 1,000 keys: first at maximum throughput, then at a steady rate alongside writes and point reads."
 target: ts
 members: 3
 
@@ -8,7 +8,7 @@ keys:
   prefix: ranges/
   count: 5000
   valueBytes: 256
-  # How many keys each range reads.
+  # Keys per range read.
   perRange: 1000
 
 clients:

@@ -1,6 +1,6 @@
-# What most of a store's clients do: reads, 24 of 25 operations, half of them in each mode.
+# A read-heavy load: 96 % reads, split evenly between the two read modes.
 name: reads
-description: Mostly reads, half linearizable and half serializable; first the most that each mode can do, then a steady rate.
+description: "Mostly reads, half linearizable and half serializable: first each mode's maximum throughput, then a steady rate."
 target: ts
 members: 3
 

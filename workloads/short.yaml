@@ -1,6 +1,6 @@
 # The quickstart in half the time, for continuous integration.
 name: short
-description: Reads in both modes, writes and watches while the leader is cut off from its peers for four seconds.
+description: Reads in both modes, writes and watches, with a 4 s leader partition.
 target: ts
 runtime: process
 members: 3
@@ -17,7 +17,7 @@ clients:
   watchersPerMember: 1
 
 phases:
-  # Closed loop: the most each read mode can do.
+  # Closed loop: each read mode's maximum throughput.
   - name: warm-up
     closed: { concurrency: 60 }
     duration: 500ms
@@ -31,7 +31,7 @@ phases:
     closed: { concurrency: 60 }
     duration: 1s
     mix: { get-linearizable: 1 }
-  # Open loop at a fixed rate: latency counts from when an operation was due.
+  # Open loop at a fixed rate: latency counts from each operation's scheduled start.
   - name: steady
     open: { ratePerSecond: 1200, arrivals: poisson }
     duration: 11s

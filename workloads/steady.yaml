@@ -1,6 +1,6 @@
-# Load and checks without faults: also for members that run already, --target endpoints=HOST:PORT,...
+# Load and checks without faults. Also works on an external cluster: --target endpoints=HOST:PORT,...
 name: steady
-description: Reads in both modes, writes and watches at a steady rate; nothing is broken on purpose.
+description: Reads in both modes, writes and watches at a steady rate, without faults.
 target: ts
 runtime: process
 members: 3
@@ -17,7 +17,7 @@ clients:
   watchersPerMember: 1
 
 phases:
-  # Closed loop: the most each read mode can do.
+  # Closed loop: each read mode's maximum throughput.
   - name: warm-up
     closed: { concurrency: 60 }
     duration: 500ms
@@ -31,7 +31,7 @@ phases:
     closed: { concurrency: 60 }
     duration: 2s
     mix: { get-linearizable: 1 }
-  # Open loop at a fixed rate: latency counts from when an operation was due.
+  # Open loop at a fixed rate: latency counts from each operation's scheduled start.
   - name: steady
     open: { ratePerSecond: 1000, arrivals: poisson }
     duration: 15s

@@ -1,6 +1,6 @@
-# The quickest run that says something: for series of many (hunt, fixed, bisecting), and for benchmarks of the harness itself.
+# The shortest useful run: for commands that repeat a plan many times, and for benchmarking the harness itself.
 name: trial
-description: Three members lose their leader for a second and a half under a small load; done within ten seconds.
+description: A 1.5 s leader partition under a light load; finishes within ten seconds.
 keys: { prefix: trial/, count: 24 }
 phases:
   - name: steady

@@ -1,6 +1,6 @@
-# An upgrade as operators do it: one member after the other, each on its own data, while clients go on reading and writing.
+# A rolling upgrade: each member restarts with the new build on its existing data, while clients read and write.
 name: upgrade
-description: Members go over to another build one by one under a mixed load with leases and watches.
+description: A rolling upgrade to another build under a mixed load with leases and watches.
 target: ts
 runtime: process
 members: 3
@@ -16,7 +16,7 @@ clients:
   deadline: 2s
   watchersPerMember: 1
 
-leases: { count: 32, ttl: 10s, keepAliveEvery: 1s, through: every }
+leases: { count: 32, ttl: 10s, keepAliveEvery: 1s, via: every }
 
 phases:
   - name: warm-up

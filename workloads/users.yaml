@@ -1,6 +1,6 @@
-# Authentication is on: members must know users and their rights whatever happens to them, and so must those that come later.
+# Authentication is on: users and permissions must survive every fault, and reach members that join later.
 name: users
-description: Users come and go, members are killed and replaced; nobody who may is refused, and nobody who has not logged in is served.
+description: Users are added and deleted while members are killed and replaced; authorized requests must be served, and anonymous ones rejected.
 clients: { connectionsPerMember: 2, users: 2 }
 leases: { count: 10, ttl: 6s, keepAliveEvery: 500ms }
 phases:

@@ -1,7 +1,7 @@
-# One writer and many who listen. The figures to look at: watch-lag.steady.p99, from a put's acknowledgement until a watcher has its event, and
-# watch.steady.p99, the same from the put's start.
+# One writer and many watchers. See watch-lag.steady.p99 (from a put's response to its event) and watch.steady.p99
+# (from the put's start to its event).
 name: watch-fan-out
-description: One client writes through the leader, and 60 watchers hear of it.
+description: One client writes through the leader, and 60 watchers receive the events.
 target: ts
 members: 3
 
@@ -14,7 +14,7 @@ keys:
 clients:
   connectionsPerMember: 1
   deadline: 2s
-  # On each member every second of them watches half the keys.
+  # On each member, every second watcher covers half the keys.
   watchersPerMember: 20
 
 phases:
@@ -25,7 +25,7 @@ phases:
     measured: false
   - name: steady
     open: { ratePerSecond: 150, arrivals: even }
-    ask: leader
+    via: leader
     duration: 15s
     mix: { put: 1 }
 

@@ -1,6 +1,6 @@
-# What a store can take: every operation is replicated and synced to the members' disks.
+# Write throughput: every operation is replicated and fsynced.
 name: writes
-description: Puts and a few deletes, four of five on a fifth of the keys; the rate rises in four steps.
+description: Puts and a few deletes, 80 % of them on 20 % of the keys; the rate ramps up in four steps.
 target: ts
 members: 3
 

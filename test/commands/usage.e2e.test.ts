@@ -66,7 +66,7 @@ test("an unknown flag, command or seed is one clear line and exit code 64", asyn
 test("a plan that is not there or broken is named with file, line and column", async () => {
   const absent = await faultline("run", "no-such-plan.yaml");
   assert.equal(absent.code, 64);
-  assert.match(absent.stderr, /^no-such-plan\.yaml: there is no such plan\n/);
+  assert.match(absent.stderr, /^no-such-plan\.yaml: no such plan\n/);
   const broken = join(place.folder, "broken.yaml");
   writeFileSync(broken, LATE_PLAN);
   const { code, stderr } = await faultline("run", broken);
@@ -77,7 +77,7 @@ test("a plan that is not there or broken is named with file, line and column", a
 test("faultline run without a plan lists them, as faultline plans does", async () => {
   const [run, plans] = [await faultline("run"), await faultline("plans")];
   assert.deepEqual([run.code, run.stdout, plans.code, plans.stderr], [64, "", 0, ""]);
-  assert.match(run.stderr, /^faultline run: name a plan\n/);
+  assert.match(run.stderr, /^faultline run: missing argument: a plan\n/);
   assert.match(plans.stdout, /^ {2}quickstart +Reads in both modes, .*\n/m);
   assert.ok(run.stderr.endsWith(plans.stdout), run.stderr);
 });

@@ -1,6 +1,6 @@
 /**
- * The parts of the pages that come from the program's own words: what faults, checks and loads there are, and their settings. They stand between
- * markers in docs/; `npm run generate:docs` writes them anew.
+ * Generates the reference tables of faults, workloads and checks from the plan's schema. They sit between markers in
+ * docs/, and `npm run generate:docs` rewrites them.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -12,6 +12,7 @@ interface Schema {
   readonly title?: string;
   readonly description?: string;
   readonly default?: unknown;
+  readonly deprecated?: boolean;
   readonly enum?: readonly string[];
   readonly anyOf?: readonly Schema[];
   readonly items?: Schema;
@@ -21,30 +22,30 @@ interface Schema {
 
 const plan = planJsonSchema(BUILT_IN) as Schema;
 
-/** A page and its generated parts, by the names in their markers. */
+/** The generators of each page, by the names in their markers. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   "docs/faults.md": {
     faults: () => {
       const faults = plan.properties?.["faults"]?.items?.properties ?? {};
-      return BUILT_IN.faults.map(({ name, description: about }) => section(name, about, faults[name])).join("\n\n");
+      return BUILT_IN.faults.map(({ name, description }) => section(name, description, faults[name])).join("\n\n");
     },
   },
   "docs/plans.md": {
     load: () =>
       BUILT_IN.workloads
-        .map(({ name, description: about }) => section(name, about, whole(plan.properties?.[name])))
+        .map(({ name, description }) => section(name, description, nonNull(plan.properties?.[name])))
         .join("\n\n"),
   },
   "docs/checks.md": {
     checks: () =>
       table(
-        ["check", "promise"],
-        BUILT_IN.checks.map(({ name, description: about }) => [`\`${name}\``, about]),
+        ["check", "guarantee"],
+        BUILT_IN.checks.map(({ name, description }) => [`\`${name}\``, description]),
       ),
   },
 };
 
-/** What each page should say, and what it says. */
+/** The current text of each page, and the text that it should have. */
 export function pages(): readonly { readonly file: string; readonly text: string; readonly wanted: string }[] {
   return Object.entries(PARTS).map(([file, parts]) => {
     const text = readFileSync(file, "utf8");
@@ -59,31 +60,37 @@ export function pages(): readonly { readonly file: string; readonly text: string
   });
 }
 
-function section(name: string, about: string, schema: Schema | undefined): string {
+function section(name: string, description: string, schema: Schema | undefined): string {
   const { properties = {}, required = [] } = schema ?? {};
-  const rows = Object.entries(properties).map(([setting, each]) => [
+  const rows = Object.entries(properties).filter(([, each]) => each.deprecated !== true).map(([setting, each]) => [
     `\`${setting}\``,
     valuesOf(each),
     defaultOf(each, required.includes(setting)),
-    whole(each).description ?? each.description ?? "",
+    nonNull(each).description ?? each.description ?? "",
   ]);
-  return `### ${name}\n\n${about}\n\n${table(["setting", "values", "by itself", ""], rows)}`;
+  return `### ${name}\n\n${description}\n\n${table(["setting", "values", "default", "description"], rows)}`;
 }
 
-/** Without the null that says that a setting may be left out. */
-function whole(schema: Schema | undefined): Schema {
+/** The schema without the null alternative of an optional setting. */
+function nonNull(schema: Schema | undefined): Schema {
   return schema?.anyOf?.find(({ type }) => type !== "null") ?? schema ?? {};
 }
 
 function valuesOf(schema: Schema): string {
-  const { enum: words, type, title } = whole(schema);
+  const { type, title } = nonNull(schema);
+  const words = wordsOf(schema);
   if (title !== undefined) return title;
-  if (words !== undefined) return words.map((word) => `\`${word}\``).join(", ");
+  if (words.length > 0) return words.map((word) => `\`${word}\``).join(", ").replace(/`n1`, .*, (`n\d`)/, "`n1` to $1");
   return { integer: "a whole number", number: "a number", string: "a duration" }[type ?? ""] ?? type ?? "";
 }
 
+/** The enum values of a setting, without aliases. */
+function wordsOf({ enum: words = [], anyOf = [], deprecated }: Schema): readonly string[] {
+  return deprecated === true ? [] : [...words, ...anyOf.flatMap(wordsOf)];
+}
+
 function defaultOf({ default: value }: Schema, isRequired: boolean): string {
-  if (isRequired) return "must be there";
+  if (isRequired) return "required";
   return value === undefined || value === null ? "" : `\`${value}\``;
 }
 

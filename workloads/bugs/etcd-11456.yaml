@@ -1,6 +1,6 @@
-# etcd issue 11456: who waits for a lock is given it in its turn, though its lease has run out meanwhile and others may hold the lock as well.
+# etcd issue 11456: a waiter is granted a lock although its lease has expired, so two clients can hold the lock.
 name: etcd-11456
-description: Many clients want one lock, and some let their leases run out while they wait; these must not be given it.
+description: Many clients contend for one lock, and some let their leases expire while waiting; those must not acquire it.
 target: etcd
 locks: { clients: 24 }
 phases:

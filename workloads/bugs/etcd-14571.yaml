@@ -1,9 +1,9 @@
-# etcd issue 14571: a member that begins with a snapshot does not know the users' rights, in 3.5.5 and 3.4.22.
+# etcd issue 14571: in 3.5.5 and 3.4.22, a member that starts from a snapshot lacks the users' permissions.
 #
-# It refuses their requests, and does not apply what the others do: its data is another from then on. A new member begins with a snapshot
-# once the others have made one.
+# It rejects their requests and does not apply their writes, so its data diverges. A new member starts from a snapshot
+# once the others have taken one.
 name: etcd-14571
-description: A member is replaced by one with an empty disk while users are logged in; it must serve them as the others do.
+description: A member is replaced by one with an empty disk while authentication is on; it must serve the same users as the others.
 target: etcd@3.5.5
 flags: { snapshot-count: 50 }
 clients: { users: 1 }

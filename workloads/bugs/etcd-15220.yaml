@@ -1,9 +1,9 @@
-# etcd issue 15220: progress that a watch asked for goes past events that are still to be sent, so that who believes it misses them.
+# etcd issue 15220: a requested progress notification overtakes pending events, so a client that trusts it misses them.
 #
-# In 3.4 before 3.4.31 and 3.5 before 3.5.13 the answer carries the store's revision and waits for nothing: events of that revision and
-# of earlier ones may be behind it in the member's queues. So: writes without a pause, and watchers that ask all the time.
+# In 3.4 before 3.4.31 and 3.5 before 3.5.13, the response carries the store's current revision without waiting for
+# queued events. This plan therefore writes continuously while watchers keep requesting progress.
 name: etcd-15220
-description: Watchers ask for progress while others write; no event may come behind the progress that covers it.
+description: Watchers request progress during writes; no event may arrive after a progress notification that covers it.
 target: etcd
 members: 3
 

@@ -1,9 +1,9 @@
-# etcd issue 17529: a watch whose reader is slow goes on behind what was compacted, and says nothing of the events between.
+# etcd issue 17529: a slow watcher continues after a compaction, and silently misses the compacted events.
 #
-# It takes a watch that has to be told of a compaction just when the queue to its reader is full. The values are large, so that the queue
-# gets room for one event at a time, which is taken at once. The writers need many connections, since theirs are as narrow as the watcher's.
+# The watch must be due a compaction notice while its send queue is full. The values are large, so that the queue frees
+# one slot at a time, which is refilled at once. The writers need many connections, as the bandwidth limit hits them too.
 name: etcd-17529
-description: A watcher gets a twelfth of what is written, which is compacted all the time; it may be sent away, but must miss nothing unasked.
+description: A watcher's bandwidth is a twelfth of the write rate, under constant compaction; its watch may be cancelled, but must not skip events.
 target: etcd
 members: 1
 keys: { count: 1, valueBytes: 300000 }

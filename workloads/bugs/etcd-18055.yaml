@@ -1,9 +1,9 @@
-# etcd issue 18055: a member that is sent a second snapshot before it has opened the first deletes the first one's file, and panics.
+# etcd issue 18055: a member that receives a second snapshot before opening the first deletes the first file, and panics.
 #
-# Its slow disk keeps the member behind, so each new leader sends it a snapshot, and the first of them has to wait for the defragments.
-# A leader keeps its log for 30 s after it has sent one, so it takes several members that can lead. The slow disk needs root.
+# A slow disk keeps the member behind, so each new leader sends it a snapshot, and defragmentation delays the first one.
+# A leader keeps its log for 30 s after sending a snapshot, so several leaders are needed. The slow disk needs root.
 name: etcd-18055
-description: A follower with a slow disk is defragmented while one leader after the other sends it a snapshot; it must not end.
+description: A follower with a slow disk is defragmented while successive leaders send it snapshots; it must not crash.
 target: etcd@3.7.3
 members: 5
 flags: { snapshot-count: 1, snapshot-catchup-entries: 1 }
@@ -12,5 +12,5 @@ phases:
 faults:
   - { disk: { is: slow, member: follower, sync: 15ms }, phase: behind }
   - { move-leader: { every: 300ms }, phase: behind }
-  - { defragment: { together: 64 }, phase: behind, after: snapshot, duration: 18s }
+  - { defragment: { concurrency: 64 }, phase: behind, after: snapshot, duration: 18s }
 checks: [converged]

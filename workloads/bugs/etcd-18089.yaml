@@ -1,9 +1,9 @@
-# etcd issue 18089: a watch that begins at the compacted revision is not sent that revision's change if it was a deletion.
+# etcd issue 18089: a watch that starts at the compaction revision misses that revision's event if it is a deletion.
 name: etcd-18089
-description: Watches begin at the oldest revision that compactions have left; none of the changes from there on may be missing.
+description: Watches start at the oldest uncompacted revision; they must receive every event from there on.
 target: etcd
 members: 1
-clients: { watchFrom: oldest, watchAgainEvery: 250ms }
+clients: { watchFrom: oldest, rewatchEvery: 250ms }
 phases:
   - name: begun again
     open: { ratePerSecond: 50 }

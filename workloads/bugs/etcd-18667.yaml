@@ -1,6 +1,7 @@
-# etcd issue 18667: a transaction that reads what was compacted is refused by the member that was asked, but the others apply its put.
+# etcd issue 18667: a transaction that reads a compacted revision fails on the member that received it, but the other
+# members apply its put.
 name: etcd-18667
-description: Transactions put a key and read it at an earlier revision while the history is compacted; members must go on holding the same.
+description: Transactions put a key and read it at a past revision during compactions; the members must not diverge.
 target: etcd
 phases:
   - name: looking back

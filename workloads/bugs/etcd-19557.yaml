@@ -1,6 +1,6 @@
-# etcd issue 19557: members that joined as learners and were promoted under 3.5 are learners again for 3.6, which then does not start.
+# etcd issue 19557: members that were promoted from learner under 3.5 are learners again in 3.6, which then fails to start.
 name: etcd-19557
-description: The members are replaced by learners, which are promoted; then all go over to the next minor version, and must serve.
+description: The members are replaced by learners, which are promoted; after an upgrade to the next minor version they must serve.
 target: etcd@3.5.16
 phases:
   - { name: replaced, open: { ratePerSecond: 50 }, duration: 18s, mix: { put: 1, get-linearizable: 1 } }

@@ -1,10 +1,10 @@
-# etcd issue 20271: a member that is defragmented while it takes in a snapshot puts its old file back in the snapshot's place.
+# etcd issue 20271: a member that is defragmented while applying a snapshot overwrites it with its old database file.
 #
-# It goes on with the snapshot, which it has open, and panics at its next start. The values are large, so that both take some time.
-# With small values and the kill at once, every other failure is silent instead: the member serves without the snapshot's writes.
-# A request that still waited for the old file may leave a db.tmp.* of etcd's in the working folder.
+# It keeps serving from the open snapshot, and panics at its next start. The values are large, so that both steps take time.
+# With small values and an immediate kill, every second failure is silent: the member serves without the snapshot's writes.
+# A request that was still waiting for the old file may make etcd leave a db.tmp.* in the working directory.
 name: etcd-20271
-description: A follower is defragmented while it catches up by a snapshot; it must start again afterwards, with all its data.
+description: A follower is defragmented while it catches up by snapshot; it must restart afterwards with all its data.
 target: etcd@3.6.4
 flags: { snapshot-count: 10, snapshot-catchup-entries: 5 }
 keys: { valueBytes: 50000 }
@@ -12,6 +12,6 @@ phases:
   - { name: behind, open: { ratePerSecond: 50 }, duration: 10s, mix: { put: 1 } }
 faults:
   - { partition: { isolate: follower }, phase: behind, at: 2s, duration: 1s }
-  - { defragment: { together: 4 }, phase: behind, after: snapshot, duration: 500ms }
+  - { defragment: { concurrency: 4 }, phase: behind, after: snapshot, duration: 500ms }
   - { kill: { member: all }, phase: behind, after: defragment, at: 1s, duration: 500ms }
 checks: [converged]

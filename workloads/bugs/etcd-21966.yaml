@@ -1,9 +1,9 @@
-# etcd issue 21966: a member that has applied its own removal panics when it is asked for its status before it has stopped.
+# etcd issue 21966: a member that has applied its own removal panics on a Status request before it has stopped.
 #
-# The compactions are there for their questions: each begins by asking every member for its status, as a busy monitor would.
-# The flag only saves the 5 s that etcd wants between two changes.
+# The `compact` fault supplies those requests: each round asks every member for its status, as a busy monitor would.
+# The flag only saves the 5 s that etcd requires between two membership changes.
 name: etcd-21966
-description: Members that are removed while they run must end in order, whatever they are asked meanwhile.
+description: Members that are removed while running must shut down cleanly, whatever requests they receive meanwhile.
 target: etcd@3.7.3
 members: 2
 flags: { strict-reconfig-check: false }

@@ -1,7 +1,7 @@
-# etcd issue 22376 again, without any fault: a member that has compacted such a key away ends when it is asked for it, and so do the others, one
-# after the other, until there is no quorum.
+# etcd issue 22376 without a fault: a member that has compacted such a key away crashes when the key is read, and so
+# do the others, until quorum is lost.
 name: etcd-22376-members
-description: One key is deleted and put again in single transactions while the history is compacted; members must survive being asked for it.
+description: Transactions delete and re-create one key during compactions; members must survive reads of that key.
 target: etcd@3.7.4
 keys: { count: 1 }
 compactions: { every: 100ms }

@@ -1,6 +1,6 @@
-# etcd issue 22376: a key that one transaction deletes and puts again is lost when the history is compacted up to just that transaction.
+# etcd issue 22376: a key that one transaction deletes and re-creates is lost by a compaction at exactly that revision.
 name: etcd-22376
-description: One key is deleted and put again in single transactions while the history is compacted; it must still be there after a restart.
+description: Transactions delete and re-create one key during compactions; the key must still exist after a restart.
 target: etcd@3.7.3
 members: 1
 keys: { count: 1 }

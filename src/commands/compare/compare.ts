@@ -36,7 +36,7 @@ interface Options extends OutputOptions, PluginOptions {
   readonly out: string;
 }
 
-const DEFAULTS = { plan: "steady", safetyPlan: "promises", out: "reports" } as const;
+const DEFAULTS = { plan: "steady", safetyPlan: "safety", out: "reports" } as const;
 const COMPARE_MS = 15 * 60_000;
 /** 40 rounds of two pairs. */
 const CALIBRATE_MS = 48 * 60_000;

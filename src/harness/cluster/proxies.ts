@@ -1,3 +1,4 @@
+import { memberNames } from "../model/plan.ts";
 import type { Ports } from "../host/ports.ts";
 
 /** One proxy to be created. */
@@ -52,7 +53,7 @@ const localAddress = (port: number): string => `127.0.0.1:${port}`;
 
 /** Ports for members n1 to nN and for a proxy in front of each and between each ordered pair. All stay reserved. */
 export async function reserveAddresses(count: number, ports: Ports): Promise<readonly MemberAddresses[]> {
-  const names = Array.from({ length: count }, (_, index) => `n${index + 1}`);
+  const names = memberNames(count);
   const addresses: MemberAddresses[] = [];
   for (const name of names) {
     const dialPorts = new Map<string, number>();

@@ -221,8 +221,14 @@ export interface Fault {
 }
 
 /** Roles by which a fault selects a member; resolved when the fault is injected. */
-export const MEMBER_CHOICES = ["leader", "follower"] as const;
-export type MemberChoice = (typeof MEMBER_CHOICES)[number];
+export const MEMBER_ROLES = ["leader", "follower"] as const;
+export type MemberName = `n${number}`;
+export type MemberChoice = (typeof MEMBER_ROLES)[number] | MemberName;
+
+/** The names of the first `count` members of a launched cluster: n1, n2 and so on. */
+export function memberNames(count: number): readonly MemberName[] {
+  return Array.from({ length: count }, (_, index) => `n${index + 1}` as const);
+}
 
 /** The name of a registered check. */
 export type CheckName = string;

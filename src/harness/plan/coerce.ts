@@ -1,3 +1,4 @@
+/** Parses YAML values leniently, by the type that the schema expects in their place. */
 import type { z } from "zod";
 import type { PlanText } from "./text.ts";
 
@@ -8,9 +9,9 @@ const NO = /^(no|off|false)$/i;
 type Container = Record<PropertyKey, unknown>;
 
 /**
- * YAML has to guess whether 1_000 is a number, 2024 a name and `no` an answer; a schema knows what it wants in that place. So what it
- * refuses for its type alone is read again as what it wants, one thing is a list of one, and
- * text or a list that was left empty counts as left out.
+ * Parses `given`, and retries once after coercing the values that had only the wrong type: `1_000` to a number, `2024`
+ * to a string, `no` to a boolean, a single value to a list of one. An empty value counts as omitted, unless a number or
+ * boolean is expected.
  */
 export function parseAsWanted<Schema extends z.ZodType>(
   schema: Schema,
@@ -26,18 +27,18 @@ export function parseAsWanted<Schema extends z.ZodType>(
     const key = issue.path.at(-1);
     const parent = issue.path.slice(0, -1).reduce((at, step) => (at as Container)[step], value) as Container;
     if (key === undefined) continue;
-    const wanted = readAs(issue.expected, parent[key], () => source(issue.path));
-    if (wanted === undefined) continue;
-    if (wanted === null) delete parent[key];
-    else parent[key] = wanted;
+    const coerced = coerce(issue.expected, parent[key], () => source(issue.path));
+    if (coerced === undefined) continue;
+    if (coerced === null) delete parent[key];
+    else parent[key] = coerced;
     changed = true;
   }
   return changed ? schema.safeParse(value, { reportInput: true }) : first;
 }
 
 /**
- * What was refused where one of several things may stand: what the first of them says that takes this type, or else the first of all.
- * Everything else is returned as it is.
+ * Reduces a union's issue to the issues of its first alternative that accepts the input's type, or else of its first
+ * alternative. Other issues are returned unchanged.
  */
 export function nearest(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] {
   if (issue.code !== "invalid_union") return [issue];
@@ -46,8 +47,8 @@ export function nearest(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] {
   return chosen.flatMap((one) => nearest({ ...one, path: [...issue.path, ...one.path] }));
 }
 
-/** Undefined: it is none; null: nothing was said. */
-function readAs(expected: string, given: unknown, source: () => string | undefined): unknown {
+/** Returns the coerced value, null if the setting counts as omitted, or undefined if it cannot be coerced. */
+function coerce(expected: string, given: unknown, source: () => string | undefined): unknown {
   if (given === null) return expected === "number" || expected === "boolean" ? undefined : null;
   if (expected === "string" && (typeof given === "number" || typeof given === "boolean"))
     return source() ?? String(given);

@@ -1,18 +1,19 @@
+/** Schemas for durations in plans: text such as "1.5s" in the file, whole milliseconds once parsed. */
 import { z } from "zod";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 
 const DURATION_MAX_MS = 24 * 3_600_000;
 
-/** A time in a plan, from 0s on: text there, whole milliseconds afterwards. */
-export const moment: z.ZodType<number, string> = z.string().transform((text, context) => {
-  const ms = parseDurationMs(text);
-  if (ms !== null && ms <= DURATION_MAX_MS) return Math.round(ms);
-  const message = ms === null ? durationError(text) : `"${text}" is more than 24h`;
-  context.addIssue({ code: "custom", message });
-  return z.NEVER;
-});
+/** A duration from 0s to 24h. */
+export const moment: z.ZodType<number, string> = z
+  .string()
+  .meta({ "x-duration": true })
+  .transform((text, context) => {
+    const ms = parseDurationMs(text);
+    if (ms !== null && ms <= DURATION_MAX_MS) return Math.round(ms);
+    context.addIssue({ code: "custom", message: ms === null ? durationError(text) : "must be at most 24h" });
+    return z.NEVER;
+  });
 
-/** How long something lasts: some time. */
-export const duration: z.ZodType<number, string> = moment.refine((ms) => ms > 0, {
-  message: "no time at all; write 500ms, 1.5s or 1m30s",
-});
+/** A duration from 1ms to 24h. */
+export const duration: z.ZodType<number, string> = moment.refine((ms) => ms > 0, { message: "must be at least 1ms" });

@@ -1,3 +1,4 @@
+/** The plan's side of faults: the schema of the `faults` list, its defaults, and its validation. */
 import { z } from "zod";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import { FAULT_TRIGGERS, LEADER_CHANGE, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
@@ -5,71 +6,81 @@ import { duration, moment } from "./duration.ts";
 import { suggestion } from "./issues.ts";
 import type { ValidationError } from "./text.ts";
 
-/** How a plan asks for one kind of fault: all that a plan's reader knows of it. */
+/** What the plan parser needs to know about a kind of fault. */
 export interface FaultSpec<Settings = unknown> {
-  /** Its key in a plan, and the word for it in reports. */
+  /** The fault's key in a plan, and its label in reports. */
   readonly name: string;
   /** One sentence for docs, schema and editors. */
   readonly description: string;
   /**
-   * Of an object. What it reads from a `duration` gets a name that ends in Ms, so that a run's plan can be written as people write it.
+   * An object schema, without a key `kind`. Its output is stored in plan.json and must parse back, so avoid `.transform`;
+   * the only one that is supported renames a `duration` setting to end in `Ms` or `Seconds`.
    */
   readonly settings: z.ZodType<Settings>;
   /** The smallest cluster that the fault can be injected into. Default: 1. */
   minMembers?(settings: Settings): number;
+  /** Checks the settings against the rest of the plan. Error paths start at the fault's settings. */
+  validate?(settings: Settings, plan: Plan): readonly ValidationError[];
   /** Other targets that the fault starts members with, as plans write them. They are found or built before the run. */
   programs?(settings: Settings): readonly string[];
 }
 
-/** As a person wrote it: what is left out follows from its phase. */
+/** A parsed fault holds the name of its kind next to its settings. */
+export const KIND_IS_RESERVED = "a fault cannot have a setting named `kind`";
+
+/** A fault as parsed, before its default name and times are filled in. */
 export interface WrittenFault extends Omit<MaybeNamed, "atMs" | "durationMs"> {
   readonly atMs: number | undefined;
   readonly durationMs: number | undefined;
 }
 
-/** A list of faults, each of one of these kinds. */
+/** The schema of a list of faults, each of exactly one of these kinds. */
 export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly WrittenFault[]> {
   const settings = Object.fromEntries(
-    kinds.map(({ name, description: about, settings }) => [name, settings.describe(about).optional()]),
+    kinds.map(({ name, description, settings }) => [name, settings.describe(description).optional()]),
   );
   const fault = z
     .strictObject({
       ...settings,
       name: z
         .string()
-        // Figures are named by it: of the whole run, and after a fault, there are others.
+        // Metric names use `run` for the whole run, and `after-NAME` for the interval after a fault.
         .regex(
           /^(?!run$|after-)[a-z0-9][a-z0-9-]{0,59}$/,
-          "lower-case letters, digits and dashes, at most 60, and neither `run` nor `after-` something",
+          "must be at most 60 lower-case letters, digits and dashes, and must not be `run` or start with `after-`",
         )
-        .describe("What it is called in the report. By itself its kind and whom it hits.")
+        .describe("Names the fault in reports and metrics. Default: its kind and target, such as `partition-leader`.")
         .optional(),
-      phase: z.string(),
+      phase: z.string().describe("The name of the phase in which the fault is injected."),
       after: z
         .string()
         .describe(
-          `It waits for a moment, from which \`at\` counts: \`${LEADER_CHANGE}\`; \`${SNAPSHOT}\`, when a member begins to send one to another; or another fault's name, when that has healed.`,
+          `Wait for a trigger, from which \`at\` counts: \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` (a member starts sending one to a peer), or the name of a fault that must heal first.`,
         )
         .optional(),
-      at: moment.describe("After the phase's start; by itself at its start.").optional(),
-      duration: duration.describe("By itself until the phase ends.").optional(),
+      at: moment.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
+      duration: duration.describe("How long the fault lasts. Default: until the phase ends.").optional(),
     })
-    .transform(({ name, phase, after, at, duration, ...asked }, context): WrittenFault => {
-      const given = Object.entries(asked).filter(([, settings]) => settings !== undefined);
+    .transform(({ name, phase, after, at, duration, ...byKind }, context): WrittenFault => {
+      const given = Object.entries(byKind).filter(([, settings]) => settings !== undefined);
       const [first] = given;
       if (first === undefined || given.length > 1) {
         const names = kinds.map((kind) => `\`${kind.name}\``).join(", ");
-        context.addIssue({ code: "custom", message: `a fault is exactly one of ${names}` });
+        context.addIssue({ code: "custom", message: `requires exactly one of ${names}` });
         return z.NEVER;
       }
       const [kind, settings] = first;
+      if (Object.hasOwn(settings as object, "kind")) {
+        context.addIssue({ code: "custom", path: [kind], message: KIND_IS_RESERVED });
+        return z.NEVER;
+      }
       const times = { atMs: at, durationMs: duration, ...(after === undefined ? {} : { after }) };
       return { name, fault: { kind, ...(settings as object) }, phase, ...times };
     });
-  return z.array(fault).max(100).default([]);
+  return z.array(fault).max(100).prefault([]);
 }
 
-/** Names them, and fits those without a time into their phases. */
+/** Fills in default names, and the default times: from the start of the phase to its end. */
 export function plannedFaults(written: readonly WrittenFault[], phases: readonly Phase[]): readonly PlannedFault[] {
   const timed = written.map((fault) => {
     const { atMs = 0, durationMs } = fault;
@@ -79,34 +90,35 @@ export function plannedFaults(written: readonly WrittenFault[], phases: readonly
   return withNames(timed, phases);
 }
 
-/** What one fault alone does not show. */
-export function faultMistakes(
-  { faults, phases, members }: Plan,
-  kinds: readonly FaultSpec[],
-): readonly ValidationError[] {
+/** Checks each fault against the phases, the other faults and the cluster size. */
+export function faultMistakes(plan: Plan, kinds: readonly FaultSpec[]): readonly ValidationError[] {
+  const { faults, phases, members } = plan;
   const names = faults.map(({ name }) => name);
   return faults.flatMap((planned, i) => {
     const { name, fault } = planned;
-    const mistakes: ValidationError[] = [];
+    const errors: ValidationError[] = [];
     if (names.indexOf(name) !== i)
-      mistakes.push({ path: ["faults", i, "name"], message: `"${name}" names an earlier fault` });
-    const misplaced = misplacedIn(phases, planned);
-    if (misplaced !== null) mistakes.push({ path: ["faults", i, misplaced.setting], message: misplaced.message });
-    const unknown = momentMistake(planned, faults);
-    if (unknown !== null) mistakes.push({ path: ["faults", i, "after"], message: unknown });
-    const fewest = kinds.find((kind) => kind.name === fault.kind)?.minMembers?.(fault) ?? 1;
+      errors.push({ path: ["faults", i, "name"], message: `duplicate fault name "${name}"` });
+    const misplaced = scheduleError(phases, planned);
+    if (misplaced !== null) errors.push({ path: ["faults", i, misplaced.setting], message: misplaced.message });
+    const unknown = triggerError(planned, faults);
+    if (unknown !== null) errors.push({ path: ["faults", i, "after"], message: unknown });
+    const kind = kinds.find((each) => each.name === fault.kind);
+    const fewest = kind?.minMembers?.(fault) ?? 1;
     if (members < fewest)
-      mistakes.push({ path: ["members"], message: `the fault ${name} needs at least ${fewest} members` });
-    return mistakes;
+      errors.push({ path: ["members"], message: `the fault ${name} needs at least ${fewest} members` });
+    for (const { path, message } of kind?.validate?.(fault, plan) ?? [])
+      errors.push({ path: ["faults", i, fault.kind, ...path], message });
+    return errors;
   });
 }
 
-function momentMistake({ name, phase, after }: PlannedFault, faults: readonly PlannedFault[]): string | null {
+function triggerError({ name, phase, after }: PlannedFault, faults: readonly PlannedFault[]): string | null {
   if (after === undefined || FAULT_TRIGGERS.includes(after)) return null;
   const earlier = faults.find((fault) => fault.name === after);
   const names = faults.map((each) => each.name);
   if (earlier === undefined)
-    return `neither \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` nor a fault's name; there are ${names.join(", ")}${suggestion(after, [...FAULT_TRIGGERS, ...names])}`;
+    return `must be \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` or a fault's name (${names.join(", ")})${suggestion(after, [...FAULT_TRIGGERS, ...names])}`;
   if (earlier.phase !== phase) return `${after} belongs to another phase`;
   const waits = new Set([name]);
   for (let next: PlannedFault | undefined = earlier; next !== undefined; ) {
@@ -118,7 +130,7 @@ function momentMistake({ name, phase, after }: PlannedFault, faults: readonly Pl
   return null;
 }
 
-function misplacedIn(
+function scheduleError(
   phases: readonly Phase[],
   { phase: name, atMs, durationMs, after }: PlannedFault,
 ): { readonly setting: "phase" | "at" | "duration"; readonly message: string } | null {
@@ -127,15 +139,15 @@ function misplacedIn(
   if (phase === undefined)
     return { setting: "phase", message: `no phase is named "${name}" (${names.join(", ")})${suggestion(name, names)}` };
   const phaseMs = phase.durationMs;
-  if (atMs >= phaseMs) return { setting: "at", message: `the fault begins when its phase is over (${phaseMs} ms)` };
+  if (atMs >= phaseMs) return { setting: "at", message: `the fault starts after its phase has ended (${phaseMs} ms)` };
   if (atMs + durationMs > phaseMs)
     return { setting: "duration", message: `the fault ends after its phase (${phaseMs} ms)` };
-  // One figure for a time that was half of this and half of that says nothing about either.
+  // Only a measured open loop is split into intervals; other phases would mix faulty and healthy time in one metric.
   if ((durationMs < phaseMs || after !== undefined) && (phase.loop.kind !== "open" || !phase.measured))
     return {
       setting: "phase",
       message:
-        "a fault for a part of a phase belongs into a measured open loop; without `at` and `duration` it fits every phase",
+        "a fault that covers only part of a phase requires a measured open-loop phase; omit `at`, `after` and `duration` to cover the whole phase",
     };
   return null;
 }

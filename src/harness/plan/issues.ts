@@ -1,24 +1,17 @@
 /** Turns a schema's issues into validation errors for people, with a suggestion for each misspelt key or value. */
+import { alternativesOf, isDuration, itemsOf, type JsonSchema, schemaAt } from "./json-schema.ts";
 import type { z } from "zod";
 import { nearest as nearestWord } from "../../base/nearest.ts";
 import { nearest } from "./coerce.ts";
 import type { ValidationError } from "./text.ts";
 
-/** The part of JSON Schema that says which keys a map may have. */
-interface JsonSchema {
-  readonly properties?: Readonly<Record<string, JsonSchema>>;
-  readonly propertyNames?: { readonly enum?: readonly string[] };
-  readonly additionalProperties?: JsonSchema | boolean;
-  readonly items?: JsonSchema;
-  readonly anyOf?: readonly JsonSchema[];
-  readonly oneOf?: readonly JsonSchema[];
-}
 
-const WANTED: Readonly<Record<string, string>> = {
+
+const TYPE_NAMES: Readonly<Record<string, string>> = {
   number: "a number",
   int: "a whole number",
-  string: "a text",
-  boolean: "yes or no",
+  string: "a string",
+  boolean: "true or false",
   array: "a list",
   object: "a map of settings",
   record: "a map of settings",
@@ -29,9 +22,9 @@ const SUGGESTED_MAX = 20;
 
 /** `schema` is the JSON schema of the whole file; the issues were reported with their input. */
 export function mistakesOf(issues: readonly z.core.$ZodIssue[], schema: object): readonly ValidationError[] {
-  return issues.flatMap(nearest).flatMap((issue, place): readonly ValidationError[] => {
-    if (issue.code !== "unrecognized_keys") return [{ path: issue.path, message: messageOf(issue) }];
-    const keys = place < SUGGESTED_MAX ? keysAt(schema, issue.path) : [];
+  return issues.flatMap(nearest).flatMap((issue, index): readonly ValidationError[] => {
+    if (issue.code !== "unrecognized_keys") return [{ path: issue.path, message: messageOf(issue, schema) }];
+    const keys = index < SUGGESTED_MAX ? keysAt(schema, issue.path) : [];
     // Points at each unknown key, not at the map around it.
     return issue.keys.map((key, i) => {
       const meant = i < SUGGESTED_MAX ? meantBy(key, keys) : null;
@@ -54,14 +47,40 @@ function meantBy(word: string, candidates: readonly string[]): string | null {
   return begun.length === 1 ? (begun[0] as string) : nearestWord(word, candidates);
 }
 
-function messageOf(issue: z.core.$ZodIssue): string {
-  if (issue.code === "invalid_value" && typeof issue.input === "string") {
-    const values = issue.values.map(String);
-    return `${shown(issue.input)} is not one of ${values.join(", ")}${suggestion(issue.input, values)}`;
+function messageOf(issue: z.core.$ZodIssue, schema: JsonSchema): string {
+  switch (issue.code) {
+    case "invalid_value": {
+      const values = issue.values.map(String);
+      if (issue.input === undefined) return `required (one of ${values.join(", ")})`;
+      const advice = typeof issue.input === "string" ? suggestion(issue.input, values) : "";
+      return `${shown(issue.input)} is not one of ${values.join(", ")}${advice}`;
+    }
+    case "invalid_type": {
+      const expected = typeName(issue, schema);
+      return issue.input === undefined ? `required (${expected})` : `expected ${expected}, got ${shown(issue.input)}`;
+    }
+    case "invalid_key":
+      return issue.issues[0]?.message ?? issue.message;
+    case "too_small":
+      return boundMessage(issue, issue.inclusive === false ? "above" : "at least", issue.minimum);
+    case "too_big":
+      return boundMessage(issue, issue.inclusive === false ? "below" : "at most", issue.maximum);
+    default:
+      return issue.message;
   }
-  if (issue.code !== "invalid_type") return issue.message;
-  const wanted = WANTED[issue.expected] ?? issue.expected;
-  return issue.input === undefined ? `is missing (${wanted})` : `${wanted} is wanted, not ${shown(issue.input)}`;
+}
+
+function typeName({ expected, path }: z.core.$ZodIssueInvalidType, schema: JsonSchema): string {
+  if (isDuration(schemaAt(schema, path))) return "a duration such as 5s";
+  const key = String(path.at(-1));
+  return expected === "array" && /^[a-z]+s$/.test(key) ? `a list of ${key}` : (TYPE_NAMES[expected] ?? expected);
+}
+
+/** Replaces zod's own wording for a violated limit. A message that the schema supplies is kept. */
+function boundMessage(issue: { message: string; origin: string }, relation: string, limit: number | bigint): string {
+  if (!/^Too (small|big)/.test(issue.message)) return issue.message;
+  const unit = issue.origin === "string" ? "character" : issue.origin === "array" ? "item" : null;
+  return unit === null ? `must be ${relation} ${limit}` : `must have ${relation} ${limit} ${unit}${limit === 1 ? "" : "s"}`;
 }
 
 function shown(input: unknown): string {
@@ -70,13 +89,7 @@ function shown(input: unknown): string {
 
 /** The keys that any alternative of the schema allows in the map at `path`. */
 function keysAt(schema: JsonSchema, path: readonly PropertyKey[]): readonly string[] {
-  const alternatives = schema.anyOf ?? schema.oneOf;
-  if (alternatives !== undefined) return [...new Set(alternatives.flatMap((one) => keysAt(one, path)))];
-  const [step, ...rest] = path;
-  if (step === undefined) return [...Object.keys(schema.properties ?? {}), ...(schema.propertyNames?.enum ?? [])];
-  const next =
-    typeof step === "number" ? schema.items : (schema.properties?.[String(step)] ?? schema.additionalProperties);
-  if (typeof next === "object") return keysAt(next, rest);
-  // One map may be written in the place of a list of one.
-  return schema.items === undefined ? [] : keysAt(schema.items, path);
+  const at = schemaAt(schema, path);
+  const maps = alternativesOf(itemsOf(at) ?? at);
+  return [...new Set(maps.flatMap((one) => [...Object.keys(one.properties ?? {}), ...(one.propertyNames?.enum ?? [])]))];
 }

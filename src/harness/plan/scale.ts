@@ -1,24 +1,28 @@
+/** Scales a plan's rate, duration and cluster size. */
 import { parseDurationMs } from "../../base/duration.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 
-/** What somebody wants other than a plan says; absent: as it says. */
+/** Overrides of a plan's size. An absent field keeps the plan's value. */
 export interface Scale {
-  /** Of the busiest open phase at its busiest; the other open phases change in proportion. */
+  /** The peak rate of the busiest open-loop phase. The other open-loop phases scale in proportion. */
   readonly ratePerSecond?: number | undefined;
-  /** Of all open phases together; each of them, and the faults in it, change in proportion. */
+  /** The total duration of the open-loop phases. Each of them, and the times of its faults, scale in proportion. */
   readonly durationMs?: number | undefined;
   readonly members?: number | undefined;
 }
 
-/** Closed phases stay as they are: they show the most that the cluster does. Null: the plan has no open phase to scale. */
+/**
+ * Closed-loop phases measure maximum throughput and are not scaled. Returns null if a rate or duration is given and the
+ * plan has no open-loop phase.
+ */
 export function scaled(plan: Plan, { ratePerSecond, durationMs, members = plan.members }: Scale): Plan | null {
   const open = plan.phases.filter(({ loop }) => loop.kind === "open");
   if (open.length === 0 && (ratePerSecond !== undefined || durationMs !== undefined)) return null;
   const busiest = Math.max(...open.map(({ loop }) => highestRate(loop)));
-  const lasts = open.reduce((sum, phase) => sum + phase.durationMs, 0);
-  // Multiplied first, so that what is asked for comes out to the last digit.
-  const faster = (rate: number): number => (rate * (ratePerSecond ?? busiest)) / busiest;
-  const longer = (ms: number): number => Math.round((ms * (durationMs ?? lasts)) / lasts);
+  const totalMs = open.reduce((sum, phase) => sum + phase.durationMs, 0);
+  // Multiply before dividing, so that the requested value comes out exactly.
+  const scaleRate = (rate: number): number => (rate * (ratePerSecond ?? busiest)) / busiest;
+  const scaleTime = (ms: number): number => Math.round((ms * (durationMs ?? totalMs)) / totalMs);
   const isOpen = (name: string): boolean => open.some((phase) => phase.name === name);
   return {
     ...plan,
@@ -26,18 +30,18 @@ export function scaled(plan: Plan, { ratePerSecond, durationMs, members = plan.m
     phases: plan.phases.map((phase) => {
       const { loop } = phase;
       if (loop.kind === "closed") return phase;
-      const to = loop.to === undefined ? {} : { to: faster(loop.to) };
+      const to = loop.to === undefined ? {} : { to: scaleRate(loop.to) };
       return {
         ...phase,
-        loop: { ...loop, ratePerSecond: faster(loop.ratePerSecond), ...to },
-        durationMs: longer(phase.durationMs),
+        loop: { ...loop, ratePerSecond: scaleRate(loop.ratePerSecond), ...to },
+        durationMs: scaleTime(phase.durationMs),
       };
     }),
     faults: plan.faults.map((fault) => {
       if (!isOpen(fault.phase)) return fault;
-      const atMs = longer(fault.atMs);
-      // By its end, so that one that lasted as long as its phase still does.
-      return { ...fault, atMs, durationMs: longer(fault.atMs + fault.durationMs) - atMs };
+      const atMs = scaleTime(fault.atMs);
+      // Scale the end time rather than the duration, so that a phase-long fault stays phase-long despite rounding.
+      return { ...fault, atMs, durationMs: scaleTime(fault.atMs + fault.durationMs) - atMs };
     }),
   };
 }
@@ -46,7 +50,10 @@ function highestRate(loop: Phase["loop"]): number {
   return loop.kind === "open" ? Math.max(loop.ratePerSecond, loop.to ?? 0) : 0;
 }
 
-/** The scale that `--rate`, `--duration` and `--members`, or a suite's keys of those names, ask for. Undefined if none is set. */
+/**
+ * The scale that `--rate`, `--duration` and `--members`, or a suite's keys of those names, ask for. Undefined if none
+ * is set.
+ */
 export function scaleOf({
   rate,
   duration,

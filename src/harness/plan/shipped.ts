@@ -1,17 +1,19 @@
+/** Finds and lists the plans and suites that ship in the package's workloads/ folder. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { PACKAGE_FOLDER } from "../host/package.ts";
 import { readPlanText } from "./text.ts";
 
 const FOLDER: string = join(PACKAGE_FOLDER, "workloads");
+/** The current names of renamed plans, by their released names. */
+const RENAMED: ReadonlyMap<string, string> = new Map([["promises", "safety"]]);
 const EXTENSION = /\.(ya?ml|json)$/i;
 
 /** A plan that comes with the package. */
 export interface ShippedPlan {
-  /** What `faultline run` takes: "quickstart", "bugs/etcd-15247". */
+  /** The name that `faultline run` takes, such as "quickstart" or "bugs/etcd-15247". */
   readonly name: string;
-  /** One sentence. */
   readonly description: string;
 }
 
@@ -19,12 +21,11 @@ export function shippedPlans(): readonly ShippedPlan[] {
   return shipped(false);
 }
 
-/** What `faultline suite` takes by name. */
 export function shippedSuites(): readonly ShippedPlan[] {
   return shipped(true);
 }
 
-/** Plans and suites lie together; a suite has a budget. */
+/** Plans and suites share one folder; a suite is recognized by its `budget`. */
 function shipped(suites: boolean): readonly ShippedPlan[] {
   return readdirSync(FOLDER, { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".yaml"))
@@ -37,36 +38,48 @@ function shipped(suites: boolean): readonly ShippedPlan[] {
     .sort((a, b) => a.name.split("/").length - b.name.split("/").length || (a.name < b.name ? -1 : 1));
 }
 
-/** Where the plan or suite of that name lies; null when none has it. */
-export function shippedFile(name: string): string | null {
+/** The path of the shipped plan or suite with this name, or null if there is none. */
+export function shippedFile(argument: string): string | null {
+  const name = RENAMED.get(releasedName(argument) ?? "") ?? argument;
   const file = join(FOLDER, `${name}.yaml`);
   return /^[\w-]+(\/[\w-]+)*$/.test(name) && existsSync(file) ? file : null;
 }
 
-/** A line for each plan. */
+/**
+ * The released name of a renamed plan, if `argument` is that name or the plan's former path; otherwise null. Such a plan
+ * runs under its released name, by which suite histories track it.
+ */
+export function releasedName(argument: string): string | null {
+  return [...RENAMED.keys()].find((name) => argument === name || resolve(argument) === join(FOLDER, `${name}.yaml`)) ?? null;
+}
+
+/** Formats the plans as aligned lines of name and description. */
 export function planLines(plans: readonly ShippedPlan[]): string {
   const width = Math.max(...plans.map(({ name }) => name.length));
   return plans.map(({ name, description }) => `  ${name.padEnd(width)}  ${description}`).join("\n");
 }
 
-/** For somebody who named no plan (""), or one that is not there: which there are, and what they may have meant. */
+/**
+ * The error text for a plan argument that is missing ("") or not found, with a suggestion and the list of shipped
+ * plans.
+ */
 export function noSuchPlan(argument: string): string {
   const others = "A plan is a YAML file, the folder of a run, or one of these:";
   return noSuch(argument, "run", "plan", shippedPlans(), others);
 }
 
-/** The same for suites. */
+/** Like `noSuchPlan`, for suites. */
 export function noSuchSuite(argument: string): string {
   return noSuch(argument, "suite", "suite", shippedSuites(), "A suite is a YAML file, or one of these:");
 }
 
 function noSuch(argument: string, command: string, what: string, all: readonly ShippedPlan[], others: string): string {
   const meant = argument === "" ? null : nearestOf(argument, all);
-  const said = argument === "" ? `faultline ${command}: name a ${what}` : `${argument}: there is no such ${what}`;
-  return [meant === null ? said : `${said}; did you mean ${meant}?`, others, planLines(all)].join("\n");
+  const problem = argument === "" ? `faultline ${command}: missing argument: a ${what}` : `${argument}: no such ${what}`;
+  return [meant === null ? problem : `${problem}; did you mean ${meant}?`, others, planLines(all)].join("\n");
 }
 
-/** A file that lies where somebody looked for it, or a plan that ships, whatever folder and extension were written before and after it. */
+/** Suggests a similarly named file in the argument's folder, or else a shipped plan, ignoring folder and extension. */
 function nearestOf(argument: string, plans: readonly ShippedPlan[]): string | null {
   const folder = dirname(argument);
   const files = existsSync(folder) ? readdirSync(folder).filter((file) => EXTENSION.test(file)) : [];

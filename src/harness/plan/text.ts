@@ -1,49 +1,50 @@
+/** Reads the YAML of a plan or suite within size limits, and locates validation errors in it. */
 import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
 import { ALIASES_MAX, formMistakes, oddSpaces, type Remark, syntaxMistakes } from "./yaml-errors.ts";
 
-/** Something a person wrote is wrong: what, where (file:line:column) and what to do, one line each. Exit code 64. */
+/** An invalid plan or suite. The message has one line per error, with file:line:column where known. Exit code 64. */
 export class PlanError extends Error {
   override readonly name = "PlanError";
 }
 
 export interface ValidationError {
-  /** From the plan's top to the setting. */
+  /** The keys and indexes from the top of the file to the setting. */
   readonly path: readonly PropertyKey[];
   readonly message: string;
 }
 
-/** What a plan's text says, before anybody asked whether it makes a plan. */
+/** A file's YAML, parsed but not yet validated. */
 export interface PlanText {
   readonly value: unknown;
-  /** What stands there, letter by letter; undefined where there is no single value. */
+  /** The source text of the scalar at `path`, or undefined if there is no scalar. */
   source(path: readonly PropertyKey[]): string | undefined;
-  /** An error with a line for each mistake: "file:line:column path: what". */
-  refusal(mistakes: readonly ValidationError[]): PlanError;
+  /** Builds an error with one "file:line:column path: message" line per validation error. */
+  refusal(errors: readonly ValidationError[]): PlanError;
 }
 
-/** The largest plan that can be asked for, 50 phases and 100 faults, is an eighth of this. */
+/** About eight times the size of a plan with the maximum of 50 phases and 100 faults. */
 export const PLAN_MAX_BYTES: number = 256 * 1024;
-/** More are seldom read. */
-const MISTAKES_SHOWN = 20;
+/** Further errors are only counted. */
+const ERRORS_SHOWN = 20;
 
 /**
- * Reads YAML 1.2 with merge keys, and with it JSON. `file`, and `what` the text is, are only named in errors. Throws `PlanError` where the
- * text is neither, or goes past a limit.
+ * Reads YAML 1.2 with merge keys, and therefore JSON. `file` and `what` are only named in errors. Throws `PlanError` on
+ * a syntax error or an exceeded limit.
  */
 export function readPlanText(text: string, file: string, what = "plan"): PlanText {
   const lines = new LineCounter();
-  const refuse = (remarks: readonly Remark[], all: number = remarks.length): PlanError => {
-    const shown = remarks.slice(0, MISTAKES_SHOWN).map(([offset, message]) => {
+  const refuse = (located: readonly Remark[], all: number = located.length): PlanError => {
+    const shown = located.slice(0, ERRORS_SHOWN).map(([offset, message]) => {
       const { line, col } = lines.linePos(offset);
       return `${file}:${line}:${col} ${message}`;
     });
     const hidden = all - shown.length;
-    return new PlanError([...shown, ...(hidden > 0 ? [`${file}: and ${hidden} more mistakes`] : [])].join("\n"));
+    return new PlanError([...shown, ...(hidden > 0 ? [`${file}: and ${hidden} more errors`] : [])].join("\n"));
   };
 
   if (text.length > PLAN_MAX_BYTES)
     throw new PlanError(`${file}: more than ${PLAN_MAX_BYTES >> 10} KiB: not a ${what}`);
-  // Keys are compared below: the library compares each with each.
+  // Duplicate keys are detected below, because the library's own check takes quadratic time.
   const document = parseDocument(text, { lineCounter: lines, merge: true, prettyErrors: false, uniqueKeys: false });
   const syntax = syntaxMistakes(document, text, (offset) => lines.linePos(offset).line);
   if (syntax.length > 0) throw refuse(syntax);
@@ -57,12 +58,12 @@ export function readPlanText(text: string, file: string, what = "plan"): PlanTex
       const { node, whole } = findNode(document, path);
       return whole && isScalar(node) ? node.source : undefined;
     },
-    refusal: (mistakes) => {
-      const places = mistakes
-        .slice(0, MISTAKES_SHOWN)
+    refusal: (errors) => {
+      const places = errors
+        .slice(0, ERRORS_SHOWN)
         .map(({ path, message }): Remark => [findNode(document, path).offset, `${path.join(".") || what}: ${message}`]);
       const hints = oddSpaces(text);
-      return refuse([...hints, ...places], hints.length + mistakes.length);
+      return refuse([...hints, ...places], hints.length + errors.length);
     },
   };
 }
@@ -71,12 +72,12 @@ function toValue(document: Document.Parsed, file: string): unknown {
   try {
     return document.toJS({ maxAliasCount: ALIASES_MAX });
   } catch (error) {
-    // Of merging something else than maps, and of aliases that multiply.
+    // The library throws when a merge source is not a map, or when aliases expand beyond the limit.
     throw new PlanError(`${file}: ${(error as Error).message}`);
   }
 }
 
-/** The deepest place on the way to a setting that stands in the text: of a missing key, the map that lacks it. */
+/** The deepest node along `path` that exists in the text. For a missing key, that is the map that lacks it. */
 function findNode(
   document: Document.Parsed,
   path: readonly PropertyKey[],

@@ -1,22 +1,24 @@
+/** The plan's side of workloads: their keys in the schema, and their validation. */
 import type { z } from "zod";
 import type { Plan } from "../model/plan.ts";
 import type { ValidationError } from "./text.ts";
 
-/** How a plan asks for one kind of load beside its operations: all that a plan's reader knows of it. */
+/** What the plan parser needs to know about a kind of workload. */
 export interface WorkloadSpec<Settings = unknown> {
-  /** Its key in a plan. */
+  /** The workload's top-level key in a plan. */
   readonly name: string;
   /** One sentence for docs, schema and editors. */
   readonly description: string;
   /**
-   * Of an object. What it reads from a `duration` gets a name that ends in Ms, so that a run's plan can be written as people write it.
+   * An object schema. Its output is stored in plan.json and must parse back, so avoid `.transform`; the only one that is
+   * supported renames a `duration` setting to end in `Ms` or `Seconds`.
    */
   readonly settings: z.ZodType<Settings>;
-  /** What the settings alone do not show: what does not go with the rest of the plan. */
+  /** Checks the settings against the rest of the plan. Error paths start at the plan's top level. */
   validate?(settings: Settings, plan: Plan): readonly ValidationError[];
 }
 
-/** What a plan asks of this kind; null: nothing. */
+/** The plan's settings for this workload, or null if it is off. */
 export function settingsOf<Settings>(
   plan: Readonly<Record<string, unknown>>,
   { name }: WorkloadSpec<Settings>,
@@ -24,14 +26,14 @@ export function settingsOf<Settings>(
   return (plan[name] as Settings | null | undefined) ?? null;
 }
 
-/** A key for each kind. */
+/** The workloads' part of the plan schema: one optional key per kind. */
 export function workloadFields(kinds: readonly WorkloadSpec[]): Readonly<Record<string, z.ZodType>> {
   return Object.fromEntries(
-    kinds.map(({ name, description: about, settings }) => [name, settings.nullable().default(null).describe(about)]),
+    kinds.map(({ name, description, settings }) => [name, settings.nullable().prefault(null).describe(description)]),
   );
 }
 
-/** What one kind alone does not show. */
+/** Runs `validate` for each workload that the plan enables. */
 export function workloadErrors(plan: Plan, kinds: readonly WorkloadSpec[]): readonly ValidationError[] {
   return kinds.flatMap((kind) => {
     const settings = settingsOf(plan, kind);

@@ -31,7 +31,7 @@ const checkResult = z.object({
 const observation = z.object({ members: z.record(z.string(), z.string().nullable()), text: z.string() });
 
 export function guardFault(kind: FaultKind): FaultKind {
-  const hooks = ["minMembers", "programs", "memberFlags", "diskNeeds", "spares", "refuse"] as const;
+  const hooks = ["minMembers", "validate", "programs", "memberFlags", "diskNeeds", "spares", "refuse"] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
     async inject(settings, context) {

@@ -1,4 +1,6 @@
 /** What a plugin exports, and how it is validated and added to a registry. */
+import { KIND_IS_RESERVED } from "../plan/faults.ts";
+import { jsonSchemaOf, propertyOf } from "../plan/json-schema.ts";
 import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
 import { withFaults } from "../faults/catalogue.ts";
@@ -27,8 +29,12 @@ const settings = z.custom(
   (value) => value instanceof z.ZodType && jsonTypeOf(value) === "object",
   'expected an object schema such as z.strictObject({}), with `z` imported from "faultline"',
 );
+const faultSettings = settings.refine(
+  (schema) => propertyOf({ ...jsonSchemaOf(schema as z.ZodType), additionalProperties: false }, "kind") === undefined,
+  KIND_IS_RESERVED,
+);
 const pluginSchema = z.strictObject({
-  faults: z.array(z.object({ ...named, settings, inject: method })).optional(),
+  faults: z.array(z.object({ ...named, settings: faultSettings, inject: method })).optional(),
   workloads: z.array(z.object({ ...named, settings, open: method })).optional(),
   checks: z.array(z.object({ ...named, label: z.string().min(1), check: method })).optional(),
 });
@@ -76,7 +82,7 @@ function requireFree(source: string, what: string, kinds: readonly { name: strin
 /** Settings need a JSON schema: editors, validation messages and `hunt` work from it. */
 function jsonTypeOf(schema: z.ZodType): unknown {
   try {
-    return z.toJSONSchema(schema, { io: "input" }).type;
+    return jsonSchemaOf(schema).type;
   } catch {
     return undefined;
   }

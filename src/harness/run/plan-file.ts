@@ -10,7 +10,7 @@ import { RUN_FILES } from "../history/run-files.ts";
 import type { Plan } from "../model/plan.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
-import { noSuchPlan, shippedFile } from "../plan/shipped.ts";
+import { noSuchPlan, releasedName, shippedFile } from "../plan/shipped.ts";
 import { PLAN_MAX_BYTES, PlanError, readPlanText } from "../plan/text.ts";
 import { loadNamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
@@ -52,7 +52,8 @@ export async function loadPlanFile(argument: string, options: LoadPlanOptions = 
   const named = { paths: pluginsNamedIn(text, name), folder: dirname(file), source: name, trust };
   const registry = await loadNamedPlugins(options.registry ?? BUILT_IN, named);
   const parsed = parsePlan(text, name, randomSeed, registry);
-  const plan = withOverrides(parsed, options, registry, name);
+  const alias = file === shippedFile(argument) ? releasedName(argument) : null;
+  const plan = withOverrides({ ...parsed, name: alias ?? parsed.name }, options, registry, name);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
 }

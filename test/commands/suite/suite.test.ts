@@ -39,7 +39,7 @@ test("what cannot run, or would judge nothing, is refused with its place before 
   assert.equal(await refusal(`${head}plan: [steady]\n`), "3:1 plan: unknown setting; did you mean plans?");
   assert.match(
     await refusal(`${head}plans: [stedy]\n`),
-    /^3:9 plans\.0: stedy: there is no such plan; did you mean steady/,
+    /^3:9 plans\.0: stedy: no such plan; did you mean steady/,
   );
   assert.match(await refusal(`${head}plans: [steady, steady]\n`), /^3:17 plans\.1: steady stands here twice/);
   assert.match(

@@ -1,3 +1,4 @@
+/** Tests the parsing and validation of plans. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -11,7 +12,7 @@ import { memberFlags } from "../../../src/harness/run/extra-targets.ts";
 
 const quickstart = readFileSync("workloads/quickstart.yaml", "utf8");
 
-function mistake(from: string, to: string): string {
+function errorAfter(from: string, to: string): string {
   const text = quickstart.replace(from, to);
   assert.notEqual(text, quickstart, "the test changes the plan");
   try {
@@ -23,7 +24,7 @@ function mistake(from: string, to: string): string {
   return assert.fail(`accepted: ${to}`);
 }
 
-test("the plans that ship are valid, and a seed is drawn only when the plan names none", () => {
+test("shipped plans parse, and the seed is random only if the plan has none", () => {
   const plan = parsePlan(quickstart, "w.yaml", () => 7, BUILT_IN);
   assert.equal(plan.seed, 7);
   assert.equal(parsePlan(`${quickstart}\nseed: 9\n`, "w.yaml", () => 7, BUILT_IN).seed, 9);
@@ -38,33 +39,33 @@ test("the plans that ship are valid, and a seed is drawn only when the plan name
   parsePlan(readFileSync("workloads/short.yaml", "utf8"), "short.yaml", () => 1, BUILT_IN);
 });
 
-test("each mistake is one line with file, line and column, and says what to do", () => {
-  assert.match(mistake("members: 3", "member: 3"), /^w\.yaml:6:1 member: unknown setting; did you mean members\?$/);
+test("each validation error is one line with file, line and column", () => {
+  assert.match(errorAfter("members: 3", "member: 3"), /^w\.yaml:6:1 member: unknown setting; did you mean members\?$/);
   assert.match(
-    mistake("deadline: 2s", "deadline: 2 sec"),
+    errorAfter("deadline: 2s", "deadline: 2 sec"),
     /^w\.yaml:16:3 clients\.deadline: "2 sec" is not a duration/,
   );
-  assert.match(mistake("    duration: 26s\n", ""), /^w\.yaml:\d+:\d+ phases\.3\.duration: is missing/);
-  assert.match(mistake("phase: steady", "phase: stedy"), /^w\.yaml:42:5 faults\.0\.phase: no phase is named "stedy"/);
-  assert.match(mistake("at: 11s", "at: 25s"), /the fault ends after its phase/);
-  assert.match(mistake("put: 9", "putt: 9"), /^w\.yaml:38:\d+ phases\.3\.mix\.putt: unknown setting/);
-  assert.match(mistake("members: 3", "members: 1"), /the fault partition-leader needs at least 3 members/);
-  assert.match(mistake("name: steady", "name: warm-up"), /names an earlier phase/);
-  assert.match(mistake("watchersPerMember: 1", "watchersPerMember: 0"), /w\.yaml:\d+:\d+ checks\.2: without watchers/);
+  assert.match(errorAfter("    duration: 26s\n", ""), /^w\.yaml:\d+:\d+ phases\.3\.duration: required/);
+  assert.match(errorAfter("phase: steady", "phase: stedy"), /^w\.yaml:42:5 faults\.0\.phase: no phase is named "stedy"/);
+  assert.match(errorAfter("at: 11s", "at: 25s"), /the fault ends after its phase/);
+  assert.match(errorAfter("put: 9", "putt: 9"), /^w\.yaml:38:\d+ phases\.3\.mix\.putt: unknown setting/);
+  assert.match(errorAfter("members: 3", "members: 1"), /the fault partition-leader needs at least 3 members/);
+  assert.match(errorAfter("name: steady", "name: warm-up"), /duplicate phase name "warm-up"/);
+  assert.match(errorAfter("watchersPerMember: 1", "watchersPerMember: 0"), /w\.yaml:\d+:\d+ checks\.2: without watchers/);
   const unwritten = quickstart.replaceAll(/, put: \d+/g, "");
   assert.throws(() => parsePlan(unwritten, "w.yaml", () => 7, BUILT_IN), /checks\.3: no phase's mix has a put/);
-  assert.match(mistake("members: 3", "members: [3"), /^w\.yaml:\d+:\d+ /);
-  assert.match(mistake("valueBytes: 256", "valueBytes: 4"), /w\.yaml:12:3 keys\.valueBytes: /);
+  assert.match(errorAfter("members: 3", "members: [3"), /^w\.yaml:\d+:\d+ /);
+  assert.match(errorAfter("valueBytes: 256", "valueBytes: 4"), /w\.yaml:12:3 keys\.valueBytes: /);
 });
 
-test("a plan may hold leases and pause members; what makes no sense is one line, too", () => {
+test("a plan with leases and pauses parses, and invalid lease settings are rejected", () => {
   const text = readFileSync("workloads/bugs/etcd-15247.yaml", "utf8");
   const plan = parsePlan(text, "b.yaml", () => 7, BUILT_IN);
   assert.deepEqual(plan["leases"], { count: 64, ttlSeconds: 3, keepAliveEveryMs: 400, through: "every" });
   assert.deepEqual(plan.faults[0]?.fault, { kind: "pause", member: "leader" });
   assert.equal(plan.logLevel, "debug");
   const load = plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
-  assert.ok(load <= 45_000, "with its launch and its end a run stays under a minute");
+  assert.ok(load <= 45_000, "the run stays under a minute, including launch and shutdown");
   const wrong = (from: string, to: string, error: RegExp): void =>
     assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, BUILT_IN), error);
   wrong("ttl: 3s", "ttl: 1500ms", /leases\.ttl: must be whole seconds/);
@@ -78,36 +79,36 @@ test("a plan may hold leases and pause members; what makes no sense is one line,
     "leases: { count: 64000,",
     /leases\.count: \d+ keepalives in one run exceed the limit of 500000/,
   );
-  wrong("through: every", "through: all", /leases\.through/);
-  const alone = text.replace("members: 3", "members: 1").replace("through: every", "through: followers");
-  assert.throws(() => parsePlan(alone, "b.yaml", () => 7, BUILT_IN), /leases\.through: a single member has no follow/);
-  wrong("leases: {", "# {", /checks\.0: without leases there is nothing to judge/);
+  wrong("via: every", "via: all", /leases\.via/);
+  const alone = text.replace("members: 3", "members: 1").replace("via: every", "via: followers");
+  assert.throws(() => parsePlan(alone, "b.yaml", () => 7, BUILT_IN), /leases\.via: a single member has no follow/);
+  wrong("leases: {", "# {", /checks\.0: without leases there is nothing to check/);
   wrong(
     "pause: { member: leader }",
     "pause: { member: leader }, partition: { isolate: leader }",
     new RegExp(
-      `faults\\.0: a fault is exactly one of ${FAULT_KINDS.map(({ name }) => `\`${name}\``).join(", ")}$`,
+      `faults\\.0: requires exactly one of ${FAULT_KINDS.map(({ name }) => `\`${name}\``).join(", ")}$`,
       "m",
     ),
   );
 });
 
-test("members get flags of etcd's as the plan writes them, but for those that the run itself sets", () => {
+test("members get the plan's etcd flags, except those that faultline reserves", () => {
   const text = readFileSync("workloads/bugs/etcd-20221.yaml", "utf8");
   const plan = parsePlan(text, "b.yaml", () => 7, BUILT_IN);
   assert.deepEqual(memberFlags(plan, BUILT_IN), { "--snapshot-count": 500 });
   const wrong = (from: string, to: string, error: RegExp): void =>
     assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, BUILT_IN), error);
-  wrong("snapshot-count: 500", "data-dir: /tmp", /flags\.data-dir: /);
+  wrong("snapshot-count: 500", "data-dir: /tmp", /flags\.data-dir: faultline sets this flag itself/);
   wrong("snapshot-count: 500", "--snapshot-count: 100", /flags\.--snapshot-count: /);
   wrong(
     "target: etcd",
     "target: endpoints=127.0.0.1:2379",
-    /flags: members that run already have been started with theirs/,
+    /flags: cannot be set for an external cluster/,
   );
 });
 
-test("faults are named by kind and whom they hit, in the order of the run, or as the plan says", () => {
+test("unnamed faults are named by kind and target, and numbered in run order", () => {
   const fault = (phase: string, more = ""): string =>
     `  - { partition: { isolate: leader }, phase: ${phase}, at: 0s, duration: 1s${more} }\n`;
   const text = quickstart
@@ -121,19 +122,19 @@ test("faults are named by kind and whom they hit, in the order of the run, or as
   assert.deepEqual(names(text), ["partition-leader-2", "partition-leader", "cut"]);
   assert.throws(
     () => names(text.replace("name: cut", "name: partition-leader")),
-    /faults\.2\.name: .* names an earlier/,
+    /faults\.2\.name: duplicate fault name "partition-leader"/,
   );
-  assert.throws(() => names(text.replace("name: cut", "name: a b")), /faults\.2\.name: lower-case letters/);
+  assert.throws(() => names(text.replace("name: cut", "name: a b")), /faults\.2\.name: must be at most 60 lower-case letters/);
 });
 
-/** The faults of the quickstart with these in their place, each as it stands in YAML. */
+/** Parses the quickstart plan with these faults, given as YAML, and returns the parsed faults. */
 function faultsOf(...faults: readonly string[]): Plan["faults"] {
   const written = faults.map((fault) => `  - { ${fault} }\n`).join("");
   const text = quickstart.replace(/faults:\n[\s\S]*?\n\n/, `faults:\n${written}\n`);
   return parsePlan(text, "w.yaml", () => 7, BUILT_IN).faults;
 }
 
-test("a fault without a time lasts as long as its phase, or from its beginning, or to its end", () => {
+test("a fault starts and ends with its phase by default", () => {
   const cut = "partition: { isolate: leader }, phase: steady";
   const times = faultsOf(cut, `${cut}, at: 20s`, `${cut}, duration: 3s`, "pause: { member: leader }, phase: warm-up");
   assert.deepEqual(
@@ -145,50 +146,50 @@ test("a fault without a time lasts as long as its phase, or from its beginning, 
       [0, 1_500],
     ],
   );
-  assert.throws(() => faultsOf(`${cut}, at: 26s`), /faults\.0\.at: the fault begins when its phase is over/);
-  assert.throws(() => faultsOf(`${cut}, duration: 0s`), /faults\.0\.duration: no time at all/);
+  assert.throws(() => faultsOf(`${cut}, at: 26s`), /faults\.0\.at: the fault starts after its phase has ended/);
+  assert.throws(() => faultsOf(`${cut}, duration: 0s`), /faults\.0\.duration: must be at least 1ms/);
   const part = "partition: { isolate: leader }, phase: linearizable capacity, at: 1s";
-  assert.throws(() => faultsOf(part), /faults\.0\.phase: a fault for a part of a phase belongs into a measured open/);
+  assert.throws(() => faultsOf(part), /faults\.0\.phase: a fault that covers only part of a phase requires a measured open/);
 });
 
-test("a latency says where, how long and how wide; what makes no sense is one line", () => {
+test("a latency's settings are parsed, and invalid combinations are rejected", () => {
   const ofLatency = (settings: string): object | undefined =>
     faultsOf(`latency: { ${settings} }, phase: steady`).map(({ name, fault }) => ({ name, ...fault }))[0];
-  const nothing = { kind: "latency", of: null, way: null, jitterMs: 0, kilobytesPerSecond: null };
+  const defaults = { kind: "latency", of: null, way: null, jitterMs: 0, kilobytesPerSecond: null };
   assert.deepEqual(ofLatency("between: members, delay: 20ms, jitter: 2ms"), {
-    ...{ ...nothing, name: "latency-members", between: "members" },
-    ...{ delayMs: 20, jitterMs: 2 },
+    ...defaults, name: "latency-members", between: "members",
+    delayMs: 20, jitterMs: 2,
   });
-  assert.deepEqual(ofLatency("between: members, of: follower, way: out, kilobytesPerSecond: 1250"), {
-    ...{ ...nothing, name: "latency-members-follower-out", between: "members", of: "follower", way: "out" },
-    ...{ delayMs: 0, kilobytesPerSecond: 1250 },
+  assert.deepEqual(ofLatency("between: members, member: follower, direction: out, kilobytesPerSecond: 1250"), {
+    ...defaults, name: "latency-members-follower-out", between: "members", of: "follower", way: "out",
+    delayMs: 0, kilobytesPerSecond: 1250,
   });
   const wrong: readonly (readonly [string, RegExp])[] = [
     ["between: members", /latency\.delay: required unless kilobytesPerSecond is set/],
     ["between: members, delay: 5ms, jitter: 6ms", /latency\.jitter: must be at most the delay/],
     ["between: members, delay: 11s", /latency\.delay: must be at most 10s/],
-    ["between: members, delay: 5ms, way: in", /latency\.way: requires `between: members` and `of`/],
-    ["between: clients, of: leader, delay: 5ms, way: in", /latency\.way: requires `between: members` and `of`/],
-    ["between: members, kilobytesPerSecond: 0", /latency\.kilobytesPerSecond: Too small/],
-    ["delay: 5ms", /latency\.between: .*expected one of "members"/],
+    ["between: members, delay: 5ms, direction: in", /latency\.direction: requires `between: members` and `member`/],
+    ["between: clients, member: leader, delay: 5ms, direction: in", /latency\.direction: requires `between: members` and `member`/],
+    ["between: members, kilobytesPerSecond: 0", /latency\.kilobytesPerSecond: must be at least 1$/],
+    ["delay: 5ms", /latency\.between: required \(one of members, clients\)/],
   ];
   for (const [settings, line] of wrong) assert.throws(() => ofLatency(settings), line, settings);
 });
 
-test("one member is enough for clients that are far away from it, and two for members", () => {
+test("client latency needs one member, and peer latency two", () => {
   const plan = (members: number, settings: string): Plan => {
     const few = quickstart.replace("members: 3", `members: ${members}`);
     const fault = `  - { latency: { ${settings}, delay: 5ms }, phase: steady }`;
     return parsePlan(few.replace(/faults:\n[\s\S]*?\n\n/, `faults:\n${fault}\n\n`), "w.yaml", () => 7, BUILT_IN);
   };
   plan(1, "between: clients");
-  plan(1, "between: clients, of: leader");
+  plan(1, "between: clients, member: leader");
   plan(2, "between: members");
-  assert.throws(() => plan(1, "between: clients, of: follower"), /members: the fault .* needs at least 2 members/);
+  assert.throws(() => plan(1, "between: clients, member: follower"), /members: the fault .* needs at least 2 members/);
   assert.throws(() => plan(1, "between: members"), /members: the fault latency-members needs at least 2 members/);
 });
 
-test("values may have several sizes by weight, a rate may change, and a phase ask the leader alone", () => {
+test("a plan can have weighted value sizes, a rate ramp, and a phase that targets the leader", () => {
   const changed = (from: string, to: string): Plan =>
     parsePlan(quickstart.replace(from, to), "w.yaml", () => 7, BUILT_IN);
   const sized = changed("valueBytes: 256", "valueBytes: { 100: 9, 10000: 1 }");
@@ -200,8 +201,8 @@ test("values may have several sizes by weight, a rate may change, and a phase as
   assert.equal(changed("valueBytes: 256", "valueBytes: 1_000").keys.valueBytes, 1000);
   const ramp = changed("ratePerSecond: 2400,", "ratePerSecond: 100, to: 2400, steps: 4,");
   assert.deepEqual(ramp.phases[3]?.loop, { kind: "open", ratePerSecond: 100, arrivals: "poisson", to: 2400, steps: 4 });
-  assert.equal(changed("name: steady\n", "name: steady\n    ask: leader\n").phases[3]?.ask, "leader");
-  const each = changed("name: steady\n", "name: steady\n    ask: { put: follower }\n");
+  assert.equal(changed("name: steady\n", "name: steady\n    via: leader\n").phases[3]?.ask, "leader");
+  const each = changed("name: steady\n", "name: steady\n    via: { put: follower }\n");
   assert.deepEqual(each.phases[3]?.ask, { put: "follower" });
   assert.deepEqual(
     parsePlan(planText(each, BUILT_IN), "p", () => 7, BUILT_IN),
@@ -210,25 +211,25 @@ test("values may have several sizes by weight, a rate may change, and a phase as
   const alone = quickstart.replace("members: 3", "members: 1").replace(/faults:\n[\s\S]*?\n\n/, "");
   for (const ask of ["follower", "{ put: follower }"])
     assert.throws(
-      () => parsePlan(alone.replace("name: steady\n", `name: steady\n    ask: ${ask}\n`), "w", () => 7, BUILT_IN),
-      /phases\.3\.ask: a single member has no followers/,
+      () => parsePlan(alone.replace("name: steady\n", `name: steady\n    via: ${ask}\n`), "w", () => 7, BUILT_IN),
+      /phases\.3\.via: a single member has no followers/,
     );
   for (const [from, to, line] of [
-    ["name: steady\n", "name: steady\n    ask: { put: followers }\n", /phases\.3\.ask\.put: /],
-    ["name: steady\n", "name: steady\n    ask: followers\n", /phases\.3\.ask: /],
+    ["name: steady\n", "name: steady\n    via: { put: followers }\n", /phases\.3\.via\.put: /],
+    ["name: steady\n", "name: steady\n    via: followers\n", /phases\.3\.via: /],
     ["valueBytes: 256", "valueBytes: 4", /keys\.valueBytes: .*16/],
     [
       "valueBytes: 256",
       "valueBytes: { 4: 1 }",
-      /keys\.valueBytes: sizes are whole numbers of bytes from 16 to 1048576/,
+      /keys\.valueBytes: sizes must be whole numbers of bytes from 16 to 1048576/,
     ],
-    ["valueBytes: 256", "valueBytes: { 100: 0 }", /keys\.valueBytes: at least one weight is above 0/],
-    ["ratePerSecond: 2400,", "ratePerSecond: 2400, steps: 4,", /phases\.3\.open\.steps: steps lead from/],
+    ["valueBytes: 256", "valueBytes: { 100: 0 }", /keys\.valueBytes: at least one weight must be above 0/],
+    ["ratePerSecond: 2400,", "ratePerSecond: 2400, steps: 4,", /phases\.3\.open\.steps: requires `to`/],
   ] as const)
-    assert.match(mistake(from, to), line);
+    assert.match(errorAfter(from, to), line);
 });
 
-test("the schema for editors has a key for each kind of fault and of load, with what it does", () => {
+test("the schema for editors has a described key for each kind of fault and workload", () => {
   interface Described {
     readonly description?: string;
     readonly items?: { readonly properties: Readonly<Record<string, Described>> };
@@ -239,23 +240,23 @@ test("the schema for editors has a key for each kind of fault and of load, with 
   for (const { name, description: about } of WORKLOAD_KINDS) assert.equal(properties[name]?.description, about);
 });
 
-test("a plan says whether watchers ask for progress: by itself none does", () => {
+test("watchers request progress only if the plan says so", () => {
   assert.equal(parsePlan(quickstart, "w.yaml", () => 7, BUILT_IN).clients.progressEveryMs, null);
   const text = readFileSync("workloads/bugs/etcd-15220.yaml", "utf8");
   assert.equal(parsePlan(text, "b.yaml", () => 7, BUILT_IN).clients.progressEveryMs, 5);
   assert.throws(
     () => parsePlan(text.replace("progressEvery: 5ms", "progressEvery: 1ms"), "b.yaml", () => 7, BUILT_IN),
-    /b\.yaml:\d+:\d+ clients\.progressEvery: at least 5ms/,
+    /b\.yaml:\d+:\d+ clients\.progressEvery: must be at least 5ms/,
   );
 });
 
-test("anything that is not a plan is refused, never thrown at", () => {
+test("input that is not a plan always throws PlanError", () => {
   for (const text of ["", "null", "[]", "7", "- a\n- b", "a: &x [*x]", "\u0000", "name: {}", "phases: 3"]) {
     assert.throws(() => parsePlan(text, "w.yaml", () => 1, BUILT_IN), PlanError, JSON.stringify(text));
   }
 });
 
-test("a fault waits for a moment that can come", () => {
+test("a fault's trigger must exist and must not form a cycle", () => {
   const after = (first: string, second: string): string =>
     `faults: [{ name: a, after: ${first}, pause: { member: leader }, phase: steady }, { name: b, after: ${second}, kill: { member: leader }, phase: steady }]\nx-old:`;
   const text = (first: string, second: string): string => quickstart.replace(/^faults:/m, after(first, second));
@@ -267,6 +268,6 @@ test("a fault waits for a moment that can come", () => {
   assert.throws(() => read("b", "a"), /would wait for itself/);
   assert.throws(
     () => read("leader-change", "c"),
-    /neither `leader-change`, `snapshot` nor a fault's name; there are a, b/,
+    /must be `leader-change`, `snapshot` or a fault's name \(a, b\)/,
   );
 });

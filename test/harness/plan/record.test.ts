@@ -1,4 +1,4 @@
-/** A plan as people write it and as a run records it are two forms of one plan. */
+/** Tests that a plan survives the round trip through plan.json and plan.yaml. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -19,7 +19,7 @@ const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail(
 
 const RECORDED = ["reports/example", "test/harness/report/released-run"];
 
-test("what a run recorded reads back, that of the release f09421d, too", () => {
+test("a run's plan.json reads back, including that of release f09421d", () => {
   for (const folder of RECORDED) {
     const plan = readBack(readFileSync(join(folder, "plan.json"), "utf8"));
     const recorded = readPlan(folder);
@@ -29,12 +29,12 @@ test("what a run recorded reads back, that of the release f09421d, too", () => {
   }
 });
 
-test("every plan that ships survives being recorded and being written", () => {
+test("every shipped plan survives the round trip", () => {
   const files = shippedPlans().map(({ name }) => `${name}.yaml`);
   assert.ok(files.length > 5);
   for (const file of files) {
     const text = readFileSync(join("workloads", file), "utf8");
-    // A suite names plans, and is none.
+    // Skip suites.
     if (/^plans:/m.test(text)) continue;
     const plan = parsePlan(text, file, () => 7, BUILT_IN);
     assert.deepEqual(readBack(JSON.stringify(plan)), plan, file);
@@ -42,19 +42,19 @@ test("every plan that ships survives being recorded and being written", () => {
   }
 });
 
-test("a plan is written in few words", () => {
+test("a plan is written concisely", () => {
   const plan = parsePlan(readFileSync("workloads/bugs/etcd-15247.yaml", "utf8"), "b", () => 7, BUILT_IN);
   const { faults, ...rest } = plan;
   const text = planText({ ...rest, faults: faults.slice(0, 1) }, BUILT_IN);
   assert.equal(
     text.replace(/^#.*\n\n/, ""),
     `name: etcd-15247
-description: The leader is paused for longer than its leases live; they are kept alive through the others and must outlive the pause.
+description: The leader is paused for longer than the lease TTL; leases that are kept alive through the other members must survive.
 target: etcd
 logLevel: debug
 keys: { prefix: etcd-15247/ }
 clients: { deadline: 1s, watchersPerMember: 0 }
-leases: { count: 64, ttl: 3s, keepAliveEvery: 400ms, through: every }
+leases: { count: 64, ttl: 3s, keepAliveEvery: 400ms, via: every }
 phases:
   - { name: leases held, open: { ratePerSecond: 20 }, duration: 43s, mix: { put: 1, get-linearizable: 1 } }
 faults:
@@ -65,7 +65,7 @@ seed: 7
   );
 });
 
-test("a plan says what it does, and the rest goes without saying", () => {
+test("a written plan omits all defaults", () => {
   const text =
     "name: least\nphases:\n  - { name: p, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }\nchecks: [ watch ]\n";
   const plan = parsePlan(text, "least", () => 7, BUILT_IN);
@@ -73,7 +73,7 @@ test("a plan says what it does, and the rest goes without saying", () => {
   assert.equal(planText(plan, BUILT_IN, { comment: "least", seeded: false }), `# least\n\n${text}`);
 });
 
-test("a plan that names no check has every one that it gives something to judge", () => {
+test("a plan without `checks` gets every check that applies to it", () => {
   const text = (mix: string, more = ""): string =>
     `name: p\nphases:\n  - { name: p, closed: { concurrency: 1 }, duration: 1s, mix: { ${mix} } }\n${more}`;
   const checksOf = (written: string): readonly string[] => parsePlan(written, "p", () => 7, BUILT_IN).checks;
@@ -94,7 +94,7 @@ interface Setting {
   readonly anyOf?: readonly Setting[];
 }
 
-/** Some value that a setting takes: of texts without a list of words or an example, a duration. */
+/** A valid value for a setting. A string without `enum` or `examples` is taken for a duration. */
 function someValue({ enum: words, type, minimum, anyOf, examples }: Setting): unknown {
   if (examples !== undefined) return examples[0];
   if (anyOf !== undefined) return someValue(anyOf[0] as Setting);
@@ -102,14 +102,14 @@ function someValue({ enum: words, type, minimum, anyOf, examples }: Setting): un
   return type === "string" ? "100ms" : type === "boolean" ? true : (minimum ?? 1);
 }
 
-test("every kind of fault survives it, with all its settings", () => {
+test("every kind of fault survives the round trip with all its settings", () => {
   const plan = parsePlan(readFileSync("workloads/quickstart.yaml", "utf8"), "q", () => 7, BUILT_IN);
   const { faults: _, ...rest } = JSON.parse(JSON.stringify(plan));
   for (const { name, settings } of FAULT_KINDS) {
     const { properties = {} } = z.toJSONSchema(settings, { io: "input" });
-    const asked = Object.entries(properties).map(([key, setting]) => [key, someValue(setting as Setting)]);
-    const read = settings.safeParse(Object.fromEntries(asked));
-    assert.ok(read.success, `${name}: ${JSON.stringify(asked)} does not go together`);
+    const entries = Object.entries(properties).map(([key, setting]) => [key, someValue(setting as Setting)]);
+    const read = settings.safeParse(Object.fromEntries(entries));
+    assert.ok(read.success, `${name}: ${JSON.stringify(entries)} is not valid`);
     const fault = {
       name: "it",
       fault: { kind: name, ...(read.data as object) },
@@ -134,7 +134,7 @@ const target = fc.constantFrom<Plan["target"]>(
 );
 const words = fc.string({ unit: "grapheme", minLength: 1, maxLength: 20 });
 
-test("any plan reads back from its record and from its text, whatever it is called", () => {
+test("random plans with arbitrary names survive the round trip", () => {
   fc.assert(
     fc.property(fc.nat(), words, words, target, fc.boolean(), (seed, description, name, target, named) => {
       const drawn = JSON.stringify({

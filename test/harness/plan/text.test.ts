@@ -1,4 +1,4 @@
-/** Plans as people write them: what YAML, other tools and copied pages bring along is read, or named. */
+/** Tests the YAML side of plans: lenient values, anchors, pasted text, limits and error locations. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,17 +31,17 @@ function changed(from: string, to: string): string {
   return TEXT.replace(from, to);
 }
 
-function refusal(text: string): string {
+function errorOf(text: string): string {
   try {
     read(text);
   } catch (error) {
     assert.ok(error instanceof PlanError, String(error));
     return error.message;
   }
-  return assert.fail("it was read");
+  return assert.fail("the plan was accepted");
 }
 
-test("another way to write a value is the same plan", () => {
+test("equivalent spellings of a value give the same plan", () => {
   for (const [from, to] of [
     ["duration: 90s", "duration: 1m30s"],
     ["duration: 90s", "duration: 90 s"],
@@ -64,7 +64,7 @@ test("another way to write a value is the same plan", () => {
   assert.deepEqual(read(JSON.stringify({ ...PLAN, seed: undefined }, null, "\t")), PLAN, "JSON with tabs");
 });
 
-test("a name may look like a number or an answer", () => {
+test("a name may look like a number or a boolean", () => {
   for (const name of ["2024", "007", "1_000", "yes", "true", "1.50"]) {
     const { phases, faults } = read(
       TEXT.replace("name: only", `name: ${name}`).replace("phase: only", `phase: ${name}`),
@@ -73,26 +73,26 @@ test("a name may look like a number or an answer", () => {
   }
 });
 
-test("a list or a text without anything in it is left out, and a number is missed", () => {
+test("an empty list or string counts as omitted, but an empty number is an error", () => {
   const { description, faults } = read(
     changed("  - { pause", "#  - { pause").replace("description: A small one.", "description:"),
   );
   assert.deepEqual([description, faults], ["", []]);
-  assert.match(refusal(changed("count: 1000", "count: ")), /^p\.yaml:3:21 keys\.count: .*number/);
-  assert.match(refusal(changed("duration: 90s", "duration:")), /^p\.yaml:8:5 phases\.0\.duration: is missing/);
+  assert.match(errorOf(changed("count: 1000", "count: ")), /^p\.yaml:3:21 keys\.count: .*number/);
+  assert.match(errorOf(changed("duration: 90s", "duration:")), /^p\.yaml:8:5 phases\.0\.duration: required \(a duration such as 5s\)$/);
 });
 
-test("a wrong value is said with what is wanted there", () => {
+test("an error for a wrong value says what was expected", () => {
   for (const [from, to, expected] of [
-    ["count: 1000", "count: many", '3:21 keys.count: a number is wanted, not "many"'],
-    ["count: 1000", "count: 1.5", "3:21 keys.count: a whole number is wanted, not 1.5"],
-    ["phases:", "phase:", "1:1 phases: is missing (a list)\np.yaml:5:1 phase: unknown setting; did you mean phases?"],
-    ["name: small", "name:small", "1:1 no setting: write `name: value`, with a space behind the colon"],
+    ["count: 1000", "count: many", '3:21 keys.count: expected a number, got "many"'],
+    ["count: 1000", "count: 1.5", "3:21 keys.count: expected a whole number, got 1.5"],
+    ["phases:", "phase:", "1:1 phases: required (a list of phases)\np.yaml:5:1 phase: unknown setting; did you mean phases?"],
+    ["name: small", "name:small", "1:1 expected `key: value`, with a space after the colon"],
   ] as const)
-    assert.equal(refusal(changed(from, to)), `p.yaml:${expected}`);
+    assert.equal(errorOf(changed(from, to)), `p.yaml:${expected}`);
 });
 
-test("anchors and merge keys save writing, as often as a plan is long", () => {
+test("anchors and merge keys work, up to the maximum number of faults", () => {
   const one = "  - { pause: { member: leader }, phase: only, at: 0s, duration: 1s }\n";
   const many = Array.from({ length: 99 }, () => "  - { <<: *cut, at: 0s }\n").join("");
   const text = changed(one, `${one.replace("- {", "- &cut {")}${many}`);
@@ -102,45 +102,45 @@ test("anchors and merge keys save writing, as often as a plan is long", () => {
     "    <<: *load\n",
   );
   assert.deepEqual(read(merged), PLAN);
-  assert.equal(refusal(changed("open:", "<<: *load\n    open:")), "p.yaml:7:9 no &load stands before this");
-  // What is wrong in a merged map is said where it is used.
+  assert.equal(errorOf(changed("open:", "<<: *load\n    open:")), "p.yaml:7:9 the anchor &load is not defined before this alias");
+  // An error in a merged map is reported where the map is used.
   const wrong = merged.replace("    mix: { put: 1 }\n", "").replace("{ put: 1 } }", "{ putt: 1 } }");
-  assert.match(refusal(wrong), /^p\.yaml:\d+:\d+ phases\.0\.mix\.putt: unknown setting/);
+  assert.match(errorOf(wrong), /^p\.yaml:\d+:\d+ phases\.0\.mix\.putt: unknown setting/);
 });
 
-test("a duration says its unit and lasts some time", () => {
+test("a duration needs a unit, and must be between 1ms and 24h", () => {
   assert.equal(
-    refusal(changed("duration: 90s", "duration: 5")),
+    errorOf(changed("duration: 90s", "duration: 5")),
     'p.yaml:8:5 phases.0.duration: "5" is not a duration: add the unit, 5s or 5ms',
   );
-  assert.match(refusal(changed("duration: 90s", "duration: 0s")), /phases\.0\.duration: no time at all/);
-  assert.match(refusal(changed("duration: 90s", "duration: 25h")), /phases\.0\.duration: "25h" is more than 24h/);
+  assert.match(errorOf(changed("duration: 90s", "duration: 0s")), /phases\.0\.duration: must be at least 1ms/);
+  assert.match(errorOf(changed("duration: 90s", "duration: 25h")), /phases\.0\.duration: must be at most 24h/);
 });
 
-test("what does not belong into YAML is named, and not what follows from it", () => {
-  const odd = (text: string): readonly string[] => refusal(text).split("\n");
-  assert.deepEqual(odd(changed("    open", "\topen")), ["p.yaml:7:1 a tab, where YAML indents with spaces"]);
-  assert.deepEqual(odd(`\`\`\`yaml\n${TEXT}\`\`\`\n`), [
-    "p.yaml:1:1 the fence belongs to the page that this was copied from: leave it out",
+test("a stray character is reported itself, without the errors that it causes", () => {
+  const errorLines = (text: string): readonly string[] => errorOf(text).split("\n");
+  assert.deepEqual(errorLines(changed("    open", "\topen")), ["p.yaml:7:1 tab in indentation; YAML requires spaces"]);
+  assert.deepEqual(errorLines(`\`\`\`yaml\n${TEXT}\`\`\`\n`), [
+    "p.yaml:1:1 Markdown code fence; remove this line",
   ]);
-  assert.deepEqual(odd(changed("name: small", "name:\u00a0small")), [
-    "p.yaml:1:6 a special space (U+00A0): type a plain one",
+  assert.deepEqual(errorLines(changed("name: small", "name:\u00a0small")), [
+    "p.yaml:1:6 special space character (U+00A0); replace it with a plain space",
   ]);
   assert.equal(
-    odd(changed("    open", "\u00a0\u00a0\u00a0\u00a0open"))[0],
-    "p.yaml:7:1 a special space (U+00A0): type a plain one",
+    errorLines(changed("    open", "\u00a0\u00a0\u00a0\u00a0open"))[0],
+    "p.yaml:7:1 special space character (U+00A0); replace it with a plain space",
   );
   assert.equal(read(changed("A small one.", "A\u00a0small one.")).description, "A\u00a0small one.");
-  assert.deepEqual(odd(`${TEXT}---\n${TEXT}`), ["p.yaml:14:1 a plan is one document, and here another one begins"]);
-  assert.deepEqual(odd(`${TEXT}name: other\n`), ["p.yaml:14:1 name stands twice in the same map"]);
-  assert.deepEqual(odd(`${TEXT}? [a, b]\n: 1\n`), ["p.yaml:14:3 a key is a word, not a list or a map"]);
-  assert.deepEqual(odd("# nothing yet\n"), ["p.yaml: empty, not a plan"]);
-  assert.match(refusal(changed("mix: { put: 1 }", "<<: 7")), /Merge sources must be maps/);
+  assert.deepEqual(errorLines(`${TEXT}---\n${TEXT}`), ["p.yaml:14:1 expected one YAML document, but a second one starts here"]);
+  assert.deepEqual(errorLines(`${TEXT}name: other\n`), ["p.yaml:14:1 duplicate key name"]);
+  assert.deepEqual(errorLines(`${TEXT}? [a, b]\n: 1\n`), ["p.yaml:14:3 a key must not be a list or a map"]);
+  assert.deepEqual(errorLines("# nothing yet\n"), ["p.yaml: empty, not a plan"]);
+  assert.match(errorOf(changed("mix: { put: 1 }", "<<: 7")), /Merge sources must be maps/);
 });
 
-test("whatever the YAML is, it is a plan or refused", () => {
-  assert.match(refusal("phases: &p [*p]"), /^p\.yaml:1:13 this is part of &p$/);
-  assert.match(refusal("target: &t { a: { b: *t } }"), /this is part of &t/);
+test("any YAML either parses or throws PlanError", () => {
+  assert.match(errorOf("phases: &p [*p]"), /^p\.yaml:1:13 recursive alias of &p$/);
+  assert.match(errorOf("target: &t { a: { b: *t } }"), /recursive alias of &t/);
   const pieces = [
     ...[
       "a",
@@ -196,15 +196,15 @@ test("whatever the YAML is, it is a plan or refused", () => {
   );
 });
 
-test("what goes past a limit is refused, and a long text takes no longer than its length", () => {
-  assert.equal(refusal(" ".repeat(PLAN_MAX_BYTES + 1)), "p.yaml: more than 256 KiB: not a plan");
-  assert.match(refusal(`a: &a 1\nb: [${"*a, ".repeat(1001)}]`), /more than 1000 aliases/);
+test("input beyond a limit is rejected, and large input is parsed in linear time", () => {
+  assert.equal(errorOf(" ".repeat(PLAN_MAX_BYTES + 1)), "p.yaml: more than 256 KiB: not a plan");
+  assert.match(errorOf(`a: &a 1\nb: [${"*a, ".repeat(1001)}]`), /more than 1000 aliases/);
   const layers = Array.from({ length: 9 }, (_, i) => `a${i + 1}: &a${i + 1} [${`*a${i}, `.repeat(9)}]\n`);
-  assert.match(refusal(`a0: &a0 x\n${layers.join("")}`), /^p\.yaml: /);
-  // Minutes, if every key were compared with every other.
+  assert.match(errorOf(`a0: &a0 x\n${layers.join("")}`), /^p\.yaml: /);
+  // A quadratic check for duplicate keys would take minutes on this.
   const keys = `{ ${Array.from({ length: 35_000 }, (_, i) => `a${i}`).join(",")} }`;
   for (const text of [keys, "[".repeat(5000)]) {
-    const lines = refusal(text).split("\n");
+    const lines = errorOf(text).split("\n");
     assert.ok(lines.length <= 21, `${text.slice(0, 10)}: ${lines.length} lines`);
   }
 });

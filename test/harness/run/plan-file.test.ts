@@ -87,14 +87,14 @@ test("who mistypes a plan is told which there are, and the nearest", async () =>
     [join(folder, "my_plan.yml"), mine],
   ] as const) {
     const [first, ...rest] = await refusal(typed);
-    assert.equal(first, `${typed}: there is no such plan; did you mean ${meant}?`);
+    assert.equal(first, `${typed}: no such plan; did you mean ${meant}?`);
     assert.ok(
       rest.some((line) => /^ {2}quickstart +Reads in both modes, /.test(line)),
       rest.join("\n"),
     );
   }
-  assert.equal((await refusal("zookeeper"))[0], "zookeeper: there is no such plan");
-  assert.equal((await refusal(folder))[0], `${folder}: there is no such plan`);
+  assert.equal((await refusal("zookeeper"))[0], "zookeeper: no such plan");
+  assert.equal((await refusal(folder))[0], `${folder}: no such plan`);
 });
 
 test("what is no text is named with its file", async () => {

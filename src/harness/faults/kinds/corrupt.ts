@@ -8,9 +8,9 @@ import { isMember } from "../../cluster/cluster.ts";
 import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disk-faults.ts";
 import { isCrash } from "../../cluster/process/supervisor.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
-import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { chooseMember } from "../members/choose.ts";
+import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { isDown, keepDown } from "../members/down.ts";
 
 /** Go etcd writes its first `.snap` file after 10,000 entries by default, which a short run never reaches. */
@@ -23,7 +23,7 @@ interface Corrupt extends Corruption {
 }
 
 const settings: z.ZodType<Corrupt> = z.strictObject({
-  member: z.enum(MEMBER_CHOICES),
+  member: oneMember,
   file: z
     .enum(CORRUPTIBLE_FILES)
     .describe(
@@ -46,6 +46,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
     const why = whyNoDiskFault?.("corrupt") ?? null;
     return why === null ? null : `no corruption: ${why}`;
   },
+  validate: validateMember,
   async inject({ member: choice, file, damage }, context) {
     const { cluster, prng, undo } = context;
     const member = await chooseMember(choice, context);
@@ -65,7 +66,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
     allowRefusal(member, context);
     return {
       members: [member],
-      description: `${choice} ${member} stopped, ${path}: ${DONE[damage]} at byte ${offset}`,
+      description: `${memberText(choice, member)} stopped, ${path}: ${DONE[damage]} at byte ${offset}`,
     };
   },
 };

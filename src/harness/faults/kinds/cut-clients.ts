@@ -1,9 +1,10 @@
 /** The fault `cut-clients`: partitions one member from its clients. */
+import { enumWithAliases } from "../../plan/aliases.ts";
 import { z } from "zod";
-import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
-import { chooseMember } from "../members/choose.ts";
-import { CUT_MODES, CUT_MODES_TEXT, Cut, type CutMode } from "../network/cut.ts";
+import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
+import { CUT_MODES, CUT_MODES_TEXT, Cut, type CutMode, cutModeText } from "../network/cut.ts";
 import { every, flapText, withEvery } from "../network/flap.ts";
 import { clientLinks } from "../network/links.ts";
 
@@ -15,8 +16,8 @@ interface CutClients {
 
 const settings: z.ZodType<CutClients> = z
   .strictObject({
-    member: z.enum(MEMBER_CHOICES),
-    as: z.enum(CUT_MODES).default("silence").describe(CUT_MODES_TEXT),
+    member: oneMember,
+    as: enumWithAliases(CUT_MODES).prefault("drop").describe(CUT_MODES_TEXT),
     every,
   })
   .transform(withEvery);
@@ -27,13 +28,14 @@ export const CUT_CLIENTS: FaultKind<CutClients> = {
   description: "Partitions a member from its clients. Its peer links stay up.",
   settings,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  validate: validateMember,
   async inject({ member: choice, as, everyMs }, context) {
     const member = await chooseMember(choice, context);
     const cut = new Cut(context, as, clientLinks(member));
     await cut.place();
     return {
       members: [member],
-      description: `${choice} ${member} cut off from its clients, by ${as}${flapText(everyMs)}; its peers still reach it`,
+      description: `${memberText(choice, member)} cut off from its clients${cutModeText(as)}${flapText(everyMs)}; its peers still reach it`,
       ...cut.effect(everyMs),
     };
   },

@@ -1,4 +1,5 @@
 /** The fault `defragment`: defragments the members' backends repeatedly. */
+import { withKeyAliases } from "../../plan/aliases.ts";
 import { z } from "zod";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
@@ -9,10 +10,9 @@ interface Defragment extends RepeatSettings {
   readonly together?: number | undefined;
 }
 
-const settings: z.ZodType<Defragment> = z
-  .strictObject({
+const settings: z.ZodType<Defragment> = withKeyAliases(z.strictObject({
     every: duration.prefault("1s").describe("Interval between defragmentations."),
-    together: z
+    concurrency: z
       .int()
       .min(1)
       .max(64)
@@ -22,8 +22,7 @@ const settings: z.ZodType<Defragment> = z
           "Defragment all members at once, with this many concurrent requests each, as uncoordinated jobs would. Default: one member at a time.",
       })
       .optional(),
-  })
-  .transform(({ every, ...rest }) => ({ everyMs: every, ...rest }));
+  }), { concurrency: "together" }).transform(({ every, ...rest }) => ({ everyMs: every, ...rest }));
 
 /** Go etcd blocks all requests while it rewrites its database file. */
 export const DEFRAGMENT: FaultKind<Defragment> = {
@@ -45,7 +44,7 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
     const description =
       together === undefined
         ? `a member is defragmented every ${everyMs} ms, round-robin`
-        : `all members are defragmented together every ${everyMs} ms`;
+        : `all members are defragmented concurrently every ${everyMs} ms`;
     return operator.repeating("defragmentation", everyMs, description, async (member) => {
       const members = together === undefined ? [member] : context.cluster.members.map(({ name }) => name);
       await allOf(members.map(defragment));

@@ -1,19 +1,19 @@
 /** The fault `disk`: a member's disk is full, syncs slowly, or drops unsynced writes. */
+import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { readMetrics } from "../../../client/metrics.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isMember } from "../../cluster/cluster.ts";
-import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
-import { chooseMember } from "../members/choose.ts";
+import { chooseMember, memberText, oneOrAllMembers, validateMember } from "../members/choose.ts";
 import { isDown, keepDown } from "../members/down.ts";
 
-const DISK_MODES = ["full", "slow", "forgetful"] as const;
-const CHOICES = [...MEMBER_CHOICES, "all"] as const;
+const DISK_MODES = { full: "full", slow: "slow", lossy: "forgetful" } as const;
 /** Default disk size. Go etcd preallocates two WAL segments of 64 MB each at startup. */
 const MEGABYTES = 192;
 const SYNC_MS = 100;
@@ -31,7 +31,7 @@ interface Syncs {
 }
 
 interface DiskFault {
-  readonly is: (typeof DISK_MODES)[number];
+  readonly is: (typeof DISK_MODES)[keyof typeof DISK_MODES];
   readonly member: MemberChoice | "all";
   readonly syncMs?: number | undefined;
   readonly megabytes?: number | undefined;
@@ -39,12 +39,11 @@ interface DiskFault {
 
 const settings: z.ZodType<DiskFault> = z
   .strictObject({
-    is: z
-      .enum(DISK_MODES)
+    is: enumWithAliases(DISK_MODES)
       .describe(
         "`full`: no free space. `slow`: each fsync is delayed. `lossy`: the member is killed when the fault ends, and its unsynced writes are dropped.",
       ),
-    member: z.enum(CHOICES),
+    member: oneOrAllMembers,
     sync: duration.describe("Delay added to each fsync of a slow disk. Default: `100ms`.").optional(),
     megabytes: z
       .int()
@@ -71,13 +70,14 @@ export const DISK: FaultKind<DiskFault> = {
   }),
   refuse({ is }, { whyNoDiskFault }) {
     const why = whyNoDiskFault?.(is) ?? null;
-    return why === null ? null : `no ${is} disk: ${why}`;
+    return why === null ? null : `no ${standardValue(DISK_MODES, is)} disk: ${why}`;
   },
+  validate: validateMember,
   async inject({ is, member, syncMs = SYNC_MS }, context) {
     const { cluster } = context;
     const members = member === "all" ? cluster.members.map(({ name }) => name) : [await chooseMember(member, context)];
-    const diskName = `the disk of ${member === "all" ? "every member" : `${member} ${members[0]}`}`;
-    const effects = { full, slow, forgetful };
+    const diskName = `the disk of ${member === "all" ? "every member" : memberText(member, members[0])}`;
+    const effects = { full, slow, forgetful: lossy };
     return { members, ...(await effects[is](members, diskName, context, syncMs)) };
   },
 };
@@ -173,7 +173,7 @@ const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, sy
  * Acknowledged writes must have been synced, so none may be lost. `member: all` is the telling case: no peer has a
  * copy.
  */
-const forgetful: InjectMode = async (members, diskName, { cluster, undo, metric }) => {
+const lossy: InjectMode = async (members, diskName, { cluster, undo, metric }) => {
   const { disks } = cluster;
   let start = async (): Promise<void> => undefined;
   undo(() => start());

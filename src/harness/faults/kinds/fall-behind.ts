@@ -5,10 +5,10 @@ import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
 import { allMemberNames, initialMemberNames, isMember } from "../../cluster/cluster.ts";
 import { CATCHUP_ENTRIES_FLAG } from "../../cluster/targets/command-line.ts";
-import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { chooseMember } from "../members/choose.ts";
+import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 import { lockMembership } from "../members/membership-lock.ts";
 import { Operator } from "../members/operator.ts";
@@ -37,7 +37,7 @@ interface FallBehind {
 
 const settings: z.ZodType<FallBehind> = z
   .strictObject({
-    member: z.enum(MEMBER_CHOICES),
+    member: oneMember,
     transfer: duration
       .prefault("1s")
       .describe(
@@ -55,13 +55,14 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
   compacts: true,
   minMembers: () => 3,
   memberFlags: () => ({ "--snapshot-count": SNAPSHOT_COUNT, [CATCHUP_ENTRIES_FLAG]: SNAPSHOT_COUNT }),
+  validate: validateMember,
   async inject({ member: choice, transferMs }, context) {
     const { cluster } = context;
     const operator = new Operator(context);
     const member = await chooseMember(choice, context, initialMemberNames(cluster));
     return {
       members: [member],
-      description: `${choice} ${member} stopped until it needs a snapshot`,
+      description: `${memberText(choice, member)} stopped until it needs a snapshot`,
       sustain: () => forceSnapshot(member, transferMs, operator, context),
     };
   },

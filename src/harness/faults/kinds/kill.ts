@@ -1,4 +1,5 @@
 /** The fault `kill`: crashes members with SIGKILL. */
+import { validateMember } from "../members/choose.ts";
 import type { FaultKind } from "../fault.ts";
 import { type TakeDownSettings, takeDown, takeDownSettings } from "../members/down.ts";
 
@@ -9,6 +10,7 @@ export const KILL: FaultKind<TakeDownSettings> = {
     "Kills a member, or all members, with SIGKILL, and restarts it on its data directory when the fault ends.",
   settings: takeDownSettings,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  validate: validateMember,
   inject: (settings, context) =>
     takeDown(settings, "killed", context, (members) =>
       Promise.all(members.map((member) => context.cluster.kill(member))),

@@ -1,11 +1,12 @@
 /** The fault `latency`: adds delay, jitter or a bandwidth limit to links, and verifies it by measuring round trips. */
+import { withKeyAliases } from "../../plan/aliases.ts";
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
-import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import { MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
 import { moment } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { chooseMember } from "../members/choose.ts";
+import { chooseMember, memberText, unknownMember, wordOrMember } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
 import { clientLinks, type DirectedLink, peerLinks } from "../network/links.ts";
 import { measureRoundTrips, type Probe, type RoundTrips } from "../network/round-trips.ts";
@@ -38,13 +39,12 @@ interface Latency {
   readonly everyMs?: number;
 }
 
-const settings: z.ZodType<Latency> = z
-  .strictObject({
+const settings: z.ZodType<Latency> = withKeyAliases(z.strictObject({
     between: z
       .enum(["members", "clients"])
       .describe("The links to affect: peer links (`members`) or client links (`clients`)."),
-    of: z.enum(MEMBER_CHOICES).nullable().default(null).describe("Only on the links of this member."),
-    way: z.enum(["in", "out"]).nullable().default(null).describe("Only what it gets from its peers, or sends to them."),
+    member: wordOrMember(MEMBER_ROLES).nullable().default(null).describe("Affect only this member's links, by role or name. Default: all members."),
+direction: z.enum(["in", "out"]).nullable().default(null).describe("Affect only the peer traffic to (`in`) or from (`out`) that member. Default: both directions."),
     delay: moment.prefault("0ms").describe("Delay added in each direction, so a round trip gains twice this."),
     jitter: moment.prefault("0ms").describe("The delay varies uniformly by up to this much."),
     kilobytesPerSecond: z
@@ -55,14 +55,13 @@ const settings: z.ZodType<Latency> = z
       .default(null)
       .describe("Bandwidth limit per connection and direction (1 KB is 1,000 bytes)."),
     every,
-  })
-  .transform(({ delay, jitter, every: everyMs, ...rest }, context): Latency => {
+}), { member: "of", direction: "way" }).transform(({ delay, jitter, every: everyMs, ...rest }, context): Latency => {
     const reject = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
     if (delay === 0 && rest.kilobytesPerSecond === null) reject("delay", "required unless kilobytesPerSecond is set");
     if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
     if (jitter > delay) reject("jitter", "must be at most the delay");
     if (rest.way !== null && (rest.of === null || rest.between === "clients"))
-      reject("way", "requires `between: members` and `of`");
+      reject("direction", "requires `between: members` and `member`");
     return { ...rest, delayMs: delay, jitterMs: jitter, ...(everyMs === undefined ? {} : { everyMs }) };
   });
 
@@ -72,6 +71,7 @@ export const LATENCY: FaultKind<Latency> = {
   description: "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
   settings,
   minMembers: ({ between, of }) => (between === "members" || of === "follower" ? 2 : 1),
+  validate: ({ of }, plan) => unknownMember(of, plan, "member"),
   async inject(latency, context) {
     const { name, cluster, recordRoundTrips: measured } = context;
     const names = cluster.members.map((member) => member.name);
@@ -192,9 +192,9 @@ function describe({ between, of, way, delayMs, jitterMs, kilobytesPerSecond }: L
     ...(delayMs === 0 ? [] : [`${delayMs} ms${jitter} delay`]),
     ...(kilobytesPerSecond === null ? [] : [`at most ${kilobytesPerSecond} KB/s per connection`]),
   ].join(", ");
-  const member = `${of} ${chosen}`;
-  if (between === "clients") return `between clients and ${chosen === null ? "members" : member}, each way: ${what}`;
-  if (chosen === null) return `between members, each way: ${what}`;
-  if (way === null) return `between ${member} and its peers, each way: ${what}`;
+  const member = of === null || chosen === null ? "members" : memberText(of, chosen);
+  if (between === "clients") return `between clients and ${member}, each direction: ${what}`;
+  if (chosen === null) return `between members, each direction: ${what}`;
+  if (way === null) return `between ${member} and its peers, each direction: ${what}`;
   return `${way === "in" ? `from its peers to ${member}` : `from ${member} to its peers`}: ${what}`;
 }

@@ -1,3 +1,5 @@
+/** The fault `nemesis`: injects a seeded random sequence of other faults, as Jepsen's nemesis does. */
+import { withKeyAliases } from "../../plan/aliases.ts";
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { Prng } from "../../../base/prng.ts";
@@ -11,34 +13,33 @@ import { randomSettings } from "../random-settings.ts";
 export const NEMESIS = "nemesis";
 const TRIES = 100;
 const DEFAULT_WEIGHTS =
-  "By default all kinds are equally likely, except those that change how members are started (`quota`, `disk`, `power-loss`, `corrupt`, `fall-behind`, `grow`): these are drawn only when named.";
+  "By default all kinds are equally likely, except those that change how members are started (`quota`, `disk`, `power-loss`, `corrupt`, `fall-behind`, `grow`): these are chosen only if they are listed.";
 
 interface Nemesis {
-  /** Relative weights by the kind's name; absent: all alike. */
+  /** Relative weights by kind. Default: see `DEFAULT_WEIGHTS`. */
   readonly kinds?: Readonly<Record<string, number>> | undefined;
   readonly eachMs: number;
   readonly restMs: number;
 }
 
-/** Draws faults of these kinds from the run's seed. Those that start members with other programs need a plan's own words. */
+/** A nemesis that chooses among `all`, except for kinds that need another build, which a plan must name itself. */
 export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind[]): FaultKind<Nemesis> {
-  const drawn = all.filter(({ programs }) => programs === undefined);
+  const eligible = all.filter(({ programs }) => programs === undefined);
   // Loading a plugin must not change which faults a seed gives.
   const among = (kinds: Nemesis["kinds"]): readonly FaultKind[] =>
-    drawn.filter((kind) => kinds !== undefined || builtIn.includes(kind));
-  const settings: z.ZodType<Nemesis> = z
-    .strictObject({
+    eligible.filter((kind) => kinds !== undefined || builtIn.includes(kind));
+  const settings: z.ZodType<Nemesis> = withKeyAliases(z.strictObject({
       kinds: z
-        .partialRecord(z.enum(drawn.map(({ name }) => name)), z.number().nonnegative())
+        .partialRecord(z.enum(eligible.map(({ name }) => name)), z.number().nonnegative())
         .refine(
           (weights) => Object.values(weights).some((weight) => (weight ?? 0) > 0),
-          "at least one weight is above 0",
+          "at least one weight must be above 0",
         )
         .meta({ title: "weights by kind", examples: [{ kill: 2, partition: 1 }], description: DEFAULT_WEIGHTS })
         .optional(),
-      each: duration.prefault("1s").describe("So long each of them lasts."),
-      rest: moment.prefault("1s").describe("So long the cluster is left alone after each."),
-    })
+      faultDuration: duration.prefault("1s").describe("How long each fault lasts."),
+quietPeriod: moment.prefault("1s").describe("Pause between one fault's healing and the next fault."),
+}), { faultDuration: "each", quietPeriod: "rest" })
     .transform(({ kinds, each, rest }) => ({
       ...(kinds === undefined ? {} : { kinds: kinds as Record<string, number> }),
       eachMs: each,
@@ -47,30 +48,30 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
   return {
     name: NEMESIS,
     description:
-      "Draws one fault after the other from the seed, with its settings, among the kinds that the cluster is large enough for.",
+      "Injects random faults with random settings, one at a time, among the kinds that the cluster is large enough for. The seed determines the sequence.",
     settings,
     compacts: true,
     minMembers: () => 1,
     memberFlags: ({ kinds }) =>
-      mergeFlags(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ memberFlags }) => memberFlags?.({}) ?? {})),
+      mergeFlags(eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ memberFlags }) => memberFlags?.({}) ?? {})),
     diskNeeds: ({ kinds }) =>
-      mergeDiskNeeds(drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ diskNeeds }) => diskNeeds?.({}) ?? {})),
+      mergeDiskNeeds(eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ diskNeeds }) => diskNeeds?.({}) ?? {})),
     spares: ({ kinds }) =>
-      Math.max(0, ...drawn.filter((kind) => weightOf(kind, kinds) > 0).map(({ spares }) => spares?.({}) ?? 0)),
+      Math.max(0, ...eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ spares }) => spares?.({}) ?? 0)),
     refuse({ kinds }, builds) {
-      const fault = draw(among(kinds), kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
+      const fault = randomFault(among(kinds), kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
       return typeof fault === "string" ? fault : null;
     },
-    async inject({ kinds, eachMs, restMs }, { cluster, prng: chance, name, injectNested: also }) {
+    async inject({ kinds, eachMs, restMs }, { cluster, prng, name, injectNested }) {
       const members = initialMemberNames(cluster);
       return {
         members,
-        description: `faults drawn from the seed, ${eachMs} ms each`,
+        description: `random faults, ${eachMs} ms each`,
         async sustain(ended) {
           for (let number = 1; !ended.aborted; number++) {
-            const fault = draw(among(kinds), kinds, { members: members.length, builds: cluster.builds }, chance);
+            const fault = randomFault(among(kinds), kinds, { members: members.length, builds: cluster.builds }, prng);
             if (typeof fault === "string") throw new Error(fault);
-            await also({ name: `${name}-${number}-${fault.kind}`, fault, durationMs: eachMs }, ended);
+            await injectNested({ name: `${name}-${number}-${fault.kind}`, fault, durationMs: eachMs }, ended);
             await delay(restMs, undefined, { signal: ended }).catch(() => undefined);
           }
         },
@@ -79,25 +80,25 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
   };
 }
 
-/** A fault that this cluster can have, or why none could be drawn. */
-function draw(
+/** Returns a random fault that this cluster supports, or the reason why there is none. */
+function randomFault(
   all: readonly FaultKind[],
   weights: Nemesis["kinds"],
   { members, builds }: { readonly members: number; readonly builds: ClusterBuilds },
-  chance: Prng,
+  prng: Prng,
 ): Fault | string {
   let reason: string | null = null;
   for (let tries = 0; tries < TRIES; tries++) {
-    const kind = pick(all, weights, chance);
-    const settings = kind.settings.parse(randomSettings(chance, kind)) as object;
+    const kind = pick(all, weights, prng);
+    const settings = kind.settings.parse(randomSettings(prng, kind)) as object;
     reason = kind.refuse?.(settings, builds) ?? null;
     if (reason === null && (kind.minMembers?.(settings) ?? 1) <= members) return { kind: kind.name, ...settings };
   }
-  return reason ?? `none of these kinds can be had here, with ${members} members`;
+  return reason ?? `none of these kinds of fault is possible with ${members} members`;
 }
 
-function pick(kinds: readonly FaultKind[], weights: Nemesis["kinds"], chance: Prng): FaultKind {
-  let left = chance.float() * kinds.reduce((sum, kind) => sum + weightOf(kind, weights), 0);
+function pick(kinds: readonly FaultKind[], weights: Nemesis["kinds"], prng: Prng): FaultKind {
+  let left = prng.float() * kinds.reduce((sum, kind) => sum + weightOf(kind, weights), 0);
   const found = kinds.find((kind) => {
     left -= weightOf(kind, weights);
     return left < 0;
@@ -106,6 +107,6 @@ function pick(kinds: readonly FaultKind[], weights: Nemesis["kinds"], chance: Pr
 }
 
 function weightOf({ name, memberFlags, diskNeeds, spares }: FaultKind, weights: Nemesis["kinds"]): number {
-  const isReady = memberFlags === undefined && diskNeeds === undefined && spares === undefined;
-  return weights === undefined ? Number(isReady) : (weights[name] ?? 0);
+  const needsNoSetup = memberFlags === undefined && diskNeeds === undefined && spares === undefined;
+  return weights === undefined ? Number(needsNoSetup) : (weights[name] ?? 0);
 }

@@ -1,4 +1,7 @@
 /** The fault `partition`: isolates one member or a group from the other members. */
+import { withKeyAliases } from "../../plan/aliases.ts";
+import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
+import { memberText, unknownMember, wordOrMember } from "../members/choose.ts";
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
 import { cutMode } from "../network/cut.ts";
@@ -10,23 +13,31 @@ interface Partition extends PartitionSettings {
   readonly isolate: GroupChoice;
 }
 
-const settings: z.ZodType<Partition> = z
-  .strictObject({
-    isolate: z
-      .enum(GROUP_CHOICES)
-      .describe("A minority is cut off as a group; of a majority each member alone, so that nobody has a quorum."),
+const group = z
+  .array(z.enum(memberNames(MEMBERS_MAX)))
+  .min(1)
+  .refine((names) => new Set(names).size === names.length, "must not list a member twice");
+
+const settings: z.ZodType<Partition> = withKeyAliases(
+  z.strictObject({
+    isolate: z.union([group, wordOrMember(GROUP_CHOICES)]).meta({
+      examples: [...GROUP_CHOICES],
+      description:
+        "A role, a member's name, or a group. A `minority` or a list such as `[n1, n2]` stays connected internally. Each member of a `majority` is isolated alone, so that no quorum remains.",
+    }),
     as: cutMode,
-    way: z
+    direction: z
       .enum(["in", "out"])
       .optional()
-      .describe("Only what the cut members get from the others, or send to them; both by itself."),
+      .describe("Block only the traffic to (`in`) or from (`out`) the isolated members. Default: both directions."),
     every,
-  })
-  .transform((read, context) => {
-    if (read.way !== undefined && (read.as ?? "silence") !== "silence")
-      context.addIssue({ code: "custom", path: ["way"], message: "one way alone can only be silent" });
-    return withEvery(read);
-  });
+  }),
+  { direction: "way" },
+).transform((read, context) => {
+  if (read.way !== undefined && (read.as ?? "silence") !== "silence")
+    context.addIssue({ code: "custom", path: ["direction"], message: "a one-way partition requires `as: drop`" });
+  return withEvery(read);
+});
 
 /** By default connections stay open and all data on them is dropped, as when a cable is pulled. */
 export const PARTITION: FaultKind<Partition> = {
@@ -35,16 +46,23 @@ export const PARTITION: FaultKind<Partition> = {
   settings,
   // The remaining members must have a quorum.
   minMembers: () => 3,
+  validate({ isolate: choice }, plan) {
+    if (typeof choice === "string") return unknownMember(choice, plan, "isolate");
+    const unknown = choice.flatMap((name, i) => unknownMember(name, plan, "isolate", i));
+    if (unknown.length > 0 || choice.length < plan.members) return unknown;
+    return [{ path: ["isolate"], message: "must leave at least one member on the other side" }];
+  },
   async inject({ isolate: choice, ...how }, context) {
     const isolation = await isolate(choice, how.way ?? null, context);
     const { members } = isolation;
     const direction = how.way === undefined ? "both directions" : how.way === "in" ? "inbound only" : "outbound only";
     const apart = choice === "majority" ? "each cut off" : "cut off";
     const others = members.length === 1 ? "its peers" : "the others";
-    return await injectPartition(
+    const who = typeof choice === "string" ? memberText(choice, members.join(", ")) : choice.join(", ");
+return await injectPartition(
       isolation,
       how,
-      `${choice} ${members.join(", ")} ${apart} from ${others}, ${direction}`,
+      `${who} ${apart} from ${others}, ${direction}`,
       context,
     );
   },

@@ -1,10 +1,10 @@
 /** The fault `pause`: freezes a member, like a long GC pause or a suspended VM. */
 import { z } from "zod";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
 import { hold } from "../holds.ts";
-import { chooseMember } from "../members/choose.ts";
+import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 
 /**
  * Uses SIGSTOP or the container's freezer. The kernel still accepts connections, and the member's clocks jump on
@@ -13,9 +13,10 @@ import { chooseMember } from "../members/choose.ts";
 export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   name: "pause",
   description: "Freezes a member's process (SIGSTOP). Its connections stay open and its clock keeps running.",
-  settings: z.strictObject({ member: z.enum(MEMBER_CHOICES) }),
+  settings: z.strictObject({ member: oneMember }),
   // The remaining members must have a quorum.
   minMembers: () => 3,
+  validate: validateMember,
   async inject({ member: choice }, context) {
     const { cluster } = context;
     const member = await chooseMember(choice, context);
@@ -25,7 +26,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
     await cluster.pause(member);
     return {
       members: [member],
-      description: `${choice} ${member} paused; its connections stay open`,
+      description: `${memberText(choice, member)} paused; its connections stay open`,
       verify: () => proveSilent(cluster, member),
       // Silence is not proof enough: a member that has exited or is still restarting is silent too.
       verifyAtEnd: async () => {

@@ -1,4 +1,5 @@
 /** The fault `power-loss`: kills members and discards what their file systems had not synced. */
+import { validateMember } from "../members/choose.ts";
 import type { FaultKind } from "../fault.ts";
 import { type TakeDownSettings, takeDown, takeDownSettings } from "../members/down.ts";
 
@@ -14,6 +15,7 @@ export const POWER_LOSS: FaultKind<TakeDownSettings> = {
     const why = whyNoDiskFault?.("power-loss") ?? null;
     return why === null ? null : `cannot simulate power loss: ${why}`;
   },
+  validate: validateMember,
   inject: (settings, context) =>
     takeDown(settings, "lost power", context, async (members) => {
       const bytes = await context.cluster.disks.cutPower(members);

@@ -2,9 +2,9 @@
 
 import { z } from "zod";
 import { initialMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
-import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
-import { chooseMember, shuffled } from "../members/choose.ts";
+import { chooseMember, memberText, oneOrAllMembers, validateMember, shuffled } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 
 interface ReplaceMember {
@@ -13,9 +13,7 @@ interface ReplaceMember {
 }
 
 const settings: z.ZodType<ReplaceMember> = z.strictObject({
-  member: z
-    .enum([...MEMBER_CHOICES, "all"])
-    .describe("`all`: each in its turn, as when their machines are replaced; Go etcd takes about 5 s for each."),
+  member: oneOrAllMembers.describe("The member to replace: its role, its name, or `all` for each in turn (about 5 s each with Go etcd)."),
   learner: z
     .boolean()
     .default(false)
@@ -28,13 +26,14 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   settings,
   minMembers: () => 3,
   refuse: (_, builds) => whyNoMembershipChange(builds),
+  validate: validateMember,
   async inject({ member: choice, learner }, context) {
     const { cluster, prng, interrupted, metric } = context;
     const names = initialMemberNames(cluster);
     const members = choice === "all" ? shuffled(names, prng) : [await chooseMember(choice, context, names)];
     const membership = new Membership(context);
     const replaced =
-      choice === "all" ? `members ${members.join(", ")} replaced one by one, each` : `${choice} ${members[0]} replaced`;
+      choice === "all" ? `members ${members.join(", ")} replaced one by one, each` : `${memberText(choice, members[0])} replaced`;
     return {
       members,
       description: `${replaced} by a new member with an empty disk${learner ? ", added as a learner" : ""}`,

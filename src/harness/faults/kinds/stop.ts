@@ -1,8 +1,8 @@
 /** The fault `stop`: shuts a member down gracefully. */
 import { z } from "zod";
-import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
-import { chooseMember } from "../members/choose.ts";
+import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 
 /** Uses SIGTERM, so a leader can transfer leadership first and the member flushes its state. */
@@ -10,8 +10,9 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
   name: "stop",
   description:
     "Stops a member gracefully (SIGTERM), as for host maintenance, and restarts it on its data directory when the fault ends.",
-  settings: z.strictObject({ member: z.enum(MEMBER_CHOICES) }),
+  settings: z.strictObject({ member: oneMember }),
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  validate: validateMember,
   async inject({ member: choice }, context) {
     const { cluster, undo, metric } = context;
     const member = await chooseMember(choice, context);
@@ -21,7 +22,7 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
     metric({ name: "ended after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
     return {
       members: [member],
-      description: `${choice} ${member} stopped`,
+      description: `${memberText(choice, member)} stopped`,
       verifyAtEnd: async () =>
         cluster.members.some(({ name, pid }) => name === member && pid !== null) ? `${member} is still running` : null,
     };

@@ -1,5 +1,6 @@
 /** The fault `upgrade`: a rolling upgrade or downgrade to another build. */
 
+import { withKeyAliases } from "../../plan/aliases.ts";
 import { z } from "zod";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
@@ -16,17 +17,17 @@ interface Upgrade {
   readonly back: boolean;
 }
 
-const settings: z.ZodType<Upgrade> = z.strictObject({
+const settings: z.ZodType<Upgrade> = withKeyAliases(z.strictObject({
   to: z.string().meta({
     title: "a target",
     examples: ["ts"],
     description: "The build to upgrade to, written like `target`: `etcd@3.7.3`.",
   }),
-  back: z
+  rollback: z
     .boolean()
     .default(false)
     .describe("Roll the members back, one by one, in the second half of the fault's duration."),
-});
+}), { rollback: "back" });
 
 /** The cluster runs mixed versions from the first restart to the last, and an older member may lead newer ones. */
 export const UPGRADE: FaultKind<Upgrade> = {
@@ -45,7 +46,7 @@ export const UPGRADE: FaultKind<Upgrade> = {
     const other = others.get(to) as ServerBuild;
     return {
       members,
-      description: `members restarted one by one with ${to}${back ? ", and back" : ""}: ${members.join(", ")}`,
+      description: `members restarted one by one with ${to}${back ? ", then rolled back" : ""}: ${members.join(", ")}`,
       async sustain(ended) {
         const durationMs = back ? context.durationMs / 2 : context.durationMs;
         const startMs = performance.now();

@@ -1,25 +1,66 @@
-/** Resolves a fault's `member` setting to a member of the running cluster. */
+/** A fault's `member` setting: its schema, its validation, and its resolution to a member of the running cluster. */
+import { z } from "zod";
 import type { Prng } from "../../../base/prng.ts";
-import type { MemberChoice } from "../../model/plan.ts";
+import { isMember } from "../../cluster/cluster.ts";
+import { MEMBER_ROLES, MEMBERS_MAX, type MemberChoice, type MemberName, memberNames, type Plan } from "../../model/plan.ts";
+import type { ValidationError } from "../../plan/text.ts";
 import type { FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 
+/** Accepts these words and any member's name. Random settings use only the `examples`, and so never a name. */
+export function wordOrMember<const Word extends string>(words: readonly Word[]): z.ZodType<Word | MemberName> {
+  return z.enum([...words, ...memberNames(MEMBERS_MAX)]).meta({ examples: [...words] });
+}
+
+export const oneMember: z.ZodType<MemberChoice> = wordOrMember(MEMBER_ROLES).describe(
+  "The affected member: its role when the fault starts, or its name.",
+);
+
+export const oneOrAllMembers: z.ZodType<MemberChoice | "all"> = wordOrMember([...MEMBER_ROLES, "all"]).describe(
+  "The affected member: its role when the fault starts, its name, or `all`.",
+);
+
+export function isMemberName(choice: string): choice is MemberName {
+  return /^n\d+$/.test(choice);
+}
+
+/** Returns an error at `path` if `choice` names a member that the plan's cluster does not have. */
+export function unknownMember(choice: string | null, plan: Plan, ...path: PropertyKey[]): readonly ValidationError[] {
+  const names = memberNames(plan.members);
+  if (choice === null || !isMemberName(choice) || names.includes(choice)) return [];
+  return [{ path, message: `no member is named ${choice}; the members are ${names.join(", ")}` }];
+}
+
+/** The `validate` of a fault with a `member` setting. */
+export function validateMember({ member }: { readonly member: string }, plan: Plan): readonly ValidationError[] {
+  return unknownMember(member, plan, "member");
+}
+
+/** Names a chosen member in a fault's description: "leader n2" if it was chosen by role, "member n2" if by name. */
+export function memberText(choice: string, member: string | undefined): string {
+  return `${isMemberName(choice) ? "member" : choice} ${member}`;
+}
+
 /**
- * The member a fault is meant for, as things stand now: the first that fits in an order of all members that was drawn
- * once, so that who leads does not shift what else is drawn. Rejects when nobody leads for long, so that nobody can
- * tell, or nobody fits. `preferred`: who of several that fit comes first.
+ * Resolves a role or name to a member. For a role, all members are shuffled and the first that fits is taken, so that
+ * the PRNG's later output does not depend on who leads; members in `preferred` come first. Rejects if no leader emerges
+ * or no member fits. A name needs no leader, and is returned even if that member is down.
  */
 export async function chooseMember(
   choice: MemberChoice,
   { cluster, prng, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
   preferred: readonly string[] = [],
 ): Promise<string> {
+  if (isMemberName(choice)) {
+    if (!isMember(cluster, choice)) throw new Error(`the cluster has no member ${choice}`);
+    return choice;
+  }
   const order = shuffled(
     cluster.members.map(({ name }) => name),
     prng,
   );
   const leader = await waitForLeader(cluster, interrupted);
-  if (leader === null) throw new Error(`there is no leader, so no ${choice} to choose`);
+  if (leader === null) throw new Error(`cannot choose the ${choice}: there is no leader`);
   const fitting = order
     .filter((name) => (name === leader.member) === (choice === "leader"))
     .toSorted((a, b) => Number(preferred.includes(b)) - Number(preferred.includes(a)));

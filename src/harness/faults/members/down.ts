@@ -1,10 +1,10 @@
 /** Takes members down for a fault, and restarts them once no fault holds them down. */
 import { z } from "zod";
 import type { LaunchedCluster } from "../../cluster/cluster.ts";
-import { MEMBER_CHOICES, type MemberChoice } from "../../model/plan.ts";
+import type { MemberChoice } from "../../model/plan.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
-import { chooseMember } from "./choose.ts";
+import { chooseMember, memberText, oneOrAllMembers } from "./choose.ts";
 
 export interface TakeDownSettings {
   readonly member: MemberChoice | "all";
@@ -12,7 +12,7 @@ export interface TakeDownSettings {
 
 /** The settings of `kill` and `power-loss`. */
 export const takeDownSettings: z.ZodType<TakeDownSettings> = z.strictObject({
-  member: z.enum([...MEMBER_CHOICES, "all"]),
+  member: oneOrAllMembers,
 });
 
 /**
@@ -33,7 +33,7 @@ export async function takeDown(
     const found = cluster.members.find(({ name, pid }) => members.includes(name) && pid !== null);
     return found === undefined ? null : `${found.name} is still running`;
   };
-  const who = choice === "all" ? "all members" : `${choice} ${members[0]}`;
+  const who = choice === "all" ? "all members" : memberText(choice, members[0]);
   return { members, description: `${who} ${how}`, verify: running, verifyAtEnd: running };
 }
 

@@ -1,5 +1,6 @@
 /** Cuts links at the proxies, and verifies the cut from the proxies' traffic counters. */
-import { z } from "zod";
+import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
+import type { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import type { TrafficJson } from "../../../toxiproxy/traffic.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
@@ -9,17 +10,21 @@ import { type DirectedLink, proxiesOf } from "./links.ts";
 import { probeLinks } from "./probe-link.ts";
 import { type PlacedToxic, putToxics, removeToxics } from "./toxics.ts";
 
-/** How a cut link behaves, in the spellings that plan.json stores. */
-export const CUT_MODES = ["silence", "refusal", "reset", "break"] as const;
-export type CutMode = (typeof CUT_MODES)[number];
+/** How a cut link behaves: each mode's name in plans, and the spelling that plan.json stores. */
+export const CUT_MODES = { drop: "silence", reject: "refusal", reset: "reset", truncate: "break" } as const;
+export type CutMode = (typeof CUT_MODES)[keyof typeof CUT_MODES];
 
 export const CUT_MODES_TEXT =
   "`drop`: data is silently discarded. `reject`: connections are refused. `reset`: connections are reset when data is sent. `truncate`: each connection is closed in the middle of a message.";
 
-export const cutMode: z.ZodOptional<z.ZodEnum<{ readonly [Way in CutMode]: Way }>> = z
-  .enum(CUT_MODES)
+export const cutMode: z.ZodOptional<z.ZodType<CutMode>> = enumWithAliases(CUT_MODES)
   .optional()
-  .describe(`\`silence\` by itself. ${CUT_MODES_TEXT}`);
+  .describe(`${CUT_MODES_TEXT} Default: \`drop\`.`);
+
+/** The suffix that names the mode in a fault's description. */
+export function cutModeText(as: CutMode): string {
+  return ` (${standardValue(CUT_MODES, as)})`;
+}
 
 /** Bytes that a connection carries before it is truncated: past the HTTP/2 and peer handshakes, and into a message. */
 const TRUNCATE_BYTES = { min: 200, max: 3000 } as const;

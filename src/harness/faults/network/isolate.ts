@@ -1,13 +1,14 @@
 /** Partition topologies: which directed member pairs are cut for an isolation, a bridge or a ring. */
 import type { Prng } from "../../../base/prng.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
-import type { MemberChoice } from "../../model/plan.ts";
+import type { MemberName } from "../../model/plan.ts";
 import type { FaultContext } from "../fault.ts";
 import { chooseMember, shuffled } from "../members/choose.ts";
 import { type DirectedLink, peerLinks } from "./links.ts";
 
 export const GROUP_CHOICES = ["leader", "follower", "minority", "majority"] as const;
-export type GroupChoice = (typeof GROUP_CHOICES)[number];
+/** A role, a random group, one member's name, or a list of names. */
+export type GroupChoice = (typeof GROUP_CHOICES)[number] | MemberName | readonly MemberName[];
 
 /** A partition of the cluster. */
 export interface Isolation {
@@ -18,7 +19,7 @@ export interface Isolation {
 }
 
 /**
- * Isolates one member, a minority or a majority. A minority stays connected internally; each member of a majority is
+ * Isolates one member or a group. A minority or a listed group stays connected internally; each member of a majority is
  * isolated alone, so that no quorum remains. `way` is the direction as the isolated members see it, or null for both.
  */
 export async function isolate(
@@ -26,11 +27,8 @@ export async function isolate(
   way: "in" | "out" | null,
   context: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
 ): Promise<Isolation> {
-  const all = context.cluster.members.map(({ name }) => name);
-  const quorum = Math.floor(all.length / 2) + 1;
-  const members = isOne(choice)
-    ? [await chooseMember(choice, context)]
-    : shuffled(all, context.prng).slice(0, choice === "minority" ? all.length - quorum : quorum);
+  
+  const members = await chooseGroup(choice, context);
   const apart = choice === "majority";
   // Spares are included, so that a member that joins during the partition cannot reach across it.
   const pairs = members.flatMap((inside) =>
@@ -45,8 +43,15 @@ export async function isolate(
   return { members, pairs: [...unique.values()] };
 }
 
-function isOne(choice: GroupChoice): choice is MemberChoice {
-  return choice === "leader" || choice === "follower";
+async function chooseGroup(
+  choice: GroupChoice,
+  context: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
+): Promise<readonly string[]> {
+  if (typeof choice !== "string") return await Promise.all(choice.map((name) => chooseMember(name, context)));
+  if (choice !== "minority" && choice !== "majority") return [await chooseMember(choice, context)];
+  const all = context.cluster.members.map(({ name }) => name);
+  const quorum = Math.floor(all.length / 2) + 1;
+  return shuffled(all, context.prng).slice(0, choice === "minority" ? all.length - quorum : quorum);
 }
 
 /**

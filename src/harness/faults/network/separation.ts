@@ -1,6 +1,6 @@
 /** Injects a partition between members, for `partition`, `bridge` and `ring`. */
 import type { ActiveFault, FaultContext } from "../fault.ts";
-import { Cut, type CutMode } from "./cut.ts";
+import { Cut, cutModeText, type CutMode } from "./cut.ts";
 import { flapText } from "./flap.ts";
 import { type Isolation, linksOf } from "./isolate.ts";
 
@@ -25,7 +25,7 @@ export async function injectPartition(
   await cut.place();
   return {
     members,
-    description: `${description}${as === "silence" ? "" : `, by ${as}`}${flapText(everyMs)}; clients still reach all members`,
+    description: `${description}${as === "silence" ? "" : cutModeText(as)}${flapText(everyMs)}; clients still reach all members`,
     ...cut.effect(everyMs),
   };
 }

@@ -1,4 +1,5 @@
 /** The workload `leases`: settings, validation and setup. */
+import { withKeyAliases } from "../../plan/aliases.ts";
 import { z } from "zod";
 import { duration } from "../../plan/duration.ts";
 import type { WorkloadKind } from "../kind.ts";
@@ -12,12 +13,11 @@ const KEEPALIVES_MAX = 500_000;
 /** Limits the history's size: each replacement adds two records. */
 const REPLACEMENTS_MAX = 100_000;
 
-const settings: z.ZodType<LeasePlan> = z
-  .strictObject({
+const settings: z.ZodType<LeasePlan> = withKeyAliases(z.strictObject({
     count: z.int().min(1).max(LEASES_MAX).describe("Number of leases."),
     ttl: duration.describe("TTL of each lease, in whole seconds."),
     keepAliveEvery: duration.describe("Interval between a lease's keepalives."),
-    through: z
+    via: z
       .enum(["any", "followers", "every"])
       .default("any")
       .describe(
@@ -26,8 +26,7 @@ const settings: z.ZodType<LeasePlan> = z
     replaceEvery: duration
       .describe("Revoke each lease after this long and grant a new one. Default: never.")
       .optional(),
-  })
-  .transform(({ count, ttl, keepAliveEvery, through, replaceEvery }, context): LeasePlan => {
+  }), { via: "through" }).transform(({ count, ttl, keepAliveEvery, through, replaceEvery }, context): LeasePlan => {
     if (ttl < 1000 || ttl % 1000 !== 0)
       context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
     if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
@@ -56,7 +55,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
     const tooMany = `${Math.ceil(keepalives)} keepalives in one run exceed the limit of ${KEEPALIVES_MAX}; use fewer leases or a longer keepAliveEvery`;
     return [
       ...(through === "followers" && members === 1
-        ? [{ path: ["leases", "through"], message: "a single member has no followers" }]
+        ? [{ path: ["leases", "via"], message: "a single member has no followers" }]
         : []),
       ...(keepalives > KEEPALIVES_MAX ? [{ path: ["leases", "count"], message: tooMany }] : []),
       ...(replacements > REPLACEMENTS_MAX

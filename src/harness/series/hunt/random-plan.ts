@@ -17,7 +17,7 @@ interface DrawnPhase {
   readonly duration: string;
   readonly open?: object;
   readonly closed?: object;
-  readonly ask?: string;
+  readonly via?: string;
 }
 
 /** What bugs of real stores that are known, and have plans of their own, keep out of these. */
@@ -157,7 +157,7 @@ export function drawPlan(prng: Prng, name: string, known: Avoided, kinds: Random
 
 function drawStarts(prng: Prng): object {
   const watchedKeys = prng.pick([{}, { watchedKeys: 1 }, { watchedKeys: 5 }]);
-  return { watchFrom: prng.pick(["next", "oldest", 100]), watchAgainEvery: prng.pick(["200ms", "1s"]), ...watchedKeys };
+  return { watchFrom: prng.pick(["next", "oldest", 100]), rewatchEvery: prng.pick(["200ms", "1s"]), ...watchedKeys };
 }
 
 /** The most that the clients can do. */
@@ -169,8 +169,8 @@ function rush(prng: Prng, name: string, avoided: Avoided): DrawnPhase {
 function steady(prng: Prng, members: number, ms: number, avoided: Avoided): DrawnPhase {
   const change = prng.pick<object>([{}, {}, { to: 600 }, { to: 100, steps: 3 }]);
   const open = { ratePerSecond: prng.pick([50, 300, 800]), ...change };
-  const ask = prng.pick(members === 1 ? ["any", "leader"] : ["any", "any", "leader", "follower"]);
-  return { name: "steady", open, ask, duration: `${ms}ms`, mix: drawMix(prng, avoided) };
+  const via = prng.pick(members === 1 ? ["any", "leader"] : ["any", "any", "leader", "follower"]);
+  return { name: "steady", open, via, duration: `${ms}ms`, mix: drawMix(prng, avoided) };
 }
 
 function drawMix(prng: Prng, { operations }: Avoided): Mix {
@@ -189,9 +189,9 @@ function drawApiServers(prng: Prng): object {
 
 function drawLeases(prng: Prng, members: number): object {
   const keepAliveEvery = prng.pick(["50ms", "300ms"]);
-  const through = prng.pick(members === 1 ? ["any", "every"] : ["any", "followers", "every"]);
+  const via = prng.pick(members === 1 ? ["any", "every"] : ["any", "followers", "every"]);
   const replaced = prng.below(3) === 0 ? { replaceEvery: "500ms" } : {};
-  return { count: 1 + prng.below(30), ttl: `${LEASE_SECONDS}s`, keepAliveEvery, through, ...replaced };
+  return { count: 1 + prng.below(30), ttl: `${LEASE_SECONDS}s`, keepAliveEvery, via, ...replaced };
 }
 
 function drawLocks(prng: Prng): object {

@@ -65,15 +65,15 @@ function phasesOf(place: Place, pace: number) {
     return { name, delayMs, ms, words: { name, duration: `${ms}ms`, ...load } };
   };
   // Who is cut off from the leader goes on writing, so that the leader's answers get old.
-  const ask = { "get-serializable": asked, "get-linearizable": asked, put: cut ? "follower" : "leader" };
+  const via = { "get-serializable": asked, "get-linearizable": asked, put: cut ? "follower" : "leader" };
   const steady = {
     open: { ratePerSecond: 1000 },
     mix: { "get-serializable": 45, "get-linearizable": 45, put: 10 },
-    ask,
-  };
+    via,
+};
   if (cut) return [phase(null, CUT_AFTER_MS + Math.round(CUT_MS * pace) + HEALED_MS, steady)];
   const most = READ_MODES.map((mode) =>
-    phase(mode, Math.round(MOST_MS * pace), { closed: { concurrency: 60 }, mix: { [`get-${mode}`]: 1 }, ask: asked }),
+    phase(mode, Math.round(MOST_MS * pace), { closed: { concurrency: 60 }, mix: { [`get-${mode}`]: 1 }, via: asked }),
   );
   return [...most, phase(null, Math.round(STEADY_MS * pace), steady)];
 }

@@ -1,3 +1,5 @@
+import { forEditors } from "../../plan/aliases.ts";
+import { jsonSchemaOf } from "../../plan/json-schema.ts";
 import { z } from "zod";
 import { durationError, parseDurationMs } from "../../../base/duration.ts";
 import type { Acceptance } from "../../model/suite-run.ts";
@@ -241,7 +243,7 @@ const suiteSchema = z
 
 /** JSON schema of a suite, for editors. */
 export function suiteJsonSchema(): object {
-  return { ...z.toJSONSchema(suiteSchema, { io: "input" }), patternProperties: { "^x-": {} } };
+  return { ...forEditors(jsonSchemaOf(suiteSchema)), patternProperties: { "^x-": {} } };
 }
 
 /** For "did you mean", which should suggest only the standard spellings. */

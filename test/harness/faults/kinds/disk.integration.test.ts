@@ -115,6 +115,6 @@ test("a disk fault that the target does not support is refused before the run, w
       { is, member: "leader" },
       { initial: own, others: new Map(), whyNoDiskFault: (each) => whyNoDiskFault(own, each) },
     ) ?? "none";
-  assert.match(refusal(etcd, "forgetful"), /^no forgetful disk: .*only this package's etcd-ts/);
+  assert.match(refusal(etcd, "forgetful"), /^no lossy disk: .*only this package's etcd-ts/);
   assert.match(refusal(other, "slow"), /^no slow disk: this target's syncs cannot be delayed/);
 });

@@ -110,7 +110,7 @@ test("a pause without effect is unproven", { timeout }, async (t) => {
 test("without a leader no member is paused, and there is nothing to heal", { timeout }, async (t) => {
   const { cluster, responds } = await setUp(t);
   const { effect, heal } = pause({ ...cluster, leader: async () => null }, "leader", AbortSignal.abort());
-  await assert.rejects(effect, /there is no leader, so no leader to choose/);
+  await assert.rejects(effect, /cannot choose the leader: there is no leader/);
   await heal();
   assert.ok(await responds());
 });

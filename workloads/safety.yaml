@@ -1,11 +1,11 @@
-# What a build has to withstand before its speed is compared: faultline compare.
-name: promises
-description: Clients meet on a few keys while the leader is cut off from its peers for three seconds.
+# The safety run that a build must pass before `faultline compare` measures its speed.
+name: safety
+description: Clients contend on a few keys during a 3 s leader partition.
 target: ts
 members: 3
 
 keys:
-  prefix: promises/
+  prefix: safety/
   count: 6
   valueBytes: 128
 
@@ -20,7 +20,7 @@ phases:
     duration: 500ms
     mix: { get-linearizable: 1, put: 1 }
     measured: false
-  # Few writes and many reads of few keys: a member that is a millisecond behind shows it.
+  # Many reads and few writes on a few keys expose a member that lags by even a millisecond.
   - name: steady
     open: { ratePerSecond: 1200, arrivals: poisson }
     duration: 9s

@@ -1,0 +1,261 @@
+/** The schema of a plan file: every key with its limits, default and description. */
+import { z } from "zod";
+import { OPERATION_CLASSES } from "../model/operations.ts";
+import { DEFAULT_KEYS, MEMBERS_MAX, type Phase, type Plan, RATE_MAX, RECIPIENTS, WATCH_STARTS } from "../model/plan.ts";
+import { withKeyAliases } from "./aliases.ts";
+import type { CheckSpec } from "./checks.ts";
+import { duration } from "./duration.ts";
+import { type FaultSpec, faultsSchema, type WrittenFault } from "./faults.ts";
+import { type JsonSchema, jsonSchemaOf } from "./json-schema.ts";
+import { parseTarget, type TargetSpecs, targetForms, whyNotTarget } from "./target.ts";
+import { type WorkloadSpec, workloadFields } from "./workloads.ts";
+
+const CONCURRENCY_MAX = 10_000;
+const STEPS_MAX = 100;
+const PROGRESS_MIN_MS = 5;
+const REWATCH_MIN_MS = 20;
+const REVISIONS_AHEAD_MAX = 1_000_000_000;
+const KEYS_MAX = 10_000_000;
+const VALUE_MAX_BYTES = 1 << 20;
+/** Leaves room for the operation id that makes each value unique. */
+const VALUE_MIN_BYTES = 16;
+const MEGABYTES_MAX = 1 << 20;
+const FLAG_MAX_LENGTH = 1000;
+/** The flags that faultline controls: a member's identity, directories, addresses, bootstrap and logging. */
+const RESERVED_FLAGS = /^(name|data-dir|wal-dir|config-file|log.*|(listen|advertise|initial|discovery)-.*)$/;
+const THRESHOLDS_MAX = 200;
+const THRESHOLD_MAX_LENGTH = 200;
+const NO_WEIGHT = "at least one weight must be above 0";
+
+/** The kinds of target, fault, workload and check that a plan may name. */
+export interface PlanKinds {
+  readonly targets: TargetSpecs;
+  readonly faults: readonly FaultSpec[];
+  readonly workloads: readonly WorkloadSpec[];
+  readonly checks: readonly CheckSpec[];
+  /** The plugin files that the kinds come from. A parsed plan names these, so that its run can be repeated. */
+  readonly pluginFiles?: readonly string[];
+}
+
+const targetSchema = (kinds: TargetSpecs) =>
+  z
+    .string()
+    .default("ts")
+    .describe(`The store under test: ${targetForms(kinds)}.`)
+    .transform((text, context) => {
+      const parsed = parseTarget(text, kinds);
+      if (parsed !== null) return parsed;
+      context.addIssue({ code: "custom", message: whyNotTarget(text, kinds) });
+      return z.NEVER;
+    });
+
+const count = (max: number, min = 1) => z.int().min(min).max(max);
+const rate = z.number().positive().max(RATE_MAX);
+const optionalInterval = (minMs: number) =>
+  duration
+    .refine((ms) => ms >= minMs, `must be at least ${minMs}ms`)
+    .nullable()
+    .prefault(null);
+
+const openLoop = z
+  .strictObject({
+    ratePerSecond: rate.describe("Requests per second, or the start of a ramp if `to` is set."),
+    arrivals: z.enum(["even", "poisson"]).default("poisson").describe("Evenly spaced arrivals, or a Poisson process."),
+    to: rate.describe("Ramp to this rate by the end of the phase. Default: a constant rate.").optional(),
+    steps: count(STEPS_MAX, 2).describe("Ramp in this many equally long steps. Default: a linear ramp.").optional(),
+  })
+  .refine(({ to, steps }) => steps === undefined || to !== undefined, { path: ["steps"], message: "requires `to`" });
+
+const phaseFields = z.strictObject({
+  name: z.string().min(1).max(60).describe("Unique in the plan. Faults and metric names refer to it."),
+  closed: z
+    .strictObject({ concurrency: count(CONCURRENCY_MAX).describe("Number of requests in flight.") })
+    .describe("Closed loop: each response triggers the next request. Measures maximum throughput.")
+    .optional(),
+  open: openLoop
+    .describe("Open loop: requests start on schedule, and latency counts from the scheduled start.")
+    .optional(),
+  duration: duration.describe("How long the phase starts requests."),
+  mix: z
+    .partialRecord(z.enum(OPERATION_CLASSES), z.number().nonnegative())
+    .describe("Relative weight of each class of operation."),
+  via: z
+    .union([z.partialRecord(z.enum(OPERATION_CLASSES), z.enum(RECIPIENTS)), z.enum(RECIPIENTS)])
+    .describe(
+      "The members that receive the requests, by their role at the start of the phase: one value, or one per class of operation. Default: `any`.",
+    )
+    .optional(),
+  measured: z
+    .boolean()
+    .default(true)
+    .describe("Set to false for a warm-up: its requests are recorded and checked, but excluded from the metrics."),
+});
+
+const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase, context): Phase => {
+  if ((phase.open === undefined) === (phase.closed === undefined)) {
+    context.addIssue({ code: "custom", message: "requires exactly one of `open` (a rate) and `closed` (a concurrency)" });
+    return z.NEVER;
+  }
+  if (Object.values(phase.mix).every((weight) => weight === 0)) {
+    context.addIssue({ code: "custom", path: ["mix"], message: NO_WEIGHT });
+    return z.NEVER;
+  }
+  const loop: Phase["loop"] =
+    phase.closed !== undefined
+      ? { kind: "closed", concurrency: phase.closed.concurrency }
+      : { kind: "open", ...(phase.open as NonNullable<typeof phase.open>) };
+  const { name, duration: durationMs, mix, ask, measured } = phase;
+  return { name, loop, durationMs, mix, ...(ask === undefined ? {} : { ask }), measured };
+});
+
+const valueSize = count(VALUE_MAX_BYTES, VALUE_MIN_BYTES);
+const valueSizes = z.union([
+  valueSize,
+  z
+    .record(z.string(), z.number().nonnegative())
+    .refine((weights) => Object.values(weights).some((weight) => weight > 0), NO_WEIGHT)
+    .refine(
+      (weights) => Object.keys(weights).every((size) => valueSize.safeParse(Number(size)).success),
+      `sizes must be whole numbers of bytes from ${VALUE_MIN_BYTES} to ${VALUE_MAX_BYTES}`,
+    ),
+]);
+
+const keysSchema = z.strictObject({
+  prefix: z
+    .string()
+    .min(1)
+    .max(100)
+    .default(DEFAULT_KEYS.prefix)
+    .describe("The prefix of every key. The store must have no keys under it when the run starts."),
+  count: count(KEYS_MAX).default(DEFAULT_KEYS.count).describe("Number of keys."),
+  distribution: z
+    .enum(["uniform", "zipfian", "hot", "sequential"])
+    .default(DEFAULT_KEYS.distribution)
+    .describe("How operations pick their key. `hot` sends 80 % of the operations to 20 % of the keys."),
+  valueBytes: valueSizes
+    .default(DEFAULT_KEYS.valueBytes)
+    .describe("The size of each value, or a map from sizes to relative weights."),
+  perRange: count(KEYS_MAX)
+    .describe("Number of keys that a `range` reads. Default: 1,000, or all keys if there are fewer.")
+    .optional(),
+});
+
+const clientFields = z.strictObject({
+  connectionsPerMember: count(100).default(1).describe("Connections to each member. They never fail over."),
+  deadline: duration.prefault("2s").describe("The request timeout. A write that times out has an unknown outcome."),
+  watchersPerMember: count(100, 0).default(1).describe("Watch streams on each member."),
+  progressEvery: optionalInterval(PROGRESS_MIN_MS).describe(
+    "Interval between each watcher's progress requests. Default: never.",
+  ),
+  rewatchEvery: optionalInterval(REWATCH_MIN_MS).describe(
+    "Interval at which each watcher cancels its watch and creates a new one. Default: never.",
+  ),
+  watchFrom: z
+    .union([z.enum(WATCH_STARTS), count(REVISIONS_AHEAD_MAX)])
+    .default("next")
+    .describe(
+      "Where each watch starts: after the last revision received (`next`), at the oldest uncompacted revision (`oldest`), or this many revisions in the future.",
+    ),
+  watchedKeys: count(KEYS_MAX)
+    .nullable()
+    .default(null)
+    .describe("Number of consecutive keys per watcher. Default: all keys, or half of them for every second watcher."),
+  users: count(100, 0)
+    .default(0)
+    .describe("Enables authentication with this many read-write users, assigned to the connections round-robin."),
+});
+
+const clientsSchema = withKeyAliases(clientFields, { rewatchEvery: "watchAgainEvery" }).transform(
+  ({ connectionsPerMember, deadline, watchersPerMember, progressEvery, watchAgainEvery, ...rest }) => ({
+    connectionsPerMember,
+    deadlineMs: deadline,
+    watchersPerMember,
+    progressEveryMs: progressEvery,
+    watchAgainEveryMs: watchAgainEvery,
+    ...rest,
+  }),
+);
+
+const resourcesSchema = z.strictObject({
+  cpus: z.number().positive().max(1024).nullable().default(null).describe("CPU limit, in cores."),
+  memoryMegabytes: count(MEGABYTES_MAX, 32).nullable().default(null).describe("Memory limit."),
+  dataMegabytes: count(MEGABYTES_MAX, 1)
+    .nullable()
+    .default(null)
+    .describe("Puts the data directory on a tmpfs of this size, which counts towards the memory limit."),
+});
+
+const flagsSchema = z.record(
+  z
+    .string()
+    .regex(/^[a-z][a-z0-9-]{0,79}$/, "must be an etcd flag without its leading dashes, such as snapshot-count")
+    .refine((name) => !RESERVED_FLAGS.test(name), "faultline sets this flag itself"),
+  z.union([z.string().max(FLAG_MAX_LENGTH), z.number(), z.boolean()]),
+);
+
+export const pluginPaths: z.ZodType<string[]> = z.array(z.string().min(1).max(4096)).max(20);
+
+const planSchema = (kinds: PlanKinds) =>
+  z.strictObject({
+    name: z
+      .string()
+      .regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be at most 40 lower-case letters, digits and dashes")
+      .describe("Names the run folder and the report, and identifies the plan in a suite's history."),
+    description: z.string().max(500).default("").describe("One sentence on what the plan does, shown in the report."),
+    target: targetSchema(kinds.targets),
+    runtime: z.enum(["process", "docker"]).default("process").describe("Run members as processes or as containers."),
+    proxy: z
+      .enum(["auto", "toxiproxy", "embedded"])
+      .default("auto")
+      .describe("Shopify's Toxiproxy or the embedded one. `auto` prefers Shopify's for containers only."),
+    members: count(MEMBERS_MAX).default(3).describe("Cluster size. The members are named n1, n2 and so on."),
+    resources: resourcesSchema
+      .default({ cpus: null, memoryMegabytes: null, dataMegabytes: null })
+      .describe("Limits for each member's container. Requires `runtime: docker`. Default: no limits."),
+    logLevel: z.enum(["info", "debug"]).default("info").describe("The members' log level."),
+    flags: flagsSchema.default({}).describe("Extra etcd flags for every member, such as `snapshot-count: 100`."),
+    plugins: pluginPaths
+      .describe("Plugin files, relative to the plan. They run only with `--trust`, or if `--plugin` names them too.")
+      .optional(),
+    seed: z.int().nonnegative().describe("Seeds the load and the faults. Default: a random seed.").optional(),
+    keys: keysSchema.prefault({}).describe("The keys and values that the operations use."),
+    clients: clientsSchema.prefault({}).describe("Connections, timeouts, watchers and authentication."),
+    ...workloadFields(kinds.workloads),
+    phases: z.array(phaseSchema).min(1).max(50).describe("The stages of the load, which run in order."),
+    thresholds: z
+      .array(z.string().max(THRESHOLD_MAX_LENGTH))
+      .max(THRESHOLDS_MAX)
+      .default([])
+      .describe("Pass/fail criteria on metrics, such as `put.steady.p99 < 50ms`."),
+    faults: faultsSchema(kinds.faults).describe("The faults to inject, each during one phase."),
+    checks: z
+      .array(z.enum(kinds.checks.map(({ name }) => name)))
+      .min(1)
+      .describe("The consistency checks to run on the history. Default: all that apply to the plan.")
+      .optional(),
+  });
+
+/** A plan file as parsed, before the seed, the checks and the faults' names and times are filled in. */
+export type WrittenPlan = { [Key in keyof Plan as Exclude<Key, "seed" | "checks" | "faults">]: Plan[Key] } & {
+  readonly seed?: number | undefined;
+  readonly checks?: readonly string[] | undefined;
+  readonly faults: readonly WrittenFault[];
+};
+
+export interface PlanSchemas {
+  readonly parser: z.ZodType<WrittenPlan>;
+  /** In standard spellings, with faultline's own keywords. */
+  readonly json: JsonSchema;
+}
+
+const SCHEMAS = new WeakMap<PlanKinds, PlanSchemas>();
+
+/** The plan's schemas for these kinds, built once per registry. */
+export function planSchemas(kinds: PlanKinds): PlanSchemas {
+  const known = SCHEMAS.get(kinds);
+  if (known !== undefined) return known;
+  const parser = planSchema(kinds);
+  const schemas = { parser, json: jsonSchemaOf(parser) };
+  SCHEMAS.set(kinds, schemas);
+  return schemas;
+}
