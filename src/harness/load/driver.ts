@@ -1,4 +1,6 @@
 /** The load generator: owns the clients, watchers and workloads of a run, and drives them through its phases. */
+import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
+import { finalReadSource } from "./final-reads.ts";
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
@@ -19,7 +21,7 @@ import { type Client, clientPicker, routesByRole } from "./clients.ts";
 import { type KeyPicker, Keys, keyPicker } from "./keys.ts";
 import type { WorkloadKind } from "./kind.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
-import { GET_LINEARIZABLE, KvWorkload, PUT_KIND } from "./kv.ts";
+import { KvWorkload, PUT_KIND } from "./kv.ts";
 import { Link } from "./link.ts";
 import { type ClientPicker, type LaneSource, type LoopOptions, runLanes, runOpenLoop } from "./loops.ts";
 import { reasonOf } from "./outcomes.ts";
@@ -34,11 +36,7 @@ const FINAL_DEADLINE_NS = 5e9;
 /** Upper bound for the final reads, even if they keep making progress. */
 const FINAL_TIMEOUT_MS = 120_000;
 const POLL_MS = 10;
-/**
- * A store that drops events may drop a fence's event too. Fences are limited, since each adds to a slow watcher's
- * backlog.
- */
-const FENCES_MAX = 3;
+
 const LARGE_IN_FLIGHT_MAX = 2;
 /** Maximum wait for a leader at the start of a phase that routes operations by role. */
 const LEADER_TIMEOUT_MS = 5000;
@@ -68,12 +66,7 @@ export interface LoadOptions {
   readonly openMs?: number;
 }
 
-export interface CatchUpOptions {
-  /** Timeout for the whole wait. Default: `idleMs`. */
-  readonly timeoutMs?: number;
-  /** After this long without an event, a key of each lagging watcher is written. Default: never. */
-  readonly fenceAfterMs?: number;
-}
+
 
 /** The record of one phase. Operations started between `startNs` and `stopNs`, and all had finished by `endNs`. */
 export interface PhaseRun {
@@ -305,40 +298,21 @@ export class LoadDriver {
     idleMs: number,
     through: readonly string[] = this.#options.members.map(({ name }) => name),
   ): Promise<PhaseRun> {
-    const members = this.#options.members.length;
-    const keys = this.#keys.count;
-    const isIncluded = (member: number): boolean =>
-      through.includes((this.#options.members[member] as LoadMember).name);
-    const next = Array.from({ length: members }, (_, member) => (isIncluded(member) ? 0 : keys));
-    const { clock } = this.#options;
+    const { members, clock } = this.#options;
+    const included = members.map(({ name }) => through.includes(name));
     const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs: FINAL_TIMEOUT_MS });
-    const source: LaneSource = {
-      client: 0,
-      kind: GET_LINEARIZABLE,
-      key: 0,
-      next: (lane) => {
-        const nowMs = clock.monotonicMs();
-        deadline.observe(this.#calls.tally.ok, nowMs);
-        if (deadline.isExpired(nowMs)) return false;
-        // The lanes of a member that has finished move on to the other members.
-        for (let turn = 0; turn < members; turn++) {
-          const member = (lane + turn) % members;
-          if ((next[member] as number) >= keys) continue;
-          source.client = member;
-          source.key = next[member] as number;
-          next[member] = source.key + 1;
-          return true;
-        }
-        return false;
-      },
-    };
+    const source = finalReadSource(this.#keys.count, included, () => {
+      const nowMs = clock.monotonicMs();
+      deadline.observe(this.#calls.tally.ok, nowMs);
+      return deadline.isExpired(nowMs);
+    });
     // The plan's deadline may be too short for any response, and these reads must succeed.
     this.#calls.deadlineNs = Math.max(this.#calls.deadlineNs, FINAL_DEADLINE_NS);
     return this.#measure(FINAL_PHASE, this.#options.plan.phases.length, idleMs, async (options) => {
       // Wait for broken connections to be redialled, but leave half of the time for reading in case a member is gone.
-      const isConnected = ({ connection }: Link, i: number): boolean => connection !== null || !isIncluded(i % members);
+      const isConnected = ({ connection }: Link, i: number): boolean => connection !== null || !included[i % members.length];
       await this.#until(idleMs / 2, () => this.#links.every(isConnected));
-      await runLanes(options, FINAL_LANES_PER_MEMBER * members, source, Number.POSITIVE_INFINITY);
+      await runLanes(options, FINAL_LANES_PER_MEMBER * members.length, source, Number.POSITIVE_INFINITY);
       return 0;
     });
   }
@@ -352,37 +326,14 @@ export class LoadDriver {
    * Waits until every watcher, except those on `down` members, has received the latest change of its keys. Gives up
    * after `idleMs` without an event. Returns whether all watchers have caught up.
    */
-  async watchersCaughtUp(
-    idleMs: number,
-    down: readonly string[] = [],
-    { timeoutMs = idleMs, fenceAfterMs = Number.POSITIVE_INFINITY }: CatchUpOptions = {},
-  ): Promise<boolean> {
-    for (const watcher of this.#watchers) watcher.stopRewatching();
+  watchersCaughtUp(idleMs: number, down: readonly string[] = [], options: CatchUpOptions = {}): Promise<boolean> {
     const { members, clock, signal } = this.#options;
     const isDown = (watcher: number): boolean => down.includes((members[watcher % members.length] as LoadMember).name);
-    const lagging = (): readonly number[] =>
-      this.#watchers.flatMap((watcher, i) => (isDown(i) || watcher.hasCaughtUp ? [] : [i]));
-    const untilMs = clock.monotonicMs() + timeoutMs;
-    let reached = 0;
-    let fences = 0;
-    // Counted in polls rather than by the clock, so that a stall of this process is not blamed on the store.
-    for (let silentMs = 0; lagging().length > 0; silentMs += POLL_MS) {
-      const seen = this.#watchers.reduce((sum, { seenRevision }) => sum + seenRevision, 0);
-      if (seen > reached) [reached, silentMs] = [seen, 0];
-      if (silentMs >= idleMs || clock.monotonicMs() >= untilMs || signal.aborted) break;
-      if (silentMs >= fenceAfterMs && fences++ < FENCES_MAX) {
-        await this.#fence(lagging());
-        silentMs = 0;
-      }
-      await this.#pause();
-    }
-    return this.#watchers.every((watcher) => watcher.hasCaughtUp);
+    const fence = (watchers: readonly number[]): Promise<void> => this.#fence(watchers);
+    return waitForWatchers(this.#watchers, { ...options, idleMs, clock, signal, isDown, fence });
   }
 
-  /**
-   * Writes one key of each of these watchers. Silence cannot tell a late event from a dropped one, but a later event
-   * can: it arrives either after the missing ones, or across a gap that the watch check reports.
-   */
+  /** Puts the first key of each of these watchers, through its own member, and waits for the outcomes. */
   async #fence(watchers: readonly number[]): Promise<void> {
     const { members, plan } = this.#options;
     const clientOfKey = new Map(watchers.map((i) => [(this.#watchers[i] as Watcher).firstKey, i % members.length]));

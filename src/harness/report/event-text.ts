@@ -1,3 +1,4 @@
+import { faultMetricLabel } from "./fault-metric-labels.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCounts, formatDuration, formatFaultFigure } from "./format.ts";
 
@@ -28,7 +29,7 @@ export function eventText(event: RunEvent): string {
     case "fault-healed":
       return `fault ${event.fault} healed`;
     case "fault-measured":
-      return `fault ${event.fault}: ${event.figures.map((each) => `${each.name} ${formatFaultFigure(each)}`).join(", ")}`;
+      return `fault ${event.fault}: ${event.figures.map((each) => `${faultMetricLabel(each.name)} ${formatFaultFigure(each)}`).join(", ")}`;
     case "round-trips": {
       const trips = Object.entries(event.membersNs).map(
         ([name, ns]) => `${name} ${ns === null ? "none" : formatDuration(ns)}`,

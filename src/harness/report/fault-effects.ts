@@ -1,3 +1,4 @@
+import { faultMetricLabel } from "./fault-metric-labels.ts";
 import type { FaultMetric, RunEvent } from "../model/events.ts";
 import { faultSpans } from "./chart-parts.ts";
 import { formatDuration, formatFaultFigure, formatMoment } from "./format.ts";
@@ -29,5 +30,5 @@ function effect(fault: string, events: readonly RunEvent[]): Html {
 }
 
 function figureText(figure: FaultMetric, i: number): Html {
-  return html`${i === 0 ? "" : " · "}${figure.name} <b>${formatFaultFigure(figure)}</b>`;
+  return html`${i === 0 ? "" : " · "}${faultMetricLabel(figure.name)} <b>${formatFaultFigure(figure)}</b>`;
 }

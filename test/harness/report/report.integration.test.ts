@@ -108,7 +108,7 @@ test("thresholds come first, then the verdict, then charts, and what each fault 
     `${places}`,
   );
   assert.match(page, /<td>partition<\/td><td>16\.000 s<\/td><td>5\.00 s<\/td>/);
-  assert.match(page, /held back <b>1\.25 MB<\/b> · new leader after <b>1\.40 s<\/b>/);
+  assert.match(page, /blocked <b>1\.25 MB<\/b> · new leader after <b>1\.40 s<\/b>/);
 });
 
 test("figures of a busy machine are called indicative only, and stale serializable reads no failure", async () => {

@@ -1,0 +1,20 @@
+/** Display labels for the built-in faults' metrics, whose names in events.jsonl are fixed by earlier releases. */
+const LABELS: ReadonlyMap<string, string> = new Map([
+  ["a sync took", "mean fsync"],
+  ["back after", "serving after"],
+  ["both builds together", "mixed versions for"],
+  ["ended after", "exited after"],
+  ["ended by itself after", "exited after"],
+  ["handovers", "leadership transfers"],
+  ["handovers that failed", "failed leadership transfers"],
+  ["held back", "blocked"],
+  ["longest without a write", "longest write outage"],
+  ["lost", "unsynced data lost"],
+  ["room again after", "recovered after"],
+  ["room taken", "space filled"],
+  ["slowest handover", "slowest leadership transfer"],
+]);
+
+export function faultMetricLabel(name: string): string {
+  return LABELS.get(name) ?? name;
+}
