@@ -62,12 +62,14 @@ export function pages(): readonly { readonly file: string; readonly text: string
 
 function section(name: string, description: string, schema: Schema | undefined): string {
   const { properties = {}, required = [] } = schema ?? {};
-  const rows = Object.entries(properties).filter(([, each]) => each.deprecated !== true).map(([setting, each]) => [
-    `\`${setting}\``,
-    valuesOf(each),
-    defaultOf(each, required.includes(setting)),
-    nonNull(each).description ?? each.description ?? "",
-  ]);
+  const rows = Object.entries(properties)
+    .filter(([, each]) => each.deprecated !== true)
+    .map(([setting, each]) => [
+      `\`${setting}\``,
+      valuesOf(each),
+      defaultOf(each, required.includes(setting)),
+      nonNull(each).description ?? each.description ?? "",
+    ]);
   return `### ${name}\n\n${description}\n\n${table(["setting", "values", "default", "description"], rows)}`;
 }
 
@@ -80,7 +82,11 @@ function valuesOf(schema: Schema): string {
   const { type, title } = nonNull(schema);
   const words = wordsOf(schema);
   if (title !== undefined) return title;
-  if (words.length > 0) return words.map((word) => `\`${word}\``).join(", ").replace(/`n1`, .*, (`n\d`)/, "`n1` to $1");
+  if (words.length > 0)
+    return words
+      .map((word) => `\`${word}\``)
+      .join(", ")
+      .replace(/`n1`, .*, (`n\d`)/, "`n1` to $1");
   return { integer: "a whole number", number: "a number", string: "a duration" }[type ?? ""] ?? type ?? "";
 }
 

@@ -1,7 +1,7 @@
 /** Checks that no lease expires before its acknowledged TTL has passed. */
 import type { LeaseRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
-import { lacksLoad } from "../plan/checks.ts";
+import { lacksWorkload } from "../plan/checks.ts";
 import { count, duration, Findings, timestamp } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 
@@ -25,7 +25,7 @@ export const LEASE: CheckKind = {
   label: "Leases",
   description: "No lease expires within its TTL of the start of its last acknowledged keepalive.",
   whenEmpty: "No keepalive was acknowledged",
-  whyNotApplicable: (plan) => lacksLoad(plan, "leases"),
+  whyNotApplicable: (plan) => lacksWorkload(plan, "leases"),
   check: ({ leases }, { leases: planned }) => checkLease(leases, { planned }),
 };
 

@@ -2,7 +2,7 @@
 import { Operations } from "../history/operations.ts";
 import type { CompactionRecord, ListRecord, OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
-import { asksFor, lacksLoad } from "../plan/checks.ts";
+import { hasOperation, lacksWorkload } from "../plan/checks.ts";
 import { anomalies, content, count, describe, Findings, timestamp } from "./findings.ts";
 import { WriteIndex } from "./index/key-writes.ts";
 import { rowsWhere } from "./index/rows.ts";
@@ -27,7 +27,7 @@ export const LISTS: CheckKind = {
   description:
     "Every multi-key read returns a consistent snapshot, and only compacted revisions are rejected as compacted.",
   whenEmpty: "No list request succeeded",
-  whyNotApplicable: (plan) => (asksFor(plan, "look-back") ? null : lacksLoad(plan, "kubernetes")),
+  whyNotApplicable: (plan) => (hasOperation(plan, "look-back") ? null : lacksWorkload(plan, "kubernetes")),
   check: ({ operations, lists = [], compactions = [], header: { initialRevision } }, { hasUnrecordedCompactions }) =>
     checkLists(operations, lists, compactions, { initialRevision, hasUnrecordedCompactions: hasUnrecordedCompactions }),
 };

@@ -1,7 +1,7 @@
 /** Checks mutual exclusion and FIFO order in etcd's Lock service. */
 import type { LeaseRecord, LockRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
-import { lacksLoad } from "../plan/checks.ts";
+import { lacksWorkload } from "../plan/checks.ts";
 import { anomalies, count, Findings, timestamp } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { untilNs } from "./lease.ts";
@@ -12,7 +12,7 @@ export const LOCK: CheckKind = {
   description:
     "A lock is granted only to the first waiter, only while its lease is alive, and never to two holders with live leases.",
   whenEmpty: "No granted lock's wait queue could be read",
-  whyNotApplicable: (plan) => lacksLoad(plan, "locks"),
+  whyNotApplicable: (plan) => lacksWorkload(plan, "locks"),
   check: ({ locks = [], leases }) => checkLocks(locks, leases),
 };
 

@@ -3,7 +3,7 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
-import { asksForAny } from "../plan/checks.ts";
+import { hasAnyOperation } from "../plan/checks.ts";
 import { anomalies, count, describe, describeResponse, Findings, timestamp } from "./findings.ts";
 import { WriteIndex } from "./index/key-writes.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "./index/rows.ts";
@@ -25,7 +25,7 @@ export const SERIALIZABLE: CheckKind = {
     "Serializable reads may be stale, but match the store at their revision and are monotonic for each client and member.",
   whenEmpty: "No serializable read succeeded",
   whyNotApplicable: () => null,
-  isIdle: (plan) => !asksForAny(plan, ({ serializable }) => serializable),
+  isIdle: (plan) => !hasAnyOperation(plan, ({ serializable }) => serializable),
   check: ({ operations, header: { initialRevision, exclusive = true } }, { isFullyLinearizable }) =>
     checkSerializable(operations, { initialRevision, exclusive, isFullyLinearizable: isFullyLinearizable() }),
 };

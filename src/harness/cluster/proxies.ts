@@ -1,5 +1,5 @@
-import { memberNames } from "../model/plan.ts";
 import type { Ports } from "../host/ports.ts";
+import { memberNames } from "../model/plan.ts";
 
 /** One proxy to be created. */
 export interface ProxySpec {

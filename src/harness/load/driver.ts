@@ -1,6 +1,5 @@
 /** The load generator: owns the clients, watchers and workloads of a run, and drives them through its phases. */
-import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
-import { finalReadSource } from "./final-reads.ts";
+
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
@@ -17,7 +16,9 @@ import { FINAL_PHASE } from "../model/history.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { Calls, NO_LANE, type Tally } from "./calls.ts";
+import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
 import { type Client, clientPicker, routesByRole } from "./clients.ts";
+import { finalReadSource } from "./final-reads.ts";
 import { type KeyPicker, Keys, keyPicker } from "./keys.ts";
 import type { WorkloadKind } from "./kind.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
@@ -65,8 +66,6 @@ export interface LoadOptions {
   /** Timeout for connecting to all members and creating all watches. Default: 10 s. */
   readonly openMs?: number;
 }
-
-
 
 /** The record of one phase. Operations started between `startNs` and `stopNs`, and all had finished by `endNs`. */
 export interface PhaseRun {
@@ -310,7 +309,8 @@ export class LoadDriver {
     this.#calls.deadlineNs = Math.max(this.#calls.deadlineNs, FINAL_DEADLINE_NS);
     return this.#measure(FINAL_PHASE, this.#options.plan.phases.length, idleMs, async (options) => {
       // Wait for broken connections to be redialled, but leave half of the time for reading in case a member is gone.
-      const isConnected = ({ connection }: Link, i: number): boolean => connection !== null || !included[i % members.length];
+      const isConnected = ({ connection }: Link, i: number): boolean =>
+        connection !== null || !included[i % members.length];
       await this.#until(idleMs / 2, () => this.#links.every(isConnected));
       await runLanes(options, FINAL_LANES_PER_MEMBER * members.length, source, Number.POSITIVE_INFINITY);
       return 0;

@@ -16,13 +16,13 @@ export interface CheckSpec {
 }
 
 /** The default for a plan's `checks`: all that apply to it. */
-export function checksByDefault(plan: Plan, kinds: readonly CheckSpec[]): readonly string[] {
+export function defaultChecks(plan: Plan, kinds: readonly CheckSpec[]): readonly string[] {
   return kinds
     .filter((kind) => (kind.whyNotApplicable?.(plan) ?? null) === null && kind.isIdle?.(plan) !== true)
     .map(({ name }) => name);
 }
 
-export function checkMistakes(plan: Plan, kinds: readonly CheckSpec[]): readonly ValidationError[] {
+export function checkErrors(plan: Plan, kinds: readonly CheckSpec[]): readonly ValidationError[] {
   return plan.checks.flatMap((name, i) => {
     const reason = kinds.find((kind) => kind.name === name)?.whyNotApplicable?.(plan) ?? null;
     return reason === null ? [] : [{ path: ["checks", i], message: reason }];
@@ -30,23 +30,23 @@ export function checkMistakes(plan: Plan, kinds: readonly CheckSpec[]): readonly
 }
 
 /** Whether any phase's mix includes this class of operation. */
-export function asksFor({ phases }: Plan, name: OperationClass): boolean {
+export function hasOperation({ phases }: Plan, name: OperationClass): boolean {
   return phases.some(({ mix }) => (mix[name] ?? 0) > 0);
 }
 
 /** Whether any phase's mix includes an operation that `fits`. */
-export function asksForAny(plan: Plan, fits: (operation: Operation) => boolean): boolean {
-  return OPERATION_CLASSES.some((name) => fits(OPERATIONS[name]) && asksFor(plan, name));
+export function hasAnyOperation(plan: Plan, fits: (operation: Operation) => boolean): boolean {
+  return OPERATION_CLASSES.some((name) => fits(OPERATIONS[name]) && hasOperation(plan, name));
 }
 
 /** A `whyNotApplicable` for checks that need the workload `name`. */
-export function lacksLoad(plan: Plan & Readonly<Record<string, unknown>>, name: string): string | null {
-  return (plan[name] ?? null) === null ? `without ${name} there is nothing to check` : null;
+export function lacksWorkload(plan: Plan & Readonly<Record<string, unknown>>, name: string): string | null {
+  return (plan[name] ?? null) === null ? `requires the ${name} workload` : null;
 }
 
 /** A `whyNotApplicable` for checks that need writes. */
 export function lacksWrites(plan: Plan): string | null {
-  return asksForAny(plan, ({ request }) => request === "put")
+  return hasAnyOperation(plan, ({ request }) => request === "put")
     ? null
-    : "no phase's mix has a put or an update, so there is nothing to check";
+    : "requires a phase whose mix has a put or an update";
 }

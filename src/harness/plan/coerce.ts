@@ -13,7 +13,7 @@ type Container = Record<PropertyKey, unknown>;
  * to a string, `no` to a boolean, a single value to a list of one. An empty value counts as omitted, unless a number or
  * boolean is expected.
  */
-export function parseAsWanted<Schema extends z.ZodType>(
+export function parseLeniently<Schema extends z.ZodType>(
   schema: Schema,
   given: unknown,
   source: PlanText["source"],
@@ -22,7 +22,7 @@ export function parseAsWanted<Schema extends z.ZodType>(
   if (first.success) return first;
   const value: unknown = structuredClone(given);
   let changed = false;
-  for (const issue of first.error.issues.flatMap(nearest)) {
+  for (const issue of first.error.issues.flatMap(narrowUnionIssue)) {
     if (issue.code !== "invalid_type") continue;
     const key = issue.path.at(-1);
     const parent = issue.path.slice(0, -1).reduce((at, step) => (at as Container)[step], value) as Container;
@@ -40,11 +40,11 @@ export function parseAsWanted<Schema extends z.ZodType>(
  * Reduces a union's issue to the issues of its first alternative that accepts the input's type, or else of its first
  * alternative. Other issues are returned unchanged.
  */
-export function nearest(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] {
+export function narrowUnionIssue(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] {
   if (issue.code !== "invalid_union") return [issue];
   const isOtherType = (one: z.core.$ZodIssue): boolean => one.code === "invalid_type" && one.path.length === 0;
   const chosen = issue.errors.find((issues) => !issues.some(isOtherType)) ?? issue.errors[0] ?? [];
-  return chosen.flatMap((one) => nearest({ ...one, path: [...issue.path, ...one.path] }));
+  return chosen.flatMap((one) => narrowUnionIssue({ ...one, path: [...issue.path, ...one.path] }));
 }
 
 /** Returns the coerced value, null if the setting counts as omitted, or undefined if it cannot be coerced. */

@@ -5,7 +5,7 @@ import { durationError, parseDurationMs } from "../../base/duration.ts";
 const DURATION_MAX_MS = 24 * 3_600_000;
 
 /** A duration from 0s to 24h. */
-export const moment: z.ZodType<number, string> = z
+export const durationOrZero: z.ZodType<number, string> = z
   .string()
   .meta({ "x-duration": true })
   .transform((text, context) => {
@@ -16,4 +16,6 @@ export const moment: z.ZodType<number, string> = z
   });
 
 /** A duration from 1ms to 24h. */
-export const duration: z.ZodType<number, string> = moment.refine((ms) => ms > 0, { message: "must be at least 1ms" });
+export const duration: z.ZodType<number, string> = durationOrZero.refine((ms) => ms > 0, {
+  message: "must be at least 1ms",
+});

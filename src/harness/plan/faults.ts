@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import { FAULT_TRIGGERS, LEADER_CHANGE, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
-import { duration, moment } from "./duration.ts";
+import { duration, durationOrZero } from "./duration.ts";
 import { suggestion } from "./issues.ts";
 import type { ValidationError } from "./text.ts";
 
@@ -58,7 +58,7 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
           `Wait for a trigger, from which \`at\` counts: \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` (a member starts sending one to a peer), or the name of a fault that must heal first.`,
         )
         .optional(),
-      at: moment.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
+      at: durationOrZero.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
       duration: duration.describe("How long the fault lasts. Default: until the phase ends.").optional(),
     })
     .transform(({ name, phase, after, at, duration, ...byKind }, context): WrittenFault => {
@@ -91,7 +91,7 @@ export function plannedFaults(written: readonly WrittenFault[], phases: readonly
 }
 
 /** Checks each fault against the phases, the other faults and the cluster size. */
-export function faultMistakes(plan: Plan, kinds: readonly FaultSpec[]): readonly ValidationError[] {
+export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly ValidationError[] {
   const { faults, phases, members } = plan;
   const names = faults.map(({ name }) => name);
   return faults.flatMap((planned, i) => {

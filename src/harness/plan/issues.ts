@@ -1,11 +1,10 @@
 /** Turns a schema's issues into validation errors for people, with a suggestion for each misspelt key or value. */
-import { alternativesOf, isDuration, itemsOf, type JsonSchema, schemaAt } from "./json-schema.ts";
+
 import type { z } from "zod";
-import { nearest as nearestWord } from "../../base/nearest.ts";
-import { nearest } from "./coerce.ts";
+import { nearest } from "../../base/nearest.ts";
+import { narrowUnionIssue } from "./coerce.ts";
+import { alternativesOf, isDuration, itemsOf, type JsonSchema, schemaAt } from "./json-schema.ts";
 import type { ValidationError } from "./text.ts";
-
-
 
 const TYPE_NAMES: Readonly<Record<string, string>> = {
   number: "a number",
@@ -21,8 +20,8 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
 const SUGGESTED_MAX = 20;
 
 /** `schema` is the JSON schema of the whole file; the issues were reported with their input. */
-export function mistakesOf(issues: readonly z.core.$ZodIssue[], schema: object): readonly ValidationError[] {
-  return issues.flatMap(nearest).flatMap((issue, index): readonly ValidationError[] => {
+export function validationErrorsOf(issues: readonly z.core.$ZodIssue[], schema: object): readonly ValidationError[] {
+  return issues.flatMap(narrowUnionIssue).flatMap((issue, index): readonly ValidationError[] => {
     if (issue.code !== "unrecognized_keys") return [{ path: issue.path, message: messageOf(issue, schema) }];
     const keys = index < SUGGESTED_MAX ? keysAt(schema, issue.path) : [];
     // Points at each unknown key, not at the map around it.
@@ -44,7 +43,7 @@ export function suggestion(word: string, candidates: readonly string[]): string 
 function meantBy(word: string, candidates: readonly string[]): string | null {
   const plain = (text: string): string => text.toLowerCase().replaceAll(/[-_]/g, "");
   const begun = word.length < 3 ? [] : candidates.filter((one) => plain(one).startsWith(plain(word)));
-  return begun.length === 1 ? (begun[0] as string) : nearestWord(word, candidates);
+  return begun.length === 1 ? (begun[0] as string) : nearest(word, candidates);
 }
 
 function messageOf(issue: z.core.$ZodIssue, schema: JsonSchema): string {
@@ -80,7 +79,9 @@ function typeName({ expected, path }: z.core.$ZodIssueInvalidType, schema: JsonS
 function boundMessage(issue: { message: string; origin: string }, relation: string, limit: number | bigint): string {
   if (!/^Too (small|big)/.test(issue.message)) return issue.message;
   const unit = issue.origin === "string" ? "character" : issue.origin === "array" ? "item" : null;
-  return unit === null ? `must be ${relation} ${limit}` : `must have ${relation} ${limit} ${unit}${limit === 1 ? "" : "s"}`;
+  return unit === null
+    ? `must be ${relation} ${limit}`
+    : `must have ${relation} ${limit} ${unit}${limit === 1 ? "" : "s"}`;
 }
 
 function shown(input: unknown): string {
@@ -91,5 +92,7 @@ function shown(input: unknown): string {
 function keysAt(schema: JsonSchema, path: readonly PropertyKey[]): readonly string[] {
   const at = schemaAt(schema, path);
   const maps = alternativesOf(itemsOf(at) ?? at);
-  return [...new Set(maps.flatMap((one) => [...Object.keys(one.properties ?? {}), ...(one.propertyNames?.enum ?? [])]))];
+  return [
+    ...new Set(maps.flatMap((one) => [...Object.keys(one.properties ?? {}), ...(one.propertyNames?.enum ?? [])])),
+  ];
 }

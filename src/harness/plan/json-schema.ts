@@ -60,7 +60,8 @@ export function propertyOf(schema: JsonSchema | undefined, key: string): JsonSch
 /** The schema of the value at `path`. A single map may stand in the place of a list of one. */
 export function schemaAt(schema: JsonSchema | undefined, path: readonly PropertyKey[]): JsonSchema | undefined {
   return path.reduce(
-    (parent, step) => (typeof step === "number" ? itemsOf(parent) : propertyOf(itemsOf(parent) ?? parent, String(step))),
+    (parent, step) =>
+      typeof step === "number" ? itemsOf(parent) : propertyOf(itemsOf(parent) ?? parent, String(step)),
     schema,
   );
 }

@@ -4,8 +4,8 @@ import { readThresholds } from "../metrics/thresholds.ts";
 import type { Plan, ProxyChoice, Runtime, Target } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
 import { validatePlan } from "./plan.ts";
-import type { PlanKinds } from "./schema.ts";
 import { type Scale, scaled } from "./scale.ts";
+import type { PlanKinds } from "./schema.ts";
 import { readLaunchedTarget, readTarget } from "./target.ts";
 import { PlanError } from "./text.ts";
 

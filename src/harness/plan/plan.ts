@@ -5,26 +5,26 @@ import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { isExternal, type Plan } from "../model/plan.ts";
 import { forEditors, standardize } from "./aliases.ts";
-import { checkMistakes, checksByDefault } from "./checks.ts";
-import { parseAsWanted } from "./coerce.ts";
-import { faultMistakes, plannedFaults } from "./faults.ts";
-import { mistakesOf } from "./issues.ts";
+import { checkErrors, defaultChecks } from "./checks.ts";
+import { parseLeniently } from "./coerce.ts";
+import { faultErrors, plannedFaults } from "./faults.ts";
+import { validationErrorsOf } from "./issues.ts";
 import { type Fields, schemaAt } from "./json-schema.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
 import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
 import { whyNotLaunched } from "./target.ts";
 import { readPlanText, type ValidationError } from "./text.ts";
 import { settingsOf, workloadErrors } from "./workloads.ts";
-import { type PlanFrame, planYaml } from "./write.ts";
+import { type PlanYamlOptions, planYaml } from "./write.ts";
 
 /** The plan's `plugins` as written: they must be loaded before the rest can be parsed. Throws `PlanError`. */
 export function pluginsNamedIn(text: string, file: string): readonly string[] {
   const written = readPlanText(text, file);
   const schema = z.object({ plugins: pluginPaths.optional() });
   const { plugins } = (written.value ?? {}) as { readonly plugins?: unknown };
-  const parsed = parseAsWanted(schema, { plugins }, written.source);
+  const parsed = parseLeniently(schema, { plugins }, written.source);
   if (parsed.success) return parsed.data.plugins ?? [];
-  throw written.refusal([{ path: ["plugins"], message: "expected a list of at most 20 file paths" }]);
+  throw written.toError([{ path: ["plugins"], message: "expected a list of at most 20 file paths" }]);
 }
 
 /**
@@ -36,10 +36,10 @@ export function parsePlan(text: string, file: string, randomSeed: () => number, 
   const written = readPlanText(text, file);
   const standard = standardize(withoutExtensions(fromStoredPlan(written.value, json, kinds.targets)), json);
   const failure = (errors: readonly ValidationError[]): Error =>
-    written.refusal(errors.map(({ path, message }) => ({ path: standard.asWritten(path), message })));
+    written.toError(errors.map(({ path, message }) => ({ path: standard.asWritten(path), message })));
   if (standard.errors.length > 0) throw failure(standard.errors);
-  const parsed = parseAsWanted(parser, standard.value, written.source);
-  if (!parsed.success) throw failure(mistakesOf(parsed.error.issues, json));
+  const parsed = parseLeniently(parser, standard.value, written.source);
+  if (!parsed.success) throw failure(validationErrorsOf(parsed.error.issues, json));
   const { seed, faults, checks, plugins: _named, ...rest } = parsed.data;
   const { pluginFiles: plugins = [] } = kinds;
   const withoutChecks = {
@@ -49,7 +49,7 @@ export function parsePlan(text: string, file: string, randomSeed: () => number, 
     seed: seed ?? randomSeed(),
     checks: [],
   };
-  const plan: Plan = { ...withoutChecks, checks: checks ?? checksByDefault(withoutChecks, kinds.checks) };
+  const plan: Plan = { ...withoutChecks, checks: checks ?? defaultChecks(withoutChecks, kinds.checks) };
   const errors = [...validatePlan(plan, kinds), ...storageErrors(plan, kinds)];
   if (errors.length > 0) throw failure(errors);
   return plan;
@@ -60,8 +60,8 @@ export function validatePlan(plan: Plan, kinds: PlanKinds): readonly ValidationE
   return [
     ...crossChecks(plan),
     ...workloadErrors(plan, kinds.workloads),
-    ...checkMistakes(plan, kinds.checks),
-    ...faultMistakes(plan, kinds.faults),
+    ...checkErrors(plan, kinds.checks),
+    ...faultErrors(plan, kinds.faults),
     ...faultTargetErrors(plan, kinds),
   ];
 }
@@ -114,7 +114,10 @@ function crossChecks(plan: Plan): ValidationError[] {
     if (plan.members === 1 && recipients.includes("follower"))
       errors.push({ path: ["phases", i, "via"], message: "a single member has no followers" });
     if (phase.name === FINAL_PHASE)
-      errors.push({ path: ["phases", i, "name"], message: `"${FINAL_PHASE}" is reserved for the reads after the load` });
+      errors.push({
+        path: ["phases", i, "name"],
+        message: `"${FINAL_PHASE}" is reserved for the reads after the load`,
+      });
   });
   if (isExternal(plan.target) && Object.keys(plan.flags ?? {}).length > 0)
     errors.push({ path: ["flags"], message: "cannot be set for an external cluster, which is already running" });
@@ -127,7 +130,7 @@ export function planJsonSchema(kinds: PlanKinds): object {
 }
 
 /** The plan as concise YAML in standard spellings, which parses back to the same plan. */
-export function planText(plan: Plan, kinds: PlanKinds, frame?: PlanFrame): string {
-  const hasDefaultChecks = isDeepStrictEqual(plan.checks, checksByDefault(plan, kinds.checks));
-  return planYaml(hasDefaultChecks ? { ...plan, checks: [] } : plan, planSchemas(kinds).json, kinds.targets, frame);
+export function planText(plan: Plan, kinds: PlanKinds, options?: PlanYamlOptions): string {
+  const hasDefaultChecks = isDeepStrictEqual(plan.checks, defaultChecks(plan, kinds.checks));
+  return planYaml(hasDefaultChecks ? { ...plan, checks: [] } : plan, planSchemas(kinds).json, kinds.targets, options);
 }

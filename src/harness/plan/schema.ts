@@ -93,7 +93,10 @@ const phaseFields = z.strictObject({
 
 const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase, context): Phase => {
   if ((phase.open === undefined) === (phase.closed === undefined)) {
-    context.addIssue({ code: "custom", message: "requires exactly one of `open` (a rate) and `closed` (a concurrency)" });
+    context.addIssue({
+      code: "custom",
+      message: "requires exactly one of `open` (a rate) and `closed` (a concurrency)",
+    });
     return z.NEVER;
   }
   if (Object.values(phase.mix).every((weight) => weight === 0)) {

@@ -50,7 +50,9 @@ export function shippedFile(argument: string): string | null {
  * runs under its released name, by which suite histories track it.
  */
 export function releasedName(argument: string): string | null {
-  return [...RENAMED.keys()].find((name) => argument === name || resolve(argument) === join(FOLDER, `${name}.yaml`)) ?? null;
+  return (
+    [...RENAMED.keys()].find((name) => argument === name || resolve(argument) === join(FOLDER, `${name}.yaml`)) ?? null
+  );
 }
 
 /** Formats the plans as aligned lines of name and description. */
@@ -75,7 +77,8 @@ export function noSuchSuite(argument: string): string {
 
 function noSuch(argument: string, command: string, what: string, all: readonly ShippedPlan[], others: string): string {
   const meant = argument === "" ? null : nearestOf(argument, all);
-  const problem = argument === "" ? `faultline ${command}: missing argument: a ${what}` : `${argument}: no such ${what}`;
+  const problem =
+    argument === "" ? `faultline ${command}: missing argument: a ${what}` : `${argument}: no such ${what}`;
   return [meant === null ? problem : `${problem}; did you mean ${meant}?`, others, planLines(all)].join("\n");
 }
 

@@ -1,6 +1,6 @@
 /** Reads the YAML of a plan or suite within size limits, and locates validation errors in it. */
 import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
-import { ALIASES_MAX, formMistakes, oddSpaces, type Remark, syntaxMistakes } from "./yaml-errors.ts";
+import { ALIASES_MAX, type LocatedError, specialSpaces, structureErrors, syntaxErrors } from "./yaml-errors.ts";
 
 /** An invalid plan or suite. The message has one line per error, with file:line:column where known. Exit code 64. */
 export class PlanError extends Error {
@@ -19,7 +19,7 @@ export interface PlanText {
   /** The source text of the scalar at `path`, or undefined if there is no scalar. */
   source(path: readonly PropertyKey[]): string | undefined;
   /** Builds an error with one "file:line:column path: message" line per validation error. */
-  refusal(errors: readonly ValidationError[]): PlanError;
+  toError(errors: readonly ValidationError[]): PlanError;
 }
 
 /** About eight times the size of a plan with the maximum of 50 phases and 100 faults. */
@@ -33,7 +33,7 @@ const ERRORS_SHOWN = 20;
  */
 export function readPlanText(text: string, file: string, what = "plan"): PlanText {
   const lines = new LineCounter();
-  const refuse = (located: readonly Remark[], all: number = located.length): PlanError => {
+  const refuse = (located: readonly LocatedError[], all: number = located.length): PlanError => {
     const shown = located.slice(0, ERRORS_SHOWN).map(([offset, message]) => {
       const { line, col } = lines.linePos(offset);
       return `${file}:${line}:${col} ${message}`;
@@ -46,10 +46,10 @@ export function readPlanText(text: string, file: string, what = "plan"): PlanTex
     throw new PlanError(`${file}: more than ${PLAN_MAX_BYTES >> 10} KiB: not a ${what}`);
   // Duplicate keys are detected below, because the library's own check takes quadratic time.
   const document = parseDocument(text, { lineCounter: lines, merge: true, prettyErrors: false, uniqueKeys: false });
-  const syntax = syntaxMistakes(document, text, (offset) => lines.linePos(offset).line);
+  const syntax = syntaxErrors(document, text, (offset) => lines.linePos(offset).line);
   if (syntax.length > 0) throw refuse(syntax);
   if (document.contents === null) throw new PlanError(`${file}: empty, not a ${what}`);
-  const form = formMistakes(document);
+  const form = structureErrors(document);
   if (form.length > 0) throw refuse(form);
 
   return {
@@ -58,11 +58,16 @@ export function readPlanText(text: string, file: string, what = "plan"): PlanTex
       const { node, whole } = findNode(document, path);
       return whole && isScalar(node) ? node.source : undefined;
     },
-    refusal: (errors) => {
+    toError: (errors) => {
       const places = errors
         .slice(0, ERRORS_SHOWN)
-        .map(({ path, message }): Remark => [findNode(document, path).offset, `${path.join(".") || what}: ${message}`]);
-      const hints = oddSpaces(text);
+        .map(
+          ({ path, message }): LocatedError => [
+            findNode(document, path).offset,
+            `${path.join(".") || what}: ${message}`,
+          ],
+        );
+      const hints = specialSpaces(text);
       return refuse([...hints, ...places], hints.length + errors.length);
     },
   };

@@ -7,7 +7,7 @@ import { type Fields, isFields, type JsonSchema, propertyOf } from "./json-schem
 import { fromStoredPlan, withoutDefaults } from "./record.ts";
 import type { TargetSpecs } from "./target.ts";
 
-export interface PlanFrame {
+export interface PlanYamlOptions {
   /** The comment at the top of the file. */
   readonly comment: string;
   /** Whether to write the seed. Without it, each run of the file gets a random one. */
@@ -17,7 +17,7 @@ export interface PlanFrame {
 /** A nested map is written on one line if its JSON is at most this long, or if it holds only scalars. */
 const LINE_MAX = 120;
 
-const RUN_FRAME: PlanFrame = {
+const RUN_OPTIONS: PlanYamlOptions = {
   comment: "The plan of this run, including its seed. To repeat it, pass this file or its folder to `faultline run`.",
   seeded: true,
 };
@@ -27,7 +27,7 @@ export function planYaml(
   plan: Plan,
   schema: JsonSchema,
   targets: TargetSpecs,
-  { comment, seeded }: PlanFrame = RUN_FRAME,
+  { comment, seeded }: PlanYamlOptions = RUN_OPTIONS,
 ): string {
   const { faults, checks, seed, ...rest } = plan;
   const unnamed = faults.map(({ name: _, ...fault }) => fault);

@@ -2,13 +2,13 @@
 import { type Document, isScalar, type ParsedNode, visit, type YAMLMap } from "yaml";
 
 /** An error at a character offset in the text. */
-export type Remark = readonly [offset: number, message: string];
+export type LocatedError = readonly [offset: number, message: string];
 
 /** Limits the parsing time: resolving one alias scans the whole document. */
 export const ALIASES_MAX = 1000;
 
 // Characters that copying from a web page or word processor introduces, matched only outside values.
-const ODD_SPACE = /^(?:[^#"'\n]*[:-])?[ \t]*([\u00a0\u2000-\u200b\u202f\u205f\u3000\ufeff])/m;
+const SPECIAL_SPACE = /^(?:[^#"'\n]*[:-])?[ \t]*([\u00a0\u2000-\u200b\u202f\u205f\u3000\ufeff])/m;
 const TAB_INDENT = /^ *(\t)[ \t]*[^\s#]/m;
 const FENCE = /^(```|~~~)/m;
 
@@ -16,16 +16,16 @@ const FENCE = /^(```|~~~)/m;
  * The first syntax error of each line. A tab, code fence or special space ends the list, since it explains later
  * errors.
  */
-export function syntaxMistakes(
+export function syntaxErrors(
   { errors, warnings }: Document.Parsed,
   text: string,
   lineOf: (offset: number) => number,
-): readonly Remark[] {
+): readonly LocatedError[] {
   const problems = [...errors, ...warnings];
   if (problems.length === 0) return [];
-  const reasons = strayCharacters(text, [TAB_INDENT, FENCE, ODD_SPACE]);
+  const reasons = strayCharacters(text, [TAB_INDENT, FENCE, SPECIAL_SPACE]);
   const first = Math.min(...reasons.map(([offset]) => lineOf(offset)));
-  const byLine = new Map<number, Remark>();
+  const byLine = new Map<number, LocatedError>();
   for (const { code, pos, message } of problems) {
     const line = lineOf(pos[0]);
     if (line < first && !byLine.has(line)) byLine.set(line, [pos[0], plainMessage(code, message)]);
@@ -34,8 +34,8 @@ export function syntaxMistakes(
 }
 
 /** Finds a special space, such as a no-break space, which makes a key look right but differ. */
-export function oddSpaces(text: string): readonly Remark[] {
-  return strayCharacters(text, [ODD_SPACE]);
+export function specialSpaces(text: string): readonly LocatedError[] {
+  return strayCharacters(text, [SPECIAL_SPACE]);
 }
 
 function plainMessage(code: string, message: string): string {
@@ -45,8 +45,8 @@ function plainMessage(code: string, message: string): string {
 }
 
 /** The first match of each pattern, as an error. */
-function strayCharacters(text: string, kinds: readonly RegExp[]): readonly Remark[] {
-  return kinds.flatMap((kind): readonly Remark[] => {
+function strayCharacters(text: string, kinds: readonly RegExp[]): readonly LocatedError[] {
+  return kinds.flatMap((kind): readonly LocatedError[] => {
     const match = kind.exec(text);
     if (match === null) return [];
     const found = match[1] as string;
@@ -56,13 +56,18 @@ function strayCharacters(text: string, kinds: readonly RegExp[]): readonly Remar
       "~~~": "Markdown code fence; remove this line",
     }[found];
     const name = `U+${found.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`;
-    return [[match.index + match[0].indexOf(found), what ?? `special space character (${name}); replace it with a plain space`]];
+    return [
+      [
+        match.index + match[0].indexOf(found),
+        what ?? `special space character (${name}); replace it with a plain space`,
+      ],
+    ];
   });
 }
 
 /** Finds keys that are not scalars or are duplicated, and aliases that are undefined, recursive or too many. */
-export function formMistakes(document: Document.Parsed): readonly Remark[] {
-  const found: Remark[] = [];
+export function structureErrors(document: Document.Parsed): readonly LocatedError[] {
+  const found: LocatedError[] = [];
   let aliases = 0;
   visit(document, {
     Alias(_, alias, around) {
@@ -82,13 +87,12 @@ export function formMistakes(document: Document.Parsed): readonly Remark[] {
   return found;
 }
 
-function keyErrors({ items }: YAMLMap<ParsedNode>): readonly Remark[] {
+function keyErrors({ items }: YAMLMap<ParsedNode>): readonly LocatedError[] {
   const seen = new Set<unknown>();
-  return items.flatMap(({ key }): readonly Remark[] => {
+  return items.flatMap(({ key }): readonly LocatedError[] => {
     if (!isScalar(key)) return [[key.range[0], "a key must not be a list or a map"]];
     // A repeated merge key (a symbol) is allowed, and acts like one with a list.
-    if (seen.has(key.value) && typeof key.value !== "symbol")
-      return [[key.range[0], `duplicate key ${key.source}`]];
+    if (seen.has(key.value) && typeof key.value !== "symbol") return [[key.range[0], `duplicate key ${key.source}`]];
     seen.add(key.value);
     return [];
   });

@@ -1,11 +1,12 @@
 /** What a plugin exports, and how it is validated and added to a registry. */
-import { KIND_IS_RESERVED } from "../plan/faults.ts";
-import { jsonSchemaOf, propertyOf } from "../plan/json-schema.ts";
+
 import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
 import { withFaults } from "../faults/catalogue.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import type { WorkloadKind } from "../load/kind.ts";
+import { KIND_IS_RESERVED } from "../plan/faults.ts";
+import { jsonSchemaOf, propertyOf } from "../plan/json-schema.ts";
 import { planJsonSchema } from "../plan/plan.ts";
 import type { Registry } from "../registry.ts";
 import { PluginError } from "./error.ts";

@@ -1,5 +1,5 @@
-import { faultMetricLabel } from "./fault-metric-labels.ts";
 import type { RunEvent } from "../model/events.ts";
+import { faultMetricLabel } from "./fault-metric-labels.ts";
 import { formatCounts, formatDuration, formatFaultFigure } from "./format.ts";
 
 /** One line a person understands without the model at hand; also printed in the terminal. */

@@ -1,6 +1,6 @@
-import { faultMetricLabel } from "./fault-metric-labels.ts";
 import type { FaultMetric, RunEvent } from "../model/events.ts";
 import { faultSpans } from "./chart-parts.ts";
+import { faultMetricLabel } from "./fault-metric-labels.ts";
 import { formatDuration, formatFaultFigure, formatMoment } from "./format.ts";
 import { type Html, html } from "./html.ts";
 

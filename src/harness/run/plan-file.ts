@@ -64,7 +64,7 @@ export async function readThresholdFile(file: string): Promise<readonly string[]
   const { thresholds = written.value } = (written.value ?? {}) as { readonly thresholds?: unknown };
   const misspelt = Object.keys(thresholds ?? {}).find((key) => nearest(key, ["thresholds"]) !== null);
   if (misspelt !== undefined)
-    throw written.refusal([{ path: [misspelt], message: "unknown setting; did you mean thresholds?" }]);
+    throw written.toError([{ path: [misspelt], message: "unknown setting; did you mean thresholds?" }]);
   if (!Array.isArray(thresholds) || !thresholds.every((one) => typeof one === "string"))
     throw new PlanError(`${displayName(file)}: expected a list, with lines such as "- put.steady.p99 < 50ms"`);
   return thresholds;

@@ -2,7 +2,7 @@
 import type { Capability } from "../model/capabilities.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Plan } from "../model/plan.ts";
-import { asksFor } from "../plan/checks.ts";
+import { hasOperation } from "../plan/checks.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
 
@@ -16,7 +16,7 @@ export function partsRequiring(capability: Capability, plan: Plan, registry: Reg
     (kind) => settingsOf(plan, kind) !== null && kind.requires?.includes(capability),
   );
   const classes = OPERATION_CLASSES.filter(
-    (name) => asksFor(plan, name) && OPERATIONS[name].requires.includes(capability),
+    (name) => hasOperation(plan, name) && OPERATIONS[name].requires.includes(capability),
   );
   const users = isOwnCluster && (plan.clients.users ?? 0) > 0 ? ["clients.users"] : [];
   return [...[...faults, ...workloads].map(({ name }) => name), ...classes, ...users];

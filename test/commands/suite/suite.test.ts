@@ -37,10 +37,7 @@ test("what cannot run, or would judge nothing, is refused with its place before 
   const head = "name: own\nbudget: 5m\n";
   assert.equal(await refusal(head), "1:1 suite: nothing to run: name plans under `plans` or `search`");
   assert.equal(await refusal(`${head}plan: [steady]\n`), "3:1 plan: unknown setting; did you mean plans?");
-  assert.match(
-    await refusal(`${head}plans: [stedy]\n`),
-    /^3:9 plans\.0: stedy: no such plan; did you mean steady/,
-  );
+  assert.match(await refusal(`${head}plans: [stedy]\n`), /^3:9 plans\.0: stedy: no such plan; did you mean steady/);
   assert.match(await refusal(`${head}plans: [steady, steady]\n`), /^3:17 plans\.1: steady stands here twice/);
   assert.match(
     await refusal(`${head}plans: [{ plan: steady, targets: [etc] }]\n`),

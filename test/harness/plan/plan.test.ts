@@ -46,14 +46,23 @@ test("each validation error is one line with file, line and column", () => {
     /^w\.yaml:16:3 clients\.deadline: "2 sec" is not a duration/,
   );
   assert.match(errorAfter("    duration: 26s\n", ""), /^w\.yaml:\d+:\d+ phases\.3\.duration: required/);
-  assert.match(errorAfter("phase: steady", "phase: stedy"), /^w\.yaml:42:5 faults\.0\.phase: no phase is named "stedy"/);
+  assert.match(
+    errorAfter("phase: steady", "phase: stedy"),
+    /^w\.yaml:42:5 faults\.0\.phase: no phase is named "stedy"/,
+  );
   assert.match(errorAfter("at: 11s", "at: 25s"), /the fault ends after its phase/);
   assert.match(errorAfter("put: 9", "putt: 9"), /^w\.yaml:38:\d+ phases\.3\.mix\.putt: unknown setting/);
   assert.match(errorAfter("members: 3", "members: 1"), /the fault partition-leader needs at least 3 members/);
   assert.match(errorAfter("name: steady", "name: warm-up"), /duplicate phase name "warm-up"/);
-  assert.match(errorAfter("watchersPerMember: 1", "watchersPerMember: 0"), /w\.yaml:\d+:\d+ checks\.2: without watchers/);
+  assert.match(
+    errorAfter("watchersPerMember: 1", "watchersPerMember: 0"),
+    /w\.yaml:\d+:\d+ checks\.2: requires watchers/,
+  );
   const unwritten = quickstart.replaceAll(/, put: \d+/g, "");
-  assert.throws(() => parsePlan(unwritten, "w.yaml", () => 7, BUILT_IN), /checks\.3: no phase's mix has a put/);
+  assert.throws(
+    () => parsePlan(unwritten, "w.yaml", () => 7, BUILT_IN),
+    /checks\.3: requires a phase whose mix has a put/,
+  );
   assert.match(errorAfter("members: 3", "members: [3"), /^w\.yaml:\d+:\d+ /);
   assert.match(errorAfter("valueBytes: 256", "valueBytes: 4"), /w\.yaml:12:3 keys\.valueBytes: /);
 });
@@ -82,14 +91,11 @@ test("a plan with leases and pauses parses, and invalid lease settings are rejec
   wrong("via: every", "via: all", /leases\.via/);
   const alone = text.replace("members: 3", "members: 1").replace("via: every", "via: followers");
   assert.throws(() => parsePlan(alone, "b.yaml", () => 7, BUILT_IN), /leases\.via: a single member has no follow/);
-  wrong("leases: {", "# {", /checks\.0: without leases there is nothing to check/);
+  wrong("leases: {", "# {", /checks\.0: requires the leases workload/);
   wrong(
     "pause: { member: leader }",
     "pause: { member: leader }, partition: { isolate: leader }",
-    new RegExp(
-      `faults\\.0: requires exactly one of ${FAULT_KINDS.map(({ name }) => `\`${name}\``).join(", ")}$`,
-      "m",
-    ),
+    new RegExp(`faults\\.0: requires exactly one of ${FAULT_KINDS.map(({ name }) => `\`${name}\``).join(", ")}$`, "m"),
   );
 });
 
@@ -101,11 +107,7 @@ test("members get the plan's etcd flags, except those that faultline reserves", 
     assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, BUILT_IN), error);
   wrong("snapshot-count: 500", "data-dir: /tmp", /flags\.data-dir: faultline sets this flag itself/);
   wrong("snapshot-count: 500", "--snapshot-count: 100", /flags\.--snapshot-count: /);
-  wrong(
-    "target: etcd",
-    "target: endpoints=127.0.0.1:2379",
-    /flags: cannot be set for an external cluster/,
-  );
+  wrong("target: etcd", "target: endpoints=127.0.0.1:2379", /flags: cannot be set for an external cluster/);
 });
 
 test("unnamed faults are named by kind and target, and numbered in run order", () => {
@@ -124,7 +126,10 @@ test("unnamed faults are named by kind and target, and numbered in run order", (
     () => names(text.replace("name: cut", "name: partition-leader")),
     /faults\.2\.name: duplicate fault name "partition-leader"/,
   );
-  assert.throws(() => names(text.replace("name: cut", "name: a b")), /faults\.2\.name: must be at most 60 lower-case letters/);
+  assert.throws(
+    () => names(text.replace("name: cut", "name: a b")),
+    /faults\.2\.name: must be at most 60 lower-case letters/,
+  );
 });
 
 /** Parses the quickstart plan with these faults, given as YAML, and returns the parsed faults. */
@@ -149,7 +154,10 @@ test("a fault starts and ends with its phase by default", () => {
   assert.throws(() => faultsOf(`${cut}, at: 26s`), /faults\.0\.at: the fault starts after its phase has ended/);
   assert.throws(() => faultsOf(`${cut}, duration: 0s`), /faults\.0\.duration: must be at least 1ms/);
   const part = "partition: { isolate: leader }, phase: linearizable capacity, at: 1s";
-  assert.throws(() => faultsOf(part), /faults\.0\.phase: a fault that covers only part of a phase requires a measured open/);
+  assert.throws(
+    () => faultsOf(part),
+    /faults\.0\.phase: a fault that covers only part of a phase requires a measured open/,
+  );
 });
 
 test("a latency's settings are parsed, and invalid combinations are rejected", () => {
@@ -157,19 +165,30 @@ test("a latency's settings are parsed, and invalid combinations are rejected", (
     faultsOf(`latency: { ${settings} }, phase: steady`).map(({ name, fault }) => ({ name, ...fault }))[0];
   const defaults = { kind: "latency", of: null, way: null, jitterMs: 0, kilobytesPerSecond: null };
   assert.deepEqual(ofLatency("between: members, delay: 20ms, jitter: 2ms"), {
-    ...defaults, name: "latency-members", between: "members",
-    delayMs: 20, jitterMs: 2,
+    ...defaults,
+    name: "latency-members",
+    between: "members",
+    delayMs: 20,
+    jitterMs: 2,
   });
   assert.deepEqual(ofLatency("between: members, member: follower, direction: out, kilobytesPerSecond: 1250"), {
-    ...defaults, name: "latency-members-follower-out", between: "members", of: "follower", way: "out",
-    delayMs: 0, kilobytesPerSecond: 1250,
+    ...defaults,
+    name: "latency-members-follower-out",
+    between: "members",
+    of: "follower",
+    way: "out",
+    delayMs: 0,
+    kilobytesPerSecond: 1250,
   });
   const wrong: readonly (readonly [string, RegExp])[] = [
     ["between: members", /latency\.delay: required unless kilobytesPerSecond is set/],
     ["between: members, delay: 5ms, jitter: 6ms", /latency\.jitter: must be at most the delay/],
     ["between: members, delay: 11s", /latency\.delay: must be at most 10s/],
     ["between: members, delay: 5ms, direction: in", /latency\.direction: requires `between: members` and `member`/],
-    ["between: clients, member: leader, delay: 5ms, direction: in", /latency\.direction: requires `between: members` and `member`/],
+    [
+      "between: clients, member: leader, delay: 5ms, direction: in",
+      /latency\.direction: requires `between: members` and `member`/,
+    ],
     ["between: members, kilobytesPerSecond: 0", /latency\.kilobytesPerSecond: must be at least 1$/],
     ["delay: 5ms", /latency\.between: required \(one of members, clients\)/],
   ];
@@ -266,8 +285,5 @@ test("a fault's trigger must exist and must not form a cycle", () => {
     ["leader-change", "a"],
   );
   assert.throws(() => read("b", "a"), /would wait for itself/);
-  assert.throws(
-    () => read("leader-change", "c"),
-    /must be `leader-change`, `snapshot` or a fault's name \(a, b\)/,
-  );
+  assert.throws(() => read("leader-change", "c"), /must be `leader-change`, `snapshot` or a fault's name \(a, b\)/);
 });

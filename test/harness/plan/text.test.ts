@@ -79,14 +79,21 @@ test("an empty list or string counts as omitted, but an empty number is an error
   );
   assert.deepEqual([description, faults], ["", []]);
   assert.match(errorOf(changed("count: 1000", "count: ")), /^p\.yaml:3:21 keys\.count: .*number/);
-  assert.match(errorOf(changed("duration: 90s", "duration:")), /^p\.yaml:8:5 phases\.0\.duration: required \(a duration such as 5s\)$/);
+  assert.match(
+    errorOf(changed("duration: 90s", "duration:")),
+    /^p\.yaml:8:5 phases\.0\.duration: required \(a duration such as 5s\)$/,
+  );
 });
 
 test("an error for a wrong value says what was expected", () => {
   for (const [from, to, expected] of [
     ["count: 1000", "count: many", '3:21 keys.count: expected a number, got "many"'],
     ["count: 1000", "count: 1.5", "3:21 keys.count: expected a whole number, got 1.5"],
-    ["phases:", "phase:", "1:1 phases: required (a list of phases)\np.yaml:5:1 phase: unknown setting; did you mean phases?"],
+    [
+      "phases:",
+      "phase:",
+      "1:1 phases: required (a list of phases)\np.yaml:5:1 phase: unknown setting; did you mean phases?",
+    ],
     ["name: small", "name:small", "1:1 expected `key: value`, with a space after the colon"],
   ] as const)
     assert.equal(errorOf(changed(from, to)), `p.yaml:${expected}`);
@@ -102,7 +109,10 @@ test("anchors and merge keys work, up to the maximum number of faults", () => {
     "    <<: *load\n",
   );
   assert.deepEqual(read(merged), PLAN);
-  assert.equal(errorOf(changed("open:", "<<: *load\n    open:")), "p.yaml:7:9 the anchor &load is not defined before this alias");
+  assert.equal(
+    errorOf(changed("open:", "<<: *load\n    open:")),
+    "p.yaml:7:9 the anchor &load is not defined before this alias",
+  );
   // An error in a merged map is reported where the map is used.
   const wrong = merged.replace("    mix: { put: 1 }\n", "").replace("{ put: 1 } }", "{ putt: 1 } }");
   assert.match(errorOf(wrong), /^p\.yaml:\d+:\d+ phases\.0\.mix\.putt: unknown setting/);
@@ -120,9 +130,7 @@ test("a duration needs a unit, and must be between 1ms and 24h", () => {
 test("a stray character is reported itself, without the errors that it causes", () => {
   const errorLines = (text: string): readonly string[] => errorOf(text).split("\n");
   assert.deepEqual(errorLines(changed("    open", "\topen")), ["p.yaml:7:1 tab in indentation; YAML requires spaces"]);
-  assert.deepEqual(errorLines(`\`\`\`yaml\n${TEXT}\`\`\`\n`), [
-    "p.yaml:1:1 Markdown code fence; remove this line",
-  ]);
+  assert.deepEqual(errorLines(`\`\`\`yaml\n${TEXT}\`\`\`\n`), ["p.yaml:1:1 Markdown code fence; remove this line"]);
   assert.deepEqual(errorLines(changed("name: small", "name:\u00a0small")), [
     "p.yaml:1:6 special space character (U+00A0); replace it with a plain space",
   ]);
@@ -131,7 +139,9 @@ test("a stray character is reported itself, without the errors that it causes", 
     "p.yaml:7:1 special space character (U+00A0); replace it with a plain space",
   );
   assert.equal(read(changed("A small one.", "A\u00a0small one.")).description, "A\u00a0small one.");
-  assert.deepEqual(errorLines(`${TEXT}---\n${TEXT}`), ["p.yaml:14:1 expected one YAML document, but a second one starts here"]);
+  assert.deepEqual(errorLines(`${TEXT}---\n${TEXT}`), [
+    "p.yaml:14:1 expected one YAML document, but a second one starts here",
+  ]);
   assert.deepEqual(errorLines(`${TEXT}name: other\n`), ["p.yaml:14:1 duplicate key name"]);
   assert.deepEqual(errorLines(`${TEXT}? [a, b]\n: 1\n`), ["p.yaml:14:3 a key must not be a list or a map"]);
   assert.deepEqual(errorLines("# nothing yet\n"), ["p.yaml: empty, not a plan"]);

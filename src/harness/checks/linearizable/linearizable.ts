@@ -2,7 +2,7 @@
 import { Operations } from "../../history/operations.ts";
 import { FINAL_PHASE, type OperationRecord } from "../../model/history.ts";
 import type { CheckResult } from "../../model/verdict.ts";
-import { asksForAny } from "../../plan/checks.ts";
+import { hasAnyOperation } from "../../plan/checks.ts";
 import { anomalies, count, Findings } from "../findings.ts";
 import { WriteIndex } from "../index/key-writes.ts";
 import { groupedBy, type Rows, rowsWhere } from "../index/rows.ts";
@@ -35,7 +35,7 @@ export const LINEARIZABLE: CheckKind = {
   description: "Every acknowledged operation took effect at one instant between its request and its response.",
   whenEmpty: "No linearizable operation of the load succeeded",
   whyNotApplicable: () => null,
-  isIdle: (plan) => !asksForAny(plan, ({ serializable }) => !serializable),
+  isIdle: (plan) => !hasAnyOperation(plan, ({ serializable }) => !serializable),
   needsFinalReads: true,
   check: ({ operations, header }, { budget, isFullyLinearizable }) =>
     checkLinearizable(operations, {

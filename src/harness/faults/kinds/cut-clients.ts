@@ -1,7 +1,8 @@
 /** The fault `cut-clients`: partitions one member from its clients. */
-import { enumWithAliases } from "../../plan/aliases.ts";
+
 import { z } from "zod";
 import type { MemberChoice } from "../../model/plan.ts";
+import { enumWithAliases } from "../../plan/aliases.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { CUT_MODES, CUT_MODES_TEXT, Cut, type CutMode, cutModeText } from "../network/cut.ts";

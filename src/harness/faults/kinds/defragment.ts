@@ -1,6 +1,7 @@
 /** The fault `defragment`: defragments the members' backends repeatedly. */
-import { withKeyAliases } from "../../plan/aliases.ts";
+
 import { z } from "zod";
+import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
@@ -10,7 +11,8 @@ interface Defragment extends RepeatSettings {
   readonly together?: number | undefined;
 }
 
-const settings: z.ZodType<Defragment> = withKeyAliases(z.strictObject({
+const settings: z.ZodType<Defragment> = withKeyAliases(
+  z.strictObject({
     every: duration.prefault("1s").describe("Interval between defragmentations."),
     concurrency: z
       .int()
@@ -22,7 +24,9 @@ const settings: z.ZodType<Defragment> = withKeyAliases(z.strictObject({
           "Defragment all members at once, with this many concurrent requests each, as uncoordinated jobs would. Default: one member at a time.",
       })
       .optional(),
-  }), { concurrency: "together" }).transform(({ every, ...rest }) => ({ everyMs: every, ...rest }));
+  }),
+  { concurrency: "together" },
+).transform(({ every, ...rest }) => ({ everyMs: every, ...rest }));
 
 /** Go etcd blocks all requests while it rewrites its database file. */
 export const DEFRAGMENT: FaultKind<Defragment> = {

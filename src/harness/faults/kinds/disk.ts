@@ -1,5 +1,5 @@
 /** The fault `disk`: a member's disk is full, syncs slowly, or drops unsynced writes. */
-import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
+
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { readMetrics } from "../../../client/metrics.ts";
@@ -7,6 +7,7 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isMember } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
+import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
@@ -39,10 +40,9 @@ interface DiskFault {
 
 const settings: z.ZodType<DiskFault> = z
   .strictObject({
-    is: enumWithAliases(DISK_MODES)
-      .describe(
-        "`full`: no free space. `slow`: each fsync is delayed. `lossy`: the member is killed when the fault ends, and its unsynced writes are dropped.",
-      ),
+    is: enumWithAliases(DISK_MODES).describe(
+      "`full`: no free space. `slow`: each fsync is delayed. `lossy`: the member is killed when the fault ends, and its unsynced writes are dropped.",
+    ),
     member: oneOrAllMembers,
     sync: duration.describe("Delay added to each fsync of a slow disk. Default: `100ms`.").optional(),
     megabytes: z

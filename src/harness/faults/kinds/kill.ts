@@ -1,6 +1,7 @@
 /** The fault `kill`: crashes members with SIGKILL. */
-import { validateMember } from "../members/choose.ts";
+
 import type { FaultKind } from "../fault.ts";
+import { validateMember } from "../members/choose.ts";
 import { type TakeDownSettings, takeDown, takeDownSettings } from "../members/down.ts";
 
 /** Data in the process is lost, but the OS page cache survives: see `power-loss` for losing that too. */

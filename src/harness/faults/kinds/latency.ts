@@ -1,10 +1,11 @@
 /** The fault `latency`: adds delay, jitter or a bandwidth limit to links, and verifies it by measuring round trips. */
-import { withKeyAliases } from "../../plan/aliases.ts";
+
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
-import { moment } from "../../plan/duration.ts";
+import { withKeyAliases } from "../../plan/aliases.ts";
+import { durationOrZero } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember, memberText, unknownMember, wordOrMember } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
@@ -39,14 +40,22 @@ interface Latency {
   readonly everyMs?: number;
 }
 
-const settings: z.ZodType<Latency> = withKeyAliases(z.strictObject({
+const settings: z.ZodType<Latency> = withKeyAliases(
+  z.strictObject({
     between: z
       .enum(["members", "clients"])
       .describe("The links to affect: peer links (`members`) or client links (`clients`)."),
-    member: wordOrMember(MEMBER_ROLES).nullable().default(null).describe("Affect only this member's links, by role or name. Default: all members."),
-direction: z.enum(["in", "out"]).nullable().default(null).describe("Affect only the peer traffic to (`in`) or from (`out`) that member. Default: both directions."),
-    delay: moment.prefault("0ms").describe("Delay added in each direction, so a round trip gains twice this."),
-    jitter: moment.prefault("0ms").describe("The delay varies uniformly by up to this much."),
+    member: wordOrMember(MEMBER_ROLES)
+      .nullable()
+      .default(null)
+      .describe("Affect only this member's links, by role or name. Default: all members."),
+    direction: z
+      .enum(["in", "out"])
+      .nullable()
+      .default(null)
+      .describe("Affect only the peer traffic to (`in`) or from (`out`) that member. Default: both directions."),
+    delay: durationOrZero.prefault("0ms").describe("Delay added in each direction, so a round trip gains twice this."),
+    jitter: durationOrZero.prefault("0ms").describe("The delay varies uniformly by up to this much."),
     kilobytesPerSecond: z
       .int()
       .min(1)
@@ -55,15 +64,17 @@ direction: z.enum(["in", "out"]).nullable().default(null).describe("Affect only 
       .default(null)
       .describe("Bandwidth limit per connection and direction (1 KB is 1,000 bytes)."),
     every,
-}), { member: "of", direction: "way" }).transform(({ delay, jitter, every: everyMs, ...rest }, context): Latency => {
-    const reject = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
-    if (delay === 0 && rest.kilobytesPerSecond === null) reject("delay", "required unless kilobytesPerSecond is set");
-    if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
-    if (jitter > delay) reject("jitter", "must be at most the delay");
-    if (rest.way !== null && (rest.of === null || rest.between === "clients"))
-      reject("direction", "requires `between: members` and `member`");
-    return { ...rest, delayMs: delay, jitterMs: jitter, ...(everyMs === undefined ? {} : { everyMs }) };
-  });
+  }),
+  { member: "of", direction: "way" },
+).transform(({ delay, jitter, every: everyMs, ...rest }, context): Latency => {
+  const reject = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
+  if (delay === 0 && rest.kilobytesPerSecond === null) reject("delay", "required unless kilobytesPerSecond is set");
+  if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
+  if (jitter > delay) reject("jitter", "must be at most the delay");
+  if (rest.way !== null && (rest.of === null || rest.between === "clients"))
+    reject("direction", "requires `between: members` and `member`");
+  return { ...rest, delayMs: delay, jitterMs: jitter, ...(everyMs === undefined ? {} : { everyMs }) };
+});
 
 /** Connections stay open and nothing is lost: data only arrives later. */
 export const LATENCY: FaultKind<Latency> = {

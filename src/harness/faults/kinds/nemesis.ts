@@ -1,11 +1,12 @@
 /** The fault `nemesis`: injects a seeded random sequence of other faults, as Jepsen's nemesis does. */
-import { withKeyAliases } from "../../plan/aliases.ts";
+
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { Prng } from "../../../base/prng.ts";
 import { type ClusterBuilds, initialMemberNames } from "../../cluster/cluster.ts";
 import type { Fault } from "../../model/plan.ts";
-import { duration, moment } from "../../plan/duration.ts";
+import { withKeyAliases } from "../../plan/aliases.ts";
+import { duration, durationOrZero } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
 import { mergeDiskNeeds, mergeFlags } from "../members/requirements.ts";
 import { randomSettings } from "../random-settings.ts";
@@ -28,7 +29,8 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
   // Loading a plugin must not change which faults a seed gives.
   const among = (kinds: Nemesis["kinds"]): readonly FaultKind[] =>
     eligible.filter((kind) => kinds !== undefined || builtIn.includes(kind));
-  const settings: z.ZodType<Nemesis> = withKeyAliases(z.strictObject({
+  const settings: z.ZodType<Nemesis> = withKeyAliases(
+    z.strictObject({
       kinds: z
         .partialRecord(z.enum(eligible.map(({ name }) => name)), z.number().nonnegative())
         .refine(
@@ -38,13 +40,14 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
         .meta({ title: "weights by kind", examples: [{ kill: 2, partition: 1 }], description: DEFAULT_WEIGHTS })
         .optional(),
       faultDuration: duration.prefault("1s").describe("How long each fault lasts."),
-quietPeriod: moment.prefault("1s").describe("Pause between one fault's healing and the next fault."),
-}), { faultDuration: "each", quietPeriod: "rest" })
-    .transform(({ kinds, each, rest }) => ({
-      ...(kinds === undefined ? {} : { kinds: kinds as Record<string, number> }),
-      eachMs: each,
-      restMs: rest,
-    }));
+      quietPeriod: durationOrZero.prefault("1s").describe("Pause between one fault's healing and the next fault."),
+    }),
+    { faultDuration: "each", quietPeriod: "rest" },
+  ).transform(({ kinds, each, rest }) => ({
+    ...(kinds === undefined ? {} : { kinds: kinds as Record<string, number> }),
+    eachMs: each,
+    restMs: rest,
+  }));
   return {
     name: NEMESIS,
     description:
@@ -53,9 +56,13 @@ quietPeriod: moment.prefault("1s").describe("Pause between one fault's healing a
     compacts: true,
     minMembers: () => 1,
     memberFlags: ({ kinds }) =>
-      mergeFlags(eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ memberFlags }) => memberFlags?.({}) ?? {})),
+      mergeFlags(
+        eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ memberFlags }) => memberFlags?.({}) ?? {}),
+      ),
     diskNeeds: ({ kinds }) =>
-      mergeDiskNeeds(eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ diskNeeds }) => diskNeeds?.({}) ?? {})),
+      mergeDiskNeeds(
+        eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ diskNeeds }) => diskNeeds?.({}) ?? {}),
+      ),
     spares: ({ kinds }) =>
       Math.max(0, ...eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ spares }) => spares?.({}) ?? 0)),
     refuse({ kinds }, builds) {

@@ -1,9 +1,10 @@
 /** The fault `partition`: isolates one member or a group from the other members. */
-import { withKeyAliases } from "../../plan/aliases.ts";
-import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
-import { memberText, unknownMember, wordOrMember } from "../members/choose.ts";
+
 import { z } from "zod";
+import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
+import { withKeyAliases } from "../../plan/aliases.ts";
 import type { FaultKind } from "../fault.ts";
+import { memberText, unknownMember, wordOrMember } from "../members/choose.ts";
 import { cutMode } from "../network/cut.ts";
 import { every, withEvery } from "../network/flap.ts";
 import { GROUP_CHOICES, type GroupChoice, isolate } from "../network/isolate.ts";
@@ -59,11 +60,6 @@ export const PARTITION: FaultKind<Partition> = {
     const apart = choice === "majority" ? "each cut off" : "cut off";
     const others = members.length === 1 ? "its peers" : "the others";
     const who = typeof choice === "string" ? memberText(choice, members.join(", ")) : choice.join(", ");
-return await injectPartition(
-      isolation,
-      how,
-      `${who} ${apart} from ${others}, ${direction}`,
-      context,
-    );
+    return await injectPartition(isolation, how, `${who} ${apart} from ${others}, ${direction}`, context);
   },
 };

@@ -1,6 +1,7 @@
 /** The fault `power-loss`: kills members and discards what their file systems had not synced. */
-import { validateMember } from "../members/choose.ts";
+
 import type { FaultKind } from "../fault.ts";
+import { validateMember } from "../members/choose.ts";
 import { type TakeDownSettings, takeDown, takeDownSettings } from "../members/down.ts";
 
 /** Unlike `kill` it also drops the page cache, which exposes missing fsyncs of the WAL, the backend and directories. */

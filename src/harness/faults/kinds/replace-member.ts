@@ -4,7 +4,7 @@ import { z } from "zod";
 import { initialMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
-import { chooseMember, memberText, oneOrAllMembers, validateMember, shuffled } from "../members/choose.ts";
+import { chooseMember, memberText, oneOrAllMembers, shuffled, validateMember } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 
 interface ReplaceMember {
@@ -13,7 +13,9 @@ interface ReplaceMember {
 }
 
 const settings: z.ZodType<ReplaceMember> = z.strictObject({
-  member: oneOrAllMembers.describe("The member to replace: its role, its name, or `all` for each in turn (about 5 s each with Go etcd)."),
+  member: oneOrAllMembers.describe(
+    "The member to replace: its role, its name, or `all` for each in turn (about 5 s each with Go etcd).",
+  ),
   learner: z
     .boolean()
     .default(false)
@@ -33,7 +35,9 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
     const members = choice === "all" ? shuffled(names, prng) : [await chooseMember(choice, context, names)];
     const membership = new Membership(context);
     const replaced =
-      choice === "all" ? `members ${members.join(", ")} replaced one by one, each` : `${memberText(choice, members[0])} replaced`;
+      choice === "all"
+        ? `members ${members.join(", ")} replaced one by one, each`
+        : `${memberText(choice, members[0])} replaced`;
     return {
       members,
       description: `${replaced} by a new member with an empty disk${learner ? ", added as a learner" : ""}`,

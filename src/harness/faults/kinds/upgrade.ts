@@ -1,10 +1,10 @@
 /** The fault `upgrade`: a rolling upgrade or downgrade to another build. */
 
-import { withKeyAliases } from "../../plan/aliases.ts";
 import { z } from "zod";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
 import type { ServerBuild } from "../../cluster/targets/target.ts";
+import { withKeyAliases } from "../../plan/aliases.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { enableDowngrade } from "../members/downgrade.ts";
@@ -17,17 +17,20 @@ interface Upgrade {
   readonly back: boolean;
 }
 
-const settings: z.ZodType<Upgrade> = withKeyAliases(z.strictObject({
-  to: z.string().meta({
-    title: "a target",
-    examples: ["ts"],
-    description: "The build to upgrade to, written like `target`: `etcd@3.7.3`.",
+const settings: z.ZodType<Upgrade> = withKeyAliases(
+  z.strictObject({
+    to: z.string().meta({
+      title: "a target",
+      examples: ["ts"],
+      description: "The build to upgrade to, written like `target`: `etcd@3.7.3`.",
+    }),
+    rollback: z
+      .boolean()
+      .default(false)
+      .describe("Roll the members back, one by one, in the second half of the fault's duration."),
   }),
-  rollback: z
-    .boolean()
-    .default(false)
-    .describe("Roll the members back, one by one, in the second half of the fault's duration."),
-}), { rollback: "back" });
+  { rollback: "back" },
+);
 
 /** The cluster runs mixed versions from the first restart to the last, and an older member may lead newer ones. */
 export const UPGRADE: FaultKind<Upgrade> = {

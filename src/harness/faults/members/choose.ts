@@ -2,7 +2,14 @@
 import { z } from "zod";
 import type { Prng } from "../../../base/prng.ts";
 import { isMember } from "../../cluster/cluster.ts";
-import { MEMBER_ROLES, MEMBERS_MAX, type MemberChoice, type MemberName, memberNames, type Plan } from "../../model/plan.ts";
+import {
+  MEMBER_ROLES,
+  MEMBERS_MAX,
+  type MemberChoice,
+  type MemberName,
+  memberNames,
+  type Plan,
+} from "../../model/plan.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import type { FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";

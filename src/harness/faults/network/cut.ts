@@ -1,8 +1,9 @@
 /** Cuts links at the proxies, and verifies the cut from the proxies' traffic counters. */
-import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
+
 import type { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import type { TrafficJson } from "../../../toxiproxy/traffic.ts";
+import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { flap } from "./flap.ts";

@@ -27,7 +27,6 @@ export async function isolate(
   way: "in" | "out" | null,
   context: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
 ): Promise<Isolation> {
-  
   const members = await chooseGroup(choice, context);
   const apart = choice === "majority";
   // Spares are included, so that a member that joins during the partition cannot reach across it.

@@ -1,6 +1,6 @@
 /** Injects a partition between members, for `partition`, `bridge` and `ring`. */
 import type { ActiveFault, FaultContext } from "../fault.ts";
-import { Cut, cutModeText, type CutMode } from "./cut.ts";
+import { Cut, type CutMode, cutModeText } from "./cut.ts";
 import { flapText } from "./flap.ts";
 import { type Isolation, linksOf } from "./isolate.ts";
 

@@ -1,7 +1,7 @@
 /** The workload `kubernetes`: settings, validation and setup of the simulated API servers. */
 import { z } from "zod";
 import { MEMBERS_MAX } from "../../model/plan.ts";
-import { asksFor } from "../../plan/checks.ts";
+import { hasOperation } from "../../plan/checks.ts";
 import { duration } from "../../plan/duration.ts";
 import { ApiServer, type KubernetesPlan } from "../api-server.ts";
 import type { LoadMember, WorkloadKind } from "../kind.ts";
@@ -40,7 +40,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     const message = `must be 2 to ${LISTED_KEYS_MAX} with \`kubernetes\`, which lists all keys and reserves the last one`;
     return [
       ...(count < 2 || count > LISTED_KEYS_MAX ? [{ path: ["keys", "count"], message }] : []),
-      ...(asksFor(plan, "rewrite")
+      ...(hasOperation(plan, "rewrite")
         ? [
             {
               path: ["kubernetes"],

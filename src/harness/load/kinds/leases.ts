@@ -1,6 +1,7 @@
 /** The workload `leases`: settings, validation and setup. */
-import { withKeyAliases } from "../../plan/aliases.ts";
+
 import { z } from "zod";
+import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import type { WorkloadKind } from "../kind.ts";
 import { countedBetween, readLeaseCounters } from "../lease-counters.ts";
@@ -13,7 +14,8 @@ const KEEPALIVES_MAX = 500_000;
 /** Limits the history's size: each replacement adds two records. */
 const REPLACEMENTS_MAX = 100_000;
 
-const settings: z.ZodType<LeasePlan> = withKeyAliases(z.strictObject({
+const settings: z.ZodType<LeasePlan> = withKeyAliases(
+  z.strictObject({
     count: z.int().min(1).max(LEASES_MAX).describe("Number of leases."),
     ttl: duration.describe("TTL of each lease, in whole seconds."),
     keepAliveEvery: duration.describe("Interval between a lease's keepalives."),
@@ -26,18 +28,20 @@ const settings: z.ZodType<LeasePlan> = withKeyAliases(z.strictObject({
     replaceEvery: duration
       .describe("Revoke each lease after this long and grant a new one. Default: never.")
       .optional(),
-  }), { via: "through" }).transform(({ count, ttl, keepAliveEvery, through, replaceEvery }, context): LeasePlan => {
-    if (ttl < 1000 || ttl % 1000 !== 0)
-      context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
-    if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
-      context.addIssue({
-        code: "custom",
-        path: ["keepAliveEvery"],
-        message: `must be at least ${KEEPALIVE_MIN_MS}ms and less than the ttl`,
-      });
-    const replaced = replaceEvery === undefined ? {} : { replaceEveryMs: replaceEvery };
-    return { count, ttlSeconds: ttl / 1000, keepAliveEveryMs: keepAliveEvery, through, ...replaced };
-  });
+  }),
+  { via: "through" },
+).transform(({ count, ttl, keepAliveEvery, through, replaceEvery }, context): LeasePlan => {
+  if (ttl < 1000 || ttl % 1000 !== 0)
+    context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
+  if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
+    context.addIssue({
+      code: "custom",
+      path: ["keepAliveEvery"],
+      message: `must be at least ${KEEPALIVE_MIN_MS}ms and less than the ttl`,
+    });
+  const replaced = replaceEvery === undefined ? {} : { replaceEveryMs: replaceEvery };
+  return { count, ttlSeconds: ttl / 1000, keepAliveEveryMs: keepAliveEvery, through, ...replaced };
+});
 
 /**
  * Leases are granted before the first phase and kept alive until the last one ends, unless they are replaced on the

@@ -1,6 +1,6 @@
 /** The workload `locks`: settings, validation and setup. */
 import { z } from "zod";
-import { asksFor } from "../../plan/checks.ts";
+import { hasOperation } from "../../plan/checks.ts";
 import { duration } from "../../plan/duration.ts";
 import type { WorkloadKind } from "../kind.ts";
 import { type LockPlan, Locks, lockName } from "../locks.ts";
@@ -37,7 +37,7 @@ export const LOCKS: WorkloadKind<LockPlan> = {
     const message = `overlaps the locks' keys, such as ${lockName(prefix, 0)}; choose another prefix`;
     return [
       ...(lockName(prefix, 0).startsWith(prefix) ? [{ path: ["keys", "prefix"], message }] : []),
-      ...(asksFor(plan, "rewrite")
+      ...(hasOperation(plan, "rewrite")
         ? [
             {
               path: ["locks"],

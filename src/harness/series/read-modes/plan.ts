@@ -70,7 +70,7 @@ function phasesOf(place: Place, pace: number) {
     open: { ratePerSecond: 1000 },
     mix: { "get-serializable": 45, "get-linearizable": 45, put: 10 },
     via,
-};
+  };
   if (cut) return [phase(null, CUT_AFTER_MS + Math.round(CUT_MS * pace) + HEALED_MS, steady)];
   const most = READ_MODES.map((mode) =>
     phase(mode, Math.round(MOST_MS * pace), { closed: { concurrency: 60 }, mix: { [`get-${mode}`]: 1 }, via: asked }),

@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "../../history/run-files.ts";
 import type { Plan } from "../../model/plan.ts";
-import { checksByDefault } from "../../plan/checks.ts";
+import { defaultChecks } from "../../plan/checks.ts";
 import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
 import { PlanError } from "../../plan/text.ts";
 import type { Registry } from "../../registry.ts";
@@ -64,7 +64,7 @@ export function shrinkWith(
     say: (text) => series.context.progress.say(text),
     isPlan: (candidate) => isValid(candidate, registry),
     loads: registry.workloads.map(({ name }) => name),
-    checksOf: (candidate) => checksByDefault(candidate, registry.checks),
+    checksOf: (candidate) => defaultChecks(candidate, registry.checks),
     ...options,
   });
 }

@@ -31,7 +31,7 @@ export async function parseSuite(
   const written = readPlanText(text, file, "suite");
   const data = readSettings(written);
   const invalid = targetErrors(data, targetKinds);
-  if (invalid.length > 0) throw written.refusal(invalid);
+  if (invalid.length > 0) throw written.toError(invalid);
   const against = overrides.against ?? data.against ?? null;
   const missing: ValidationError[] = [];
   const entries: SuitePlan[] = [];
@@ -41,7 +41,7 @@ export async function parseSuite(
     else entries.push(part === "plans" ? withFigures(found, listedMetrics(data).names) : found);
   }
   // All else would only say again that a plan is not there.
-  if (missing.length > 0) throw written.refusal(missing);
+  if (missing.length > 0) throw written.toError(missing);
   const suite: Suite = {
     name: data.name,
     description: data.description,
@@ -61,7 +61,7 @@ export async function parseSuite(
     ...mistakesInSuite(data, suite, overrides),
     ...asked.mistakes.map(({ place, message }) => ({ path: ["thresholds", place], message })),
   ];
-  if (mistakes.length > 0) throw written.refusal(mistakes);
+  if (mistakes.length > 0) throw written.toError(mistakes);
   return asked.suite;
 }
 

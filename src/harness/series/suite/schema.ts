@@ -1,11 +1,11 @@
-import { forEditors } from "../../plan/aliases.ts";
-import { jsonSchemaOf } from "../../plan/json-schema.ts";
 import { z } from "zod";
 import { durationError, parseDurationMs } from "../../../base/duration.ts";
 import type { Acceptance } from "../../model/suite-run.ts";
-import { parseAsWanted } from "../../plan/coerce.ts";
+import { forEditors } from "../../plan/aliases.ts";
+import { parseLeniently } from "../../plan/coerce.ts";
 import { duration } from "../../plan/duration.ts";
-import { mistakesOf } from "../../plan/issues.ts";
+import { validationErrorsOf } from "../../plan/issues.ts";
+import { jsonSchemaOf } from "../../plan/json-schema.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import type { PlanText } from "../../plan/text.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../compare/schedule.ts";
@@ -253,7 +253,8 @@ function withoutAliases(schema: object): object {
 
 /** Throws `PlanError` with a line for each setting that cannot stand there. */
 export function readSettings(written: PlanText): SuiteSettings {
-  const parsed = parseAsWanted(suiteSchema, withoutExtensions(written.value), written.source);
-  if (!parsed.success) throw written.refusal(mistakesOf(parsed.error.issues, withoutAliases(suiteJsonSchema())));
+  const parsed = parseLeniently(suiteSchema, withoutExtensions(written.value), written.source);
+  if (!parsed.success)
+    throw written.toError(validationErrorsOf(parsed.error.issues, withoutAliases(suiteJsonSchema())));
   return parsed.data;
 }

@@ -1,9 +1,10 @@
 /** Tests how a fault's `member` setting is resolved to a member. */
-import { isolate } from "../../../../src/harness/faults/network/isolate.ts";
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import { chooseMember } from "../../../../src/harness/faults/members/choose.ts";
+import { isolate } from "../../../../src/harness/faults/network/isolate.ts";
 import { begin, fakeCluster, killable } from "../support.ts";
 
 test("a follower that is down is chosen only when no other runs", async (t) => {

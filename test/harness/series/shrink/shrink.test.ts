@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import { DEFAULT_KEYS, type Plan } from "../../../../src/harness/model/plan.ts";
-import { checksByDefault } from "../../../../src/harness/plan/checks.ts";
+import { defaultChecks } from "../../../../src/harness/plan/checks.ts";
 import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type Shrunk, shrinkPlan } from "../../../../src/harness/series/shrink/shrink.ts";
@@ -45,7 +45,7 @@ async function shrunkOn(chance: (plan: Plan) => number, runsMax = 200): Promise<
     },
     isPlan: (candidate) => validatePlan(candidate, BUILT_IN).length === 0,
     loads: ["kubernetes", "leases"],
-    checksOf: (candidate) => checksByDefault(candidate, BUILT_IN.checks),
+    checksOf: (candidate) => defaultChecks(candidate, BUILT_IN.checks),
     runsMax,
     stopped: () => false,
     say: () => {},
