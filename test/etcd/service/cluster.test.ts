@@ -7,7 +7,7 @@ import { encodeMember } from "../../../src/etcd/cluster/member-codec.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../../src/etcd/errors.ts";
 import type { Change } from "../../../src/etcd/model.ts";
 import { PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
-import { MemberCluster, memberOf, type TestNode } from "../../support/members.ts";
+import { ELECTION_MS, MemberCluster, memberOf, type TestNode } from "../../support/members.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const NOTHING = new Uint8Array(0);
@@ -81,11 +81,28 @@ test("a joining member's snapshot includes itself and all members added before i
     assert.equal(await change(cluster, leader, "add-learner", number), null);
     const joiner = cluster.join(number);
     await cluster.serving();
-    // The log still has all entries since the previous joiner's snapshot, so that copy could have been reused.
     const learners = Array.from({ length: number - 1 }, (_, i) => idOf(i + 2));
     assert.deepEqual(joiner.log.durableState().base?.configuration, { voters: [idOf(1)], learners });
   }
   assert.equal(cluster.snapshotsDelivered, 3);
+  await cluster.stop();
+});
+
+test("a store copy from before a member was added is not reused for that member", async () => {
+  // Such a copy lacks the members added since, so the joiner could not respond if one of them became leader.
+  const cluster = new MemberCluster(1);
+  const leader = await cluster.serving();
+  // The leader keeps its copy for learner 2 while the transfers fail, and the log has every entry after that copy.
+  cluster.failsSnapshots = true;
+  assert.equal(await change(cluster, leader, "add-learner", 2), null);
+  cluster.join(2);
+  await cluster.advance(ELECTION_MS);
+  assert.deepEqual([leader.log.openCopies, cluster.snapshotsDelivered], [1, 0]);
+  assert.equal(await change(cluster, leader, "add-learner", 3), null);
+  const joiner = cluster.join(3);
+  cluster.failsSnapshots = false;
+  await cluster.serving();
+  assert.deepEqual(joiner.log.durableState().base?.configuration, { voters: [idOf(1)], learners: [idOf(2), idOf(3)] });
   await cluster.stop();
 });
 
