@@ -45,27 +45,6 @@ test("the unmodified server passes every check", async () => {
   }
 });
 
-test("seeds that failed once pass", async () => {
-  for (const seed of [
-    // A leader committed an entry alone under a configuration it had only just written, and acknowledged it too early.
-    1000470,
-    // Keepalives that timed out while there was no leader were forwarded to the next one, and kept their lease alive.
-    1000853,
-    // A renewal at a new leader dropped the election timeout of grace in which the old leader may still acknowledge
-    // one.
-    7000006,
-    // A learner got a snapshot from before a voter was added, and never responded when that voter became leader.
-    7300406,
-    // A checker bug: the final states were compared while a lease checkpoint was still replicating.
-    1000344,
-    // A voter that was catching up did not know a member added meanwhile, and could not respond when it became leader.
-    1001769,
-  ]) {
-    const result = await simulate(scenarioOf(seed));
-    assert.equal(result.failure, null, explain(result));
-  }
-});
-
 test("log compaction faults are appended to a seed's other faults without changing them", () => {
   let compactions = 0;
   for (let seed = 1; seed <= 20; seed++) {

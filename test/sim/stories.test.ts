@@ -1,6 +1,7 @@
 /** Regression tests for bugs that the simulator found, each as a short explicit scenario. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { MutationHooks } from "../../src/etcd/service/mutation-hooks.ts";
 import { mutantOf } from "../../src/mutants/catalogue.ts";
 import type { LeaseMix, PlannedFault, Scenario, SeedResult, SimFault } from "../../src/sim/model.ts";
 import { simulate } from "../../src/sim/simulation.ts";
@@ -171,4 +172,62 @@ test("a new leader resumes leases from their checkpoints, never with less time t
   const mutant = mutantOf("lease-checkpoint-kept") ?? assert.fail("there is such a mutant");
   const { failure } = await simulate(scenario(800, { keepAlive: 2 }), mutant);
   assert.equal(failure?.kind, "lease promise", failure?.text);
+});
+
+test("a member that was down while another joined catches up from that one as its leader", async () => {
+  // n3 could not respond to n4 without its address, and needed to respond to get the entry with that address.
+  // The operator's request goes to a random member and is lost if that is n3. Repeats are skipped once n4 is added.
+  const additions = Array.from({ length: 20 }, (_, i) => {
+    const fault: SimFault = { kind: "membership", change: "add-voter", leader: false };
+    return { atMs: 5_000 + i, durationMs: 1, fault };
+  });
+  const { coverage } = await survives(
+    [
+      { atMs: 2_000, durationMs: 8_000, fault: { kind: "crash", target: 2, how: "stop" } },
+      ...additions,
+      { atMs: 9_000, durationMs: 1, fault: { kind: "transfer", target: 3 } },
+    ],
+    { spares: 1, endMs: 15_000 },
+  );
+  assert.deepEqual([coverage["voters added"], coverage["transfers done"]], [1, 1]);
+});
+
+/** Drops the entries that a leader sends to one of its two followers between `fromMs` and `untilMs`. */
+function withholdEntries(fromMs: number, untilMs: number): MutationHooks {
+  return {
+    member: (options) => {
+      const { transport, clock, identity } = options;
+      const lagging = (identity.member % 3n) + 1n;
+      const startMs = clock.monotonicMs();
+      const send: typeof transport.send = (to, messages) => {
+        const nowMs = clock.monotonicMs() - startMs;
+        const isWithheld = to === lagging && nowMs >= fromMs && nowMs < untilMs;
+        const passing = messages.filter((each) => !(isWithheld && each.kind === "append" && each.entries.length > 0));
+        transport.send(to, passing);
+      };
+      return { ...options, transport: { ...transport, send } };
+    },
+  };
+}
+
+test("the final states are compared only after a lease checkpoint has reached every member", async () => {
+  // Checkpoints continue after the load has stopped, and a follower that lacked the last was reported as diverged.
+  const endMs = 16_000;
+  const scenario: Scenario = {
+    ...quiet([]),
+    // Without log compaction, the follower cannot catch up early by snapshot.
+    logCompaction: { snapshotCount: 100_000, catchUpEntries: 50, commitMs: 100 },
+    leases: {
+      everyMs: 300,
+      ttlSeconds: [600],
+      keptMs: 0,
+      checkpointSeconds: 1,
+      mix: { grant: 1, keepAlive: 0, timeToLive: 0, revoke: 0, put: 0 },
+    },
+    healMs: 0,
+    endMs,
+  };
+  const { failure, simulatedMs } = await simulate(scenario, withholdEntries(endMs - 2_000, endMs + 1_000));
+  assert.equal(failure, null, failure?.text);
+  assert.ok(simulatedMs >= endMs + 1_000, `the run ended at ${simulatedMs} ms, before the follower could catch up`);
 });

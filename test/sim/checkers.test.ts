@@ -1,0 +1,109 @@
+/** The simulator's own checkers, fed with hand-written events, in cases that they once got wrong. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ClusterId, LogIndex, Revision, Term } from "../../src/base/ids.ts";
+import type { Configuration, Entry, MemberStatus } from "../../src/etcd/model.ts";
+import { encodeConfigData } from "../../src/etcd/raft/configuration.ts";
+import { LeaseGuarantees } from "../../src/sim/checkers/lease-guarantees.ts";
+import { RaftSafety } from "../../src/sim/checkers/raft-safety.ts";
+import { ReferenceModel } from "../../src/sim/checkers/reference-model.ts";
+import { scenarioOf } from "../../src/sim/scenario.ts";
+import { memberId, World } from "../../src/sim/world/world.ts";
+
+const [N1, N2] = [0, 1];
+const BOTH: Configuration = { voters: [memberId(N1), memberId(N2)], learners: [] };
+const N1_ALONE: Configuration = { voters: [memberId(N1)], learners: [] };
+const TERM = 2 as Term;
+const NOTHING = new Uint8Array(0);
+
+function noOp(index: number, term = TERM): Entry {
+  return { term, index: index as LogIndex, kind: "normal", data: NOTHING };
+}
+
+/** The checkers' view of two voters. At time 0, n1 is elected in `TERM` and commits entry 2, which both have synced. */
+class TwoVoters {
+  readonly world = new World({ ...scenarioOf(1), electionMs: 1_000, clockRates: [1, 1] }, null, () => {});
+  readonly model = new ReferenceModel(1 as LogIndex);
+  readonly safety = new RaftSafety(
+    this.world,
+    this.model,
+    { index: 1 as LogIndex, term: 1 as Term, configuration: BOTH },
+    2,
+  );
+
+  constructor() {
+    for (const machine of [N1, N2]) {
+      this.write(machine, noOp(2));
+      this.safety.synced(machine);
+    }
+    this.commit(2, BOTH);
+    assert.equal(this.world.failure, null);
+  }
+
+  /** Reports an unsynced WAL write of `entry`, with a vote for n1. */
+  write(machine: number, entry: Entry): void {
+    const hardState = { term: TERM, vote: memberId(N1), commit: 1 as LogIndex };
+    this.safety.written(machine, { snapshot: null, hardState, entries: [entry] });
+  }
+
+  /** Reports that n1 leads with `configuration`, and has committed and applied the log up to `index`. */
+  commit(index: number, configuration: Configuration): void {
+    const status: MemberStatus = {
+      identity: { cluster: 1n as ClusterId, member: memberId(N1) },
+      role: "leader",
+      term: TERM,
+      leader: memberId(N1),
+      commitIndex: index as LogIndex,
+      appliedIndex: index as LogIndex,
+      revision: 1 as Revision,
+      compactedRevision: 0 as Revision,
+      sizeBytes: 0,
+      sizeInUseBytes: 0,
+      alarms: [],
+      downgradeTarget: null,
+      leaderChangesTotal: 1,
+      proposalsPending: 0,
+      proposalsFailedTotal: 0,
+    };
+    this.safety.observe(N1, { status, configuration }, 0);
+  }
+}
+
+test("an entry is durable on the quorum of a later configuration that its leader has written but not committed", () => {
+  // A configuration takes effect when it is appended, so n1 may commit and acknowledge entry 3 alone.
+  const cluster = new TwoVoters();
+  cluster.write(N1, noOp(3));
+  cluster.safety.synced(N1);
+  cluster.write(N1, { ...noOp(4), kind: "config", data: encodeConfigData(N1_ALONE, NOTHING) });
+  cluster.commit(3, N1_ALONE);
+  assert.equal(cluster.world.failure, null);
+  assert.deepEqual(cluster.safety.configuration, BOTH, "the removal of n2 is not committed");
+  assert.equal(cluster.safety.whyNotDurableAt(3), null);
+});
+
+test("without such a configuration, an entry that only its leader has synced is not durable", () => {
+  const cluster = new TwoVoters();
+  cluster.write(N1, noOp(3));
+  cluster.safety.synced(N1);
+  cluster.commit(3, BOTH);
+  assert.equal(cluster.world.failure?.kind, "not on a quorum");
+  assert.equal(cluster.safety.whyNotDurableAt(3), "only 1 of 2 have synced it");
+});
+
+test("an inherited lease must last its TTL plus one election timeout, even if it is renewed on the new leader", () => {
+  for (const [expiredMs, kind] of [
+    [4_999, "lease promise"],
+    [5_000, undefined],
+  ] as const) {
+    const { world, model, safety } = new TwoVoters();
+    const guarantees = new LeaseGuarantees(world, safety);
+    model.leases.listen(guarantees);
+    model.leases.grant(noOp(1, 1 as Term), 7n, 4);
+    world.scheduler.nowUs = 100_000;
+    guarantees.renewalSent(7n);
+    guarantees.recordResponse(7n, "keepalive", "n1", world.scheduler.nowUs, 4);
+    world.scheduler.nowUs = expiredMs * 1000;
+    model.leases.revoke(noOp(3), 7n);
+    assert.equal(world.failure?.kind, kind, `expired after ${expiredMs} ms`);
+  }
+});
