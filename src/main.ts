@@ -1,13 +1,14 @@
 #!/usr/bin/env node
-/** argv -> one command; the only caller of process.exit. Imports nothing before it knows that this Node can read the rest. */
+/**
+ * The entry point of `faultline`, and its only caller of process.exit. Checks the Node version before importing
+ * anything, because an older Node may be unable to parse the rest.
+ */
 const NODE_MIN: readonly [number, number] = [20, 19];
 const BUG = 70;
 
 const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 if (major < NODE_MIN[0] || (major === NODE_MIN[0] && minor < NODE_MIN[1])) {
-  console.error(
-    `faultline needs Node ${NODE_MIN.join(".")} or newer, this is ${process.versions.node}: install a newer Node`,
-  );
+  console.error(`faultline requires Node ${NODE_MIN.join(".")} or newer, but this is ${process.versions.node}`);
   process.exit(69);
 }
 
@@ -20,7 +21,7 @@ process.on("unhandledRejection", (error) => {
   // Rethrown, so that it reaches uncaughtExceptionMonitor under any --unhandled-rejections mode.
   throw error;
 });
-// Whoever read the progress has gone (`| head`, a terminal that was closed): a run is not ended by that.
+// Keep running if the reader of the progress output goes away (`| head`, or a closed terminal).
 process.stderr.on("error", () => undefined);
 
 try {

@@ -1,3 +1,4 @@
+/** The command table of the `faultline` program. Dispatches a command line and maps errors to exit codes. */
 import { Command, CommanderError } from "commander";
 import { faultlineVersion } from "../harness/host/package.ts";
 import { EXIT } from "../harness/model/exit.ts";
@@ -8,115 +9,117 @@ import { printable } from "./shared/printable.ts";
 const COMMANDER_PREFIX = /^error: /;
 
 interface CommandEntry {
-  /** As help shows it: its name first. */
-  readonly form: string;
-  readonly about: string;
+  /** The usage line for the help text. Its first word is the command's name. */
+  readonly usage: string;
+  readonly description: string;
   load(): Promise<(program: Command, exit: (code: number) => void) => void>;
 }
 
 /**
- * In the order of the help text. Only the module of the command that is called is loaded: all of them take half a
- * second.
+ * The commands, in help order. Only the invoked command's module is imported, because importing all of them takes half
+ * a second.
  */
 const COMMANDS: readonly CommandEntry[] = [
   {
-    form: "run [options] [plan]",
-    about: "launch a cluster, load it, break it, check it and write a report",
+    usage: "run [options] [plan]",
+    description: "run a plan: launch a cluster, apply load and faults, check the history and write a report",
     load: async () => (await import("./run/run.ts")).addRun,
   },
   {
-    form: "suite [options] [suite]",
-    about: "run plans on several targets for a night, and remember what they measured and broke",
+    usage: "suite [options] [suite]",
+    description: "run a suite of plans on several targets, and track failures and regressions over time",
     load: async () => (await import("./suite/suite.ts")).addSuite,
   },
   {
-    form: "merge [options] <reports...>",
-    about: "make one night of what several machines did of a suite",
+    usage: "merge [options] <reports...>",
+    description: "merge the results of a sharded suite into one suite run",
     load: async () => (await import("./suite/merge.ts")).addMerge,
   },
   {
-    form: "compare [options] [a] [b]",
-    about: "check a build for regressions in CPU, latency, capacity and memory against a baseline",
+    usage: "compare [options] [a] [b]",
+    description: "check a build for regressions in CPU, latency, capacity and memory against a baseline",
     load: async () => (await import("./compare/compare.ts")).addCompare,
   },
   {
-    form: "validate [options] <file>",
-    about: "check a plan or a suite without starting anything, and list its metrics",
+    usage: "validate [options] <file>",
+    description: "validate a plan or a suite without running it, and list its metrics",
     load: async () => (await import("./validate.ts")).addValidate,
   },
   {
-    form: "plans [options]",
-    about: "list the plans that ship, each in one line",
+    usage: "plans [options]",
+    description: "list the built-in plans",
     load: async () => (await import("./plans.ts")).addPlans,
   },
   {
-    form: "kinds [options]",
-    about: "list the targets, faults, workloads and checks that a plan can name",
+    usage: "kinds [options]",
+    description: "list the targets, faults, workloads and checks that a plan can name",
     load: async () => (await import("./kinds.ts")).addKinds,
   },
   {
-    form: "check [options] <path>",
-    about: "judge a run's folder or a history.jsonl.gz again; the exit code is the verdict's",
+    usage: "check [options] <path>",
+    description: "rerun the checks on a run folder or a history file",
     load: async () => (await import("./check.ts")).addCheck,
   },
   {
-    form: "report <folder> [run]",
-    about: "write the page of a run, of two side by side, or of all nights, from their files",
+    usage: "report <folder> [run]",
+    description: "generate the HTML report of a run, a comparison of two runs, or a suite's trend dashboard",
     load: async () => (await import("./report.ts")).addReport,
   },
   {
-    form: "hunt [options]",
-    about: "run drawn plans until the time is over; group what fails, and make the first of each kind small",
+    usage: "hunt [options]",
+    description: "fuzz a target with random plans; group the failures and shrink one of each kind",
     load: async () => (await import("./hunt.ts")).addHunt,
   },
   {
-    form: "shrink [options] <run>",
-    about: "make the plan of a run that broke a promise as small as it can be while it still does",
+    usage: "shrink [options] <run>",
+    description: "reduce a failing run's plan to a minimal one that still fails",
     load: async () => (await import("./shrink.ts")).addShrink,
   },
   {
-    form: "fixed [options] <plan>",
-    about: "say whether a new build no longer breaks what an old one does",
+    usage: "fixed [options] <plan>",
+    description: "verify a fix: check that a plan fails on an old build and passes on a new one",
     load: async () => (await import("./fixed.ts")).addFixed,
   },
   {
-    form: "pack [options] <run>",
-    about: "make one small file of a run: its plan, what broke, and the operations and log lines that matter",
+    usage: "pack [options] <run>",
+    description: "export a run as one small file for a bug report: plan, findings, relevant operations and logs",
     load: async () => (await import("./pack.ts")).addPack,
   },
   {
-    form: "schema [options] <what>",
-    about: "print the JSON schema of a file people write",
+    usage: "schema [options] <what>",
+    description: "print the JSON Schema of plan or suite files",
     load: async () => (await import("./schema.ts")).addSchema,
   },
   {
-    form: "sim [options]",
-    about: "run deterministic simulations of a cluster under faults, checking invariants and responses",
+    usage: "sim [options]",
+    description: "run deterministic simulations of a cluster under faults, checking invariants and responses",
     load: async () => (await import("./sim/sim.ts")).addSim,
   },
   {
-    form: "bench <what>",
-    about: "measure what each read mode costs: bench read-modes",
+    usage: "bench <what>",
+    description: "benchmark linearizable against serializable reads: bench read-modes",
     load: async () => (await import("./bench.ts")).addBench,
   },
   {
-    form: "doctor [options]",
-    about: "check this machine's requirements and optional tools; exits with 0 if the quickstart can run",
+    usage: "doctor [options]",
+    description: "check this machine's requirements and optional tools; exits with 0 if the quickstart can run",
     load: async () => (await import("./doctor/doctor.ts")).addDoctor,
   },
   {
-    form: "inspect [options] <data-dir>",
-    about: "print the WAL records and snapshots in an etcd-ts data directory (read-only)",
+    usage: "inspect [options] <data-dir>",
+    description: "print the WAL records and snapshots in an etcd-ts data directory (read-only)",
     load: async () => (await import("./inspect/inspect.ts")).addInspect,
   },
   {
-    form: "up [options]",
-    about: "launch a cluster to play with; it stays until Ctrl-C",
+    usage: "up [options]",
+    description: "launch a local cluster and keep it running until Ctrl-C",
     load: async () => (await import("./up/up.ts")).addUp,
   },
 ];
 
-/** Runs one command and returns its exit code. However the command ends, the outputs that it was asked for say so. */
+/**
+ * Runs one command and returns its exit code. Errors are also published to the requested outputs, such as `--junit`.
+ */
 export async function runProgram(argv: readonly string[]): Promise<number> {
   let exitCode: number = EXIT.pass;
   const program = await programFor(argv, (code) => {
@@ -129,13 +132,13 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     await program.parseAsync(argv, { from: "user" });
     return exitCode;
   } catch (error) {
-    // Commander has printed its own message; help and version are not errors.
-    const isCommanders = error instanceof CommanderError;
-    if (isCommanders && error.exitCode === 0) return EXIT.pass;
-    const known = isCommanders ? EXIT.usage : exitCodeOf(error);
+    // Commander has already printed its own message. It also throws for --help and --version, which are not errors.
+    const isCommanderError = error instanceof CommanderError;
+    if (isCommanderError && error.exitCode === 0) return EXIT.pass;
+    const known = isCommanderError ? EXIT.usage : exitCodeOf(error);
     const message = known === null ? bugText(error) : (error as Error).message;
-    if (!isCommanders) console.error(printable(message));
-    publish(known ?? EXIT.bug, isCommanders ? message.replace(COMMANDER_PREFIX, "") : message);
+    if (!isCommanderError) console.error(printable(message));
+    publish(known ?? EXIT.bug, isCommanderError ? message.replace(COMMANDER_PREFIX, "") : message);
     return known ?? EXIT.bug;
   } finally {
     process.off("uncaughtExceptionMonitor", onUncaught);
@@ -146,7 +149,9 @@ function bugText(error: unknown): string {
   return `faultline has a bug: ${error instanceof Error ? error.stack : String(error)}`;
 }
 
-/** Publishes an error through the output options of the called command; does nothing if it has none. */
+/**
+ * Returns a function that publishes an error through the invoked command's output options, or a no-op if it has none.
+ */
 async function errorPublisher(
   program: Command,
   argv: readonly string[],
@@ -159,10 +164,15 @@ async function errorPublisher(
   return (exitCode, message) => publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv));
 }
 
-/** The parser that one command line needs: of the commands that it does not call only their names. */
+/**
+ * Builds the parser for one command line. Commands other than the invoked one are registered only as stubs for the help
+ * text.
+ */
 export async function programFor(argv: readonly string[], exit: (code: number) => void): Promise<Command> {
   const program = new Command("faultline")
-    .description("Benchmarks and chaos-tests etcd-v3 stores: load, faults, proof, one report and one exit code.")
+    .description(
+      "Benchmarking and chaos testing for etcd-v3 stores: load generation, fault injection and consistency checks.",
+    )
     .version(faultlineVersion())
     .configureOutput({
       outputError: (text, write) =>
@@ -170,10 +180,10 @@ export async function programFor(argv: readonly string[], exit: (code: number) =
     })
     .exitOverride();
   const called = argv.find((word) => !word.startsWith("-") && word !== "help");
-  for (const { form, about, load } of COMMANDS) {
-    if (form.split(" ")[0] !== called) program.command(form);
+  for (const { usage, description, load } of COMMANDS) {
+    if (usage.split(" ")[0] !== called) program.command(usage);
     else (await load())(program, exit);
-    program.commands.at(-1)?.description(about);
+    program.commands.at(-1)?.description(description);
   }
   return program;
 }

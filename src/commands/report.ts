@@ -1,3 +1,7 @@
+/**
+ * `faultline report <folder> [run]`: generates HTML from stored files: a run's report, a comparison of two runs, or a
+ * suite's trend dashboard.
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
@@ -6,19 +10,18 @@ import { SUITE_HISTORY_FILE } from "../harness/history/suite-history.ts";
 import { CommandError } from "./shared/exit.ts";
 import { print } from "./shared/print.ts";
 
-/** `faultline report <folder> [run]`: writes a page from what lies there: of a run, of two side by side, or of all nights. */
 export function addReport(program: Command): void {
   program
     .command("report")
-    .argument("<folder>", `of a run, reports/..., or of ${SUITE_HISTORY_FILE}`)
-    .argument("[run]", "folder of a second run, to lay both side by side")
+    .argument("<folder>", `a run folder, or a folder with a suite's ${SUITE_HISTORY_FILE}`)
+    .argument("[run]", "a second run folder, to compare the two runs side by side")
     .action(async (folder: string, second?: string) => {
-      if (second === undefined && isOfNights(folder)) {
+      if (second === undefined && isSuiteFolder(folder)) {
         const { writeIndex } = await import("../harness/report/dashboard/write.ts");
         await print(writeIndex(folder));
         return;
       }
-      for (const run of [folder, ...(second === undefined ? [] : [second])]) checkRun(run);
+      for (const run of [folder, ...(second === undefined ? [] : [second])]) requireFinishedRun(run);
       if (second === undefined) {
         const { writeReport } = await import("../harness/report/write.ts");
         await print(await writeReport(folder));
@@ -29,13 +32,16 @@ export function addReport(program: Command): void {
     });
 }
 
-/** A run's folder may hold a file of that name, too: its own history, unpacked. */
-function isOfNights(folder: string): boolean {
+/**
+ * Whether the folder holds a suite history. A run folder can have a file of the same name: its own history,
+ * decompressed.
+ */
+function isSuiteFolder(folder: string): boolean {
   return existsSync(join(folder, SUITE_HISTORY_FILE)) && !existsSync(join(folder, RUN_FILES.plan));
 }
 
-function checkRun(folder: string): void {
+function requireFinishedRun(folder: string): void {
   for (const name of [RUN_FILES.plan, RUN_FILES.events, RUN_FILES.samples, RUN_FILES.verdict])
     if (!existsSync(join(folder, name)))
-      throw new CommandError(`${join(folder, name)} is missing: name the folder of a run that wrote its verdict`);
+      throw new CommandError(`${join(folder, name)} is missing: expected the folder of a finished run`);
 }

@@ -1,3 +1,4 @@
+/** `faultline schema plan|suite`: prints a JSON Schema, for completion and validation of YAML files in editors. */
 import type { Command } from "commander";
 import { planJsonSchema } from "../harness/plan/plan.ts";
 import type { Registry } from "../harness/registry.ts";
@@ -10,7 +11,6 @@ const SCHEMAS: ReadonlyMap<string, (registry: Registry) => object> = new Map([
   ["suite", suiteJsonSchema],
 ]);
 
-/** `faultline schema plan`: for editors that complete and check YAML. */
 export function addSchema(program: Command): void {
   const known = [...SCHEMAS.keys()].join(", ");
   addPluginOption(program.command("schema"))

@@ -26,7 +26,7 @@ export interface Options extends PluginOptions {
   readonly json?: true;
 }
 
-/** What `--json` prints. */
+/** The result of a validation, as `--json` prints it. */
 export interface Validated {
   readonly kind: "plan" | "suite";
   readonly name: string;
@@ -37,7 +37,7 @@ export interface Validated {
 interface ValidatedPlan {
   readonly name: string;
   readonly checks: readonly string[];
-  /** Of a comparison: its limits. */
+  /** The plan's thresholds or, for a suite's comparison entry, its regression limits. */
   readonly thresholds: readonly string[];
   readonly metrics: readonly { readonly name: string; readonly unit: MetricUnit }[];
 }
@@ -47,9 +47,9 @@ const SUITE_KEYS = ["budget", "targets", ...LISTS];
 
 export function addValidate(program: Command): void {
   addPluginOptions(program.command("validate"))
-    .argument("<file>", "a plan or a suite: a file, - for standard input, or the name of one that ships")
-    .option("--target <target>", `${TARGET_FORMS}: overrides the file's`)
-    .option("--thresholds <file>", "check these thresholds against its metrics, too")
+    .argument("<file>", "a plan or suite: a file, - for standard input, or a built-in name")
+    .option("--target <target>", `the store to test (overrides the file): ${TARGET_FORMS}`)
+    .option("--thresholds <file>", "also validate the thresholds in this file against the available metrics")
     .option("--json", "print the result as JSON")
     .action(async (argument: string, options: Options) => {
       const validated = await validate(argument, options);
@@ -57,11 +57,11 @@ export function addValidate(program: Command): void {
     });
 }
 
-/** Rejects with what `run` or `suite` would say of the same file before they start anything. */
+/** Rejects with the same errors that `run` or `suite` would report for the file before starting anything. */
 export async function validate(argument: string, options: Options): Promise<Validated> {
   const file = findPlan(argument);
   if (file === null) throw new CommandError(noSuchPlan(argument));
-  // A pipe can be read only once.
+  // Read the file once and pass the text on, because it may be a pipe.
   const text = await readInputFile(file);
   const { value } = readPlanText(text, displayName(file));
   const keys = typeof value === "object" && value !== null ? Object.keys(value) : [];
@@ -96,14 +96,14 @@ async function validateSuite(
 ): Promise<Validated> {
   // The baseline build usually comes from `suite --against`, and its absence is no error of the file.
   const lacksBaseline = !keys.includes("against") && (keys.includes("upgrades") || keys.includes("compare"));
-  const asked = {
+  const overrides = {
     registry: await registryOf(options),
     trust: options.trust,
     ...(options.target === undefined ? {} : { target: [options.target] }),
     ...(options.thresholds === undefined ? {} : { thresholds: options.thresholds }),
     ...(lacksBaseline ? { against: "ts" } : {}),
   };
-  const { name, entries } = await loadSuite(file, asked, text);
+  const { name, entries } = await loadSuite(file, overrides, text);
   const plans = entries.flatMap(({ name, part, plan, thresholds, limits }) => {
     const phase = part === "compare" ? comparedPhase(plan) : null;
     if (phase === null) return LISTS.some((one) => one === part) ? [described(name, plan, thresholds)] : [];
@@ -142,7 +142,7 @@ function validatedText({ kind, name, plans }: Validated): string {
   ].join("\n");
 }
 
-/** "put.steady.{throughput,errors,p50}": a line for each WHAT.WHERE. */
+/** Groups metric names into one line per WHAT.WHERE prefix, such as "put.steady.{throughput,errors,p50}". */
 function metricLines(names: readonly string[]): readonly string[] {
   const measures = new Map<string, string[]>();
   for (const { what, where, measure } of names.flatMap((name) => splitMetricName(name) ?? []))

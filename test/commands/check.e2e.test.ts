@@ -1,4 +1,4 @@
-/** `faultline check` on histories that did not come from a run of ours, and on a run's that somebody has touched. */
+/** Tests `faultline check` on third-party histories and on run folders that were modified afterwards. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -28,7 +28,7 @@ async function verdictOf(...lines: readonly string[]): Promise<readonly [string,
   return [verdict, checks.map(({ check }) => check)];
 }
 
-test("only what a history holds is judged", async () => {
+test("only the checks that apply to a history's records are run", async () => {
   assert.deepEqual(await verdictOf(PUT, get(false)), ["valid", ["linearizable"]]);
   assert.deepEqual(await verdictOf(PUT, get(true)), ["valid", ["linearizable", "serializable"]]);
   assert.deepEqual(await verdictOf(PUT, get(true).replace('"value":"0"', '"value":"1"')), [
@@ -38,7 +38,7 @@ test("only what a history holds is judged", async () => {
   assert.deepEqual(await verdictOf(), ["unknown", []]);
 });
 
-test("a history is taken from standard input", () => {
+test("a history can be read from standard input", () => {
   const { status, stdout, stderr } = spawnSync(process.execPath, [FAULTLINE, "check", "-"], {
     input: `${HEADER}\n${PUT}\n${get(false)}\n`,
     encoding: "utf8",
@@ -47,14 +47,17 @@ test("a history is taken from standard input", () => {
   assert.match(stdout, /PASS .*linearizable$/m);
 });
 
-test("a history that there is no memory for is refused before it is gone", async () => {
+test("a history that is too large for the heap is rejected before memory runs out", async () => {
   const file = join(folder, "long");
   writeFileSync(file, [HEADER, PUT, get(false)].join("\n"));
-  await assert.rejects(checkHistory(file, BUILT_IN, 180), /long: more records than Node has memory for; NODE_OPTIONS=/);
+  await assert.rejects(
+    checkHistory(file, BUILT_IN, 180),
+    /long: too many records for Node's heap; run `faultline check` with NODE_OPTIONS=/,
+  );
   assert.equal((await checkHistory(file, BUILT_IN, 200)).verdict, "valid");
 });
 
-test("a run whose history somebody has unpacked is judged like before", async () => {
+test("a run whose history has been decompressed gets the same verdict", async () => {
   const run = join(folder, "run");
   cpSync("test/harness/report/released-run", run, { recursive: true });
   const packed = join(run, "history.jsonl.gz");
@@ -74,7 +77,7 @@ test("a run that lacks its samples does not pass on its history alone", async ()
   assert.equal((await checkRunFolder(run, BUILT_IN)).exitCode, 0);
 });
 
-test("a folder without a history is refused with the name of the missing file", () => {
+test("a folder without a history is rejected with the name of the missing file", () => {
   const { status, stderr } = spawnSync(process.execPath, [FAULTLINE, "check", folder], { encoding: "utf8" });
   assert.equal(status, 64);
   assert.match(stderr, /has no history\.jsonl\.gz/);

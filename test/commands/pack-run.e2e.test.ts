@@ -1,4 +1,4 @@
-/** One small file of a run: a plan that runs again, and what it did. */
+/** Tests `faultline pack`, which exports a run as one file with a runnable plan and the run's evidence. */
 
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -16,24 +16,24 @@ import { Faultline } from "../support/faultline.ts";
 
 const EXAMPLE = "reports/example";
 
-async function someWrite(folder: string): Promise<OperationRecord> {
+async function firstPut(folder: string): Promise<OperationRecord> {
   const { records } = await openHistory(join(folder, "history.jsonl.gz"));
   for await (const record of records) if (record.type === "operation" && record.request.kind === "put") return record;
   return assert.fail("the example has puts");
 }
 
-test("what is packed runs again, and says what broke with the operations and log lines around it", async () => {
+test("a pack parses as the same plan and contains each finding with its operations and nearby log lines", async () => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-pack-"));
   try {
     cpSync(EXAMPLE, folder, { recursive: true });
-    const put = await someWrite(folder);
+    const put = await firstPut(folder);
     const verdict = readVerdict(folder);
     const finding = { text: 'a planted finding\nwith: "quotes" and # signs', operations: [put.id], atNs: put.endNs };
     const [first, ...others] = verdict.checks;
     assert.ok(first !== undefined);
     const checks = [{ ...first, verdict: "invalid" as const, findings: [finding], findingsTotal: 1 }, ...others];
     writeVerdict(folder, { ...verdict, verdict: "invalid", headline: "Consistency violation: planted", checks });
-    // A talkative member: what it said at the finding's moment is what counts.
+    // Simulate a verbose member: the pack must keep the log lines from the time of the finding.
     const foundMs = Date.parse(readSamples(folder).startedAt) + put.endNs / 1e6;
     const lines = Array.from({ length: 400 }, (_, i) => ({
       ts: new Date(foundMs + 5 * (i - 200)).toISOString(),
@@ -62,13 +62,13 @@ test("what is packed runs again, and says what broke with the operations and log
   }
 });
 
-test("a folder without a verdict is named in one line", async () => {
+test("a folder without a verdict is rejected with a one-line error", async () => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-pack-"));
   try {
     writeFileSync(join(folder, "plan.json"), "{}");
     const { code, stderr } = await new Faultline(["pack", folder]).ended;
     assert.equal(code, 64);
-    assert.match(stderr, /^.* has no verdict\.json: name the folder of a run that wrote its verdict\n$/);
+    assert.match(stderr, /^.* has no verdict\.json: expected the folder of a finished run\n$/);
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -1,3 +1,6 @@
+/**
+ * Tests the npm package: packs it, installs the tarball in an empty project, and runs its programs and client library.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -8,13 +11,13 @@ import { startRecorded } from "../etcdctl/recorded-server.ts";
 import { mockEngine } from "../harness/cluster/docker/mock-engine.ts";
 import { SMALL_PLAN } from "../support/faultline.ts";
 
-/** Tests run from the folder of the package. */
+/** Tests run with the repository root as their working directory. */
 const REPOSITORY = process.cwd();
-const ELSEWHERE: string = mkdtempSync(join(tmpdir(), "faultline-pack-"));
-const PROJECT: string = join(ELSEWHERE, "project");
-after(() => rmSync(ELSEWHERE, { recursive: true, force: true }));
+const TEMP_FOLDER: string = mkdtempSync(join(tmpdir(), "faultline-pack-"));
+const PROJECT: string = join(TEMP_FOLDER, "project");
+after(() => rmSync(TEMP_FOLDER, { recursive: true, force: true }));
 
-/** A write, a read, what the server refuses with its code (OUT_OF_RANGE), and a transaction. */
+/** A program that makes a put, a get, a request that fails with OUT_OF_RANGE, and a transaction. */
 const CLIENT_PROGRAM = `
 import { EtcdClient } from "faultline/client";
 import { compare, op } from "faultline/client/txn";
@@ -60,12 +63,15 @@ function run(folder: string, command: string, ...args: readonly string[]): Promi
 }
 
 interface Lock {
+  readonly name: string;
+  readonly lockfileVersion: number;
+  readonly requires: boolean;
   readonly packages: Record<string, { readonly dev?: boolean } & Record<string, unknown>>;
 }
 
 /**
- * A lock of a project that has nothing but the packed package: with the versions that this repository is tested with, npm needs
- * nothing that it did not keep when they were installed here.
+ * Builds a lock file for a project that depends only on the tarball. It pins this repository's versions, so npm can
+ * install everything from its cache.
  */
 function projectLock(tarball: string): Lock {
   const lock = JSON.parse(readFileSync(join(REPOSITORY, "package-lock.json"), "utf8")) as Lock;
@@ -73,7 +79,9 @@ function projectLock(tarball: string): Lock {
   const { version, bin, dependencies, optionalDependencies, engines } = manifest;
   const others = Object.entries(lock.packages).filter(([path, { dev }]) => path !== "" && dev !== true);
   return {
-    ...{ name: "project", lockfileVersion: 3, requires: true },
+    name: "project",
+    lockfileVersion: 3,
+    requires: true,
     packages: {
       "": { name: "project", dependencies: { faultline: tarball } },
       "node_modules/faultline": { version, resolved: tarball, bin, dependencies, optionalDependencies, engines },
@@ -82,10 +90,10 @@ function projectLock(tarball: string): Lock {
   };
 }
 
-/** One word for why the package cannot be installed here, or null. */
+/** Packs and installs the package. Returns the reason to skip the test if npm is offline, or null on success. */
 async function install(): Promise<string | null> {
   mkdirSync(PROJECT);
-  // dist/ is built already; to build it again would take it away from the other tests.
+  // Skip npm's scripts: rebuilding dist/ would remove it while other tests use it.
   const packed = await run(REPOSITORY, "npm", "pack", "--ignore-scripts", "--silent", "--pack-destination", PROJECT);
   assert.equal(packed.code, 0, packed.stderr);
   const tarball = `file:${packed.stdout.trim()}`;
@@ -98,15 +106,15 @@ async function install(): Promise<string | null> {
   const installed = await run(PROJECT, "npm", "ci", ...quiet);
   if (installed.code === 0) return null;
   if (process.env["CI"] === undefined && /ENOTCACHED|EAI_AGAIN|ENOTFOUND|ECONNREFUSED|ETIMEDOUT/.test(installed.stderr))
-    return "npm reaches no registry and its cache is empty";
+    return "npm cannot reach a registry and its cache is empty";
   assert.fail(installed.stderr);
 }
 
-test("packed and installed in an empty folder, the programs run and a plan leaves its report", async (context) => {
-  const unable = await install();
-  if (unable !== null) return context.skip(unable);
+test("the packed package installs in an empty project, its programs run, and a plan produces a report", async (context) => {
+  const skipReason = await install();
+  if (skipReason !== null) return context.skip(skipReason);
 
-  await context.test("the package carries what docker needs, and no tests", () => {
+  await context.test("the package includes the Docker files and no tests", () => {
     const root = join(PROJECT, "node_modules", "faultline");
     const files = ["Dockerfile", "local-base", "compose.yaml", "server/package.json", "server/npm-shrinkwrap.json"];
     for (const file of files) assert.ok(existsSync(join(root, "docker", file)), file);
@@ -124,13 +132,13 @@ test("packed and installed in an empty folder, the programs run and a plan leave
   });
 
   await context.test(
-    "faultline/client needs endpoints alone, in plain JavaScript and in strict TypeScript",
+    "faultline/client needs only endpoints, in plain JavaScript and in strict TypeScript",
     async (sub) => {
       const server = await startRecorded(sub, "etcd-ts");
       writeFileSync(join(PROJECT, "plain.mjs"), CLIENT_PROGRAM);
       const plain = await run(PROJECT, process.execPath, "plain.mjs", server.endpoint);
       assert.deepEqual(plain, { code: 0, stdout: "value 11 false 1\n", stderr: "" });
-      // As a project compiles that has no types of Node's and believes no declaration unread.
+      // Compile as a project would that has no @types/node and does not set skipLibCheck.
       const typed = CLIENT_PROGRAM.replace("process.argv[2]", `"${server.endpoint}"`);
       writeFileSync(join(PROJECT, "typed.mts"), typed);
       const compiler = join(REPOSITORY, "node_modules", "typescript", "bin", "tsc");
@@ -142,32 +150,22 @@ test("packed and installed in an empty folder, the programs run and a plan leave
     },
   );
 
-  await context.test("a plan of the package is found by its name", async () => {
-    // The target is looked for after the plan was read, so that its absence proves that it was.
+  await context.test("a built-in plan is found by name", async () => {
+    // The target is resolved after the plan is loaded, so an error about the target proves that the plan was found.
     const absent = await run(PROJECT, "node_modules/.bin/faultline", "run", "quickstart", "--target", "etcd=./absent");
     assert.equal(absent.code, 69, absent.stderr);
     assert.match(absent.stderr, /absent is not a program that can be run/);
   });
 
-  await context.test(
-    "without testcontainers only containers are missing, and it is said how to get them",
-    async (sub) => {
-      rmSync(join(PROJECT, "node_modules", "testcontainers"), { recursive: true });
-      const { at } = await mockEngine(sub);
-      const up = await run(
-        PROJECT,
-        "env",
-        `DOCKER_HOST=${at}`,
-        "node_modules/.bin/faultline",
-        "up",
-        "--runtime=docker",
-      );
-      const line =
-        /^containers need the package testcontainers, which is not installed: npm install testcontainers@11\.\S+, or take --runtime process\n$/;
-      assert.equal(up.code, 69);
-      assert.match(up.stderr, line);
-    },
-  );
+  await context.test("without testcontainers, --runtime docker fails with installation instructions", async (sub) => {
+    rmSync(join(PROJECT, "node_modules", "testcontainers"), { recursive: true });
+    const { at } = await mockEngine(sub);
+    const up = await run(PROJECT, "env", `DOCKER_HOST=${at}`, "node_modules/.bin/faultline", "up", "--runtime=docker");
+    const line =
+      /^containers need the package testcontainers, which is not installed: npm install testcontainers@11\.\S+, or take --runtime process\n$/;
+    assert.equal(up.code, 69);
+    assert.match(up.stderr, line);
+  });
 
   await context.test("a run writes reports/ in the working directory", async () => {
     writeFileSync(join(PROJECT, "small.yaml"), SMALL_PLAN);

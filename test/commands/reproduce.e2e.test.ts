@@ -1,4 +1,7 @@
-/** From a red run on, by the command line and with real members. The searches themselves are tested in harness/series. */
+/**
+ * Tests `shrink` and `fixed` from the command line, on a failing run with real members. Their search logic is tested in
+ * harness/series.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +9,7 @@ import { test } from "node:test";
 import { faultline, Workspace } from "../support/faultline.ts";
 
 const BROKEN = "mutant:ignore-compares";
-/** The first hundred requests start at once and are waited for, so that a slow machine sees the same failure. */
+/** The first hundred requests start at once and are all awaited, so a slow machine sees the same failure. */
 const PLAN = `
 name: contended
 seed: 1
@@ -18,7 +21,7 @@ phases:
 checks: [linearizable]
 `;
 
-test("shrink hands over a plan of a red run, and fixed tells the healthy server from the broken one", {
+test("shrink writes a plan for a failing run, and fixed distinguishes the healthy server from the mutant", {
   timeout: 300_000,
 }, async (t) => {
   const place = new Workspace(PLAN);

@@ -1,4 +1,4 @@
-/** What the program reads before it knows what is wanted of it: help and version come at once. */
+/** Tests that the program imports little before dispatching a command, so that --help and --version are fast. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 const STATIC_IMPORT = /(?:^|\n)\s*(?:import|export)\s(?!type\s)[^;]*?from\s+"([^"]+)"/g;
 
-test("help needs commander and a few small files; each command's own modules are loaded when it is called", () => {
+test("start-up imports only commander and a few files; commands are loaded on demand", () => {
   const files = new Set<string>();
   const packages = new Set<string>();
   const visit = (file: string): void => {

@@ -1,3 +1,4 @@
+/** Tests the error messages and exit codes for invalid command lines, plans and environments. */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -9,24 +10,24 @@ import { FAULTLINE, Faultline, faultline, SMALL_PLAN, Workspace } from "../suppo
 const place = new Workspace();
 after(() => place.remove());
 
-/** Its fault ends after its phase, and here is the line that says so. */
+/** An invalid plan whose fault ends after its phase. `LATE_LINE` is the line that the error must point to. */
 const LATE_PLAN = SMALL_PLAN.replace("duration: 2500ms", "duration: 9s");
 const LATE_LINE = LATE_PLAN.split("\n").indexOf("    duration: 9s") + 1;
 
-test("an unknown flag, command or seed is one clear line and exit code 64", async () => {
+test("an unknown flag, command or seed gives a one-line error and exit code 64", async () => {
   for (const [args, line] of [
     [["run", place.plan, "--sed", "7"], /^faultline: unknown option '--sed'/],
     [["rum"], /^faultline: unknown command 'rum'/],
-    [["run", place.plan, "--seed", "many"], /^faultline: .*--seed.*a seed is a whole number/],
+    [["run", place.plan, "--seed", "many"], /^faultline: .*--seed.*a seed must be a non-negative integer/],
     [["run", place.plan, "--target", "etcd@3"], /^faultline: .*--target.*"etcd@3" is not a target; write ts, ts=DIR, /],
     [
       ["up", "--target", "mutant:skipsync"],
       /^faultline: .*there is no mutant "skipsync"; the nearest name is skip-sync/,
     ],
-    [["run", place.plan, "--rate", "0"], /^faultline: .*--rate.*a rate is a number of operations a second, above 0/],
+    [["run", place.plan, "--rate", "0"], /^faultline: .*--rate.*expected requests per second, above 0/],
     [["run", place.plan, "--duration", "90"], /^faultline: .*--duration.*"90" is not a duration: add the unit, 90s/],
-    [["run", place.plan, "--duration", "1ms"], /^faultline: .*--duration.*a run's load lasts 1s to 24h/],
-    [["run", place.plan, "--members", "8"], /^faultline: .*--members.*a cluster has 1 to 7 members/],
+    [["run", place.plan, "--duration", "1ms"], /^faultline: .*--duration.*expected 1s to 24h/],
+    [["run", place.plan, "--members", "8"], /^faultline: .*--members.*expected 1 to 7 members/],
     [["bench", "read-modes", "--delays", "5ms"], /^faultline: .*--delays.*whole numbers of milliseconds from 0 to 100/],
     [
       ["bench", "read-modes", "--targets", "ts,endpoints=a"],
@@ -34,18 +35,18 @@ test("an unknown flag, command or seed is one clear line and exit code 64", asyn
     ],
     [
       ["run", place.plan, "--repeat", "1.5"],
-      /^faultline: .*--repeat.*a number of runs is a whole number from 1 to 1000/,
+      /^faultline: .*--repeat.*the number of runs must be an integer from 1 to 1000/,
     ],
     [["bench", "read-modes", "--budget", "25h"], /^faultline: .*--budget.*it measures for at most 24h/],
     [["suite", "nightly", "--budget", "9s"], /^faultline: .*--budget.*a night takes 10s to 168h/],
     [["bench", "read-modes", "--budget", "10s"], /^all of this takes 5m at least: a larger --budget, or fewer/],
     [["hunt", "--budget", "3"], /^faultline: .*--budget.*"3" is not a duration: add the unit, 3s/],
     [["hunt", "--budget", "200h"], /^faultline: .*--budget.*a hunt takes 10s to 168h/],
-    [["hunt", "--plans", "0"], /^faultline: .*--plans.*a number of plans is a whole number from 1 to 1000000/],
-    [["hunt", "--seed", ""], /^faultline: .*--seed.*a seed is a whole number/],
+    [["hunt", "--plans", "0"], /^faultline: .*--plans.*the number of plans must be an integer from 1 to 1000000/],
+    [["hunt", "--seed", ""], /^faultline: .*--seed.*a seed must be a non-negative integer/],
     [
       ["shrink", place.plan, "--runs", "1.5"],
-      /^faultline: .*--runs.*a number of runs is a whole number from 1 to 10000/,
+      /^faultline: .*--runs.*the number of runs must be an integer from 1 to 10000/,
     ],
     [["shrink", place.plan, "--target", "mutant:skipsync"], /^faultline: .*there is no mutant "skipsync"; the nearest/],
     [["fixed", place.plan, "--old", "ts", "--new", "endpoints=a"], /^faultline: .*--new.*is an external cluster/],
@@ -63,7 +64,7 @@ test("an unknown flag, command or seed is one clear line and exit code 64", asyn
   }
 });
 
-test("a plan that is not there or broken is named with file, line and column", async () => {
+test("a missing plan is reported by name, and an invalid one with file, line and column", async () => {
   const absent = await faultline("run", "no-such-plan.yaml");
   assert.equal(absent.code, 64);
   assert.match(absent.stderr, /^no-such-plan\.yaml: no such plan\n/);
@@ -74,7 +75,7 @@ test("a plan that is not there or broken is named with file, line and column", a
   assert.equal(stderr, `${broken}:${LATE_LINE}:5 faults.0.duration: the fault ends after its phase (4000 ms)\n`);
 });
 
-test("faultline run without a plan lists them, as faultline plans does", async () => {
+test("faultline run without a plan lists the built-in plans, as faultline plans does", async () => {
   const [run, plans] = [await faultline("run"), await faultline("plans")];
   assert.deepEqual([run.code, run.stdout, plans.code, plans.stderr], [64, "", 0, ""]);
   assert.match(run.stderr, /^faultline run: missing argument: a plan\n/);
@@ -82,7 +83,7 @@ test("faultline run without a plan lists them, as faultline plans does", async (
   assert.ok(run.stderr.endsWith(plans.stdout), run.stderr);
 });
 
-test("a plan comes from standard input, and what is wrong there is said", () => {
+test("errors in a plan from standard input are reported with line and column", () => {
   const { status, stderr } = spawnSync(process.execPath, [FAULTLINE, "run", "-"], {
     input: LATE_PLAN,
     encoding: "utf8",
@@ -91,7 +92,7 @@ test("a plan comes from standard input, and what is wrong there is said", () => 
   assert.equal(status, 64);
 });
 
-test("check and report say what they miss", async () => {
+test("check and report name the missing or invalid input", async () => {
   const check = await faultline("check", "nowhere");
   assert.deepEqual(
     [check.code, check.stderr],
@@ -104,39 +105,39 @@ test("check and report say what they miss", async () => {
   assert.match(parsed.stderr, /garbage\.jsonl/);
   const report = await faultline("report", place.folder);
   assert.equal(report.code, 64);
-  assert.match(report.stderr, /plan\.json is missing: name the folder of a run/);
+  assert.match(report.stderr, /plan\.json is missing: expected the folder of a finished run/);
 });
 
-test("report draws the page of all nights where their history lies", async () => {
-  const reports = join(place.folder, "nights");
+test("report writes the trend dashboard into the folder of a suite history", async () => {
+  const reports = join(place.folder, "suite-runs");
   mkdirSync(reports);
   writeFileSync(join(reports, "history.jsonl"), "");
   const { code, stdout } = await faultline("report", reports);
   assert.deepEqual([code, stdout], [0, `${join(reports, "index.html")}\n`]);
 });
 
-test("report lays two runs side by side, on a page in the second one's folder", async () => {
+test("report writes the comparison of two runs into the second run's folder", async () => {
   const [a, b] = ["one", "other"].map((name) => join(place.folder, name)) as [string, string];
   for (const run of [a, b]) cpSync("test/harness/report/released-run", run, { recursive: true });
   const { code, stdout } = await faultline("report", a, b);
   assert.deepEqual([code, stdout], [0, `${join(b, "beside-one.html")}\n`]);
 });
 
-test("a Node that is too old is told so before anything else", async () => {
+test("an unsupported Node version is reported before anything else", async () => {
   const pretend =
     "data:text/javascript,Object.defineProperty(process,'versions',{value:{...process.versions,node:'18.19.1'}})";
   const { code, stderr } = await new Faultline(["--version"], ["--import", pretend]).ended;
   assert.equal(code, 69);
-  assert.equal(stderr, "faultline needs Node 20.19 or newer, this is 18.19.1: install a newer Node\n");
+  assert.equal(stderr, "faultline requires Node 20.19 or newer, but this is 18.19.1\n");
 });
 
-test("a folder that cannot be written is exit code 69", async () => {
+test("an output folder that cannot be created gives exit code 69", async () => {
   const { code, stderr } = await new Faultline(["run", place.plan, "--out", join(place.plan, "inside-a-file")]).ended;
   assert.equal(code, 69, stderr);
-  assert.match(stderr, /name another folder with --out\n$/);
+  assert.match(stderr, /choose another folder with --out\n$/);
 });
 
-test("a target that is not on this machine is one line and exit code 69, and leaves no run behind", async () => {
+test("a missing target binary gives a one-line error and exit code 69, and creates no run folder", async () => {
   const { code, stderr } = await place.run("--target", "etcd=/nowhere/etcd").ended;
   assert.equal(code, 69);
   assert.match(
@@ -146,12 +147,12 @@ test("a target that is not on this machine is one line and exit code 69, and lea
   assert.deepEqual(place.runs(), []);
 });
 
-test("reports that would go into a file are refused", async () => {
+test("--out is rejected if it names a file", async () => {
   const { code, stderr } = await new Faultline(["run", place.plan, "--out", place.plan]).ended;
-  assert.deepEqual([code, stderr], [64, `${place.plan} is not a folder; name another one with --out\n`]);
+  assert.deepEqual([code, stderr], [64, `${place.plan} is not a folder; choose another with --out\n`]);
 });
 
-test("a result that cannot be written is no pass", {
+test("a result that cannot be written to stdout gives exit code 69", {
   skip: existsSync("/dev/full") ? false : "this system has no /dev/full",
 }, async () => {
   const full = openSync("/dev/full", "w");
@@ -163,10 +164,10 @@ test("a result that cannot be written is no pass", {
   });
   const [code] = (await once(program, "close")) as [number];
   assert.equal(code, 69, stderr);
-  assert.match(stderr, /the result could not be written: ENOSPC/);
+  assert.match(stderr, /cannot write to standard output: ENOSPC/);
 });
 
-test("the schemas of what people write are JSON", async () => {
+test("schema prints valid JSON for plans and suites", async () => {
   for (const what of ["plan", "suite"]) {
     const { code, stdout, stderr } = await faultline("schema", what);
     assert.equal(code, 0, stderr);

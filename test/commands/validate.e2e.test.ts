@@ -1,4 +1,4 @@
-/** `faultline validate`: what it accepts and lists, and the suggestion that each kind of typo gets. */
+/** Tests `faultline validate`: what it accepts and lists, and the suggestion that each kind of typo gets. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -33,7 +33,7 @@ compare: [{ plan: steady, limits: [put.steady.p99 +10%] }]
 keep: { nights: 3 }
 `;
 
-test("a plan is listed with its checks, thresholds and metrics, and its target is never looked for", async () => {
+test("a plan is listed with its checks, thresholds and metrics, and its target is not resolved", async () => {
   const { code, stdout, stderr } = await faultline(
     "validate",
     file("mine.yaml", PLAN),
@@ -55,7 +55,7 @@ test("a suite from standard input is listed with its plans, as JSON", async () =
   assert.ok(plans[1]?.metrics.some(({ name }) => name === "request.steady.capacity"));
 });
 
-test("an error is exit code 64, with a line for each misspelt key", async () => {
+test("an invalid plan gives exit code 64, with a line for each misspelt key", async () => {
   const { code, stdout, stderr } = await faultline("validate", file("bad.yaml", `${PLAN}membrs: 3\nsead: 7\n`));
   assert.deepEqual([code, stdout], [64, ""]);
   assert.match(stderr, /^\S+:10:1 membrs: .* did you mean members\?\n\S+:11:1 sead: .* did you mean seed\?\n$/);
@@ -108,11 +108,11 @@ test("a suite fails with the error of its plan, and a threshold file is checked 
   await assert.rejects(validate(file("limits.yaml", "- put.run.errors < 1%"), {}), /thresholds need their plan/);
 });
 
-test("what a target cannot run is an error, as it is for run", async () => {
+test("a plan that the target cannot run is rejected, as by run", async () => {
   await assert.rejects(validate("promises", { target: "endpoints=127.0.0.1:1" }), /is not for endpoints/);
 });
 
-test("every plan and suite that ships is accepted", async () => {
+test("every built-in plan and suite is valid", async () => {
   for (const { name } of shippedPlans()) assert.equal((await validate(name, {})).kind, "plan", name);
   for (const { name } of shippedSuites()) assert.equal((await validate(name, {})).kind, "suite", name);
 });

@@ -1,3 +1,4 @@
+/** Formats the evidence of prematurely expired leases for the terminal. */
 import { formatCount, formatCounts, formatDuration, formatMoment } from "../../harness/report/format.ts";
 import { type FaultSpan, type LeaseEvidence, type LossEpisode, whenLost } from "../../harness/report/lease-evidence.ts";
 import { formatTable } from "../shared/table.ts";
@@ -6,7 +7,7 @@ const LOST_SHOWN = 8;
 const LINES_SHOWN = 12;
 const LINE_CHARACTERS = 240;
 
-/** What a maintainer would ask for, as a terminal shows it; the page has more of each. */
+/** Lists the lost leases with the faults, leaders and log lines around them. The HTML report shows more of each. */
 export function leaseLines(evidence: LeaseEvidence): string[] {
   const { lost, lostTotal, granted, faults, leaders, revoked, episodes } = evidence;
   const rows = lost
@@ -20,12 +21,12 @@ export function leaseLines(evidence: LeaseEvidence): string[] {
     ]);
   const hidden = lostTotal - rows.length;
   return [
-    `leases   ${formatCount(lostTotal)} of ${formatCount(granted)} were lost before the time that had been acknowledged to their holders`,
-    formatTable([["lease", "last acknowledged by", "to live until", "gone at", "early by"], ...rows]),
+    `leases   ${formatCount(lostTotal)} of ${formatCount(granted)} expired before their acknowledged TTL`,
+    formatTable([["lease", "last acknowledged by", "valid until", "lost at", "early by"], ...rows]),
     ...(hidden > 0 ? [`         and ${formatCount(hidden)} more`] : []),
     `faults   ${faults.map(faultText).join("; ") || "none"}`,
     `leaders  ${leaders.map(({ member, term, atNs }) => `${member} from ${formatMoment(atNs)} (term ${term})`).join("; ")}`,
-    ...(revoked === null ? [] : [`revoked  as expired, by the members' own counters: ${formatCounts(revoked)}`]),
+    ...(revoked === null ? [] : [`revoked  as expired, according to the members' metrics: ${formatCounts(revoked)}`]),
     ...episodes.flatMap(episodeLines),
   ];
 }
@@ -36,20 +37,18 @@ function faultText({ name, members, fromNs, toNs }: FaultSpan): string {
 
 function episodeLines(episode: LossEpisode): string[] {
   const { lost, firstNs, lastNs, proposed, excerpts } = episode;
-  const who =
-    Object.keys(proposed).length === 0
-      ? ""
-      : `; who asked for it, by the numbers of the requests: ${formatCounts(proposed)}`;
+  const proposers =
+    Object.keys(proposed).length === 0 ? "" : `; revocations proposed by (from request IDs): ${formatCounts(proposed)}`;
   return [
-    `lost     ${formatCount(lost)} ${whenLost(episode)}, from ${formatMoment(firstNs)} to ${formatMoment(lastNs)}${who}`,
+    `lost     ${formatCount(lost)} ${whenLost(episode)}, from ${formatMoment(firstNs)} to ${formatMoment(lastNs)}${proposers}`,
     ...excerpts.flatMap(({ member, lines, hidden }) => {
       const left = hidden + Math.max(0, lines.length - LINES_SHOWN);
       return [
-        `  ${member}'s log${lines.length === 0 ? " says nothing of it" : ""}`,
+        `  ${member}'s log${lines.length === 0 ? " has no related lines" : ""}`,
         ...lines
           .slice(0, LINES_SHOWN)
           .map(({ atNs, text }) => `    ${formatMoment(atNs)}  ${text.slice(0, LINE_CHARACTERS)}`),
-        ...(left > 0 ? [`    and ${formatCount(left)} more, most of them like these`] : []),
+        ...(left > 0 ? [`    and ${formatCount(left)} more, mostly similar`] : []),
       ];
     }),
   ];

@@ -1,3 +1,4 @@
+/** `faultline run <plan>`: parses the options, runs the plan once or repeatedly, and publishes the outcome. */
 import type { Command } from "commander";
 import { STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { amendVerdict } from "../../harness/checks/verdict.ts";
@@ -42,29 +43,28 @@ interface RunOptions extends AccessOptions, OutputOptions, PluginOptions, ScaleO
 const DEFAULT_OUT = "reports";
 const REPEAT_MAX = 1000;
 
-/** `faultline run <plan>`: cluster, load, faults, checks, report; the exit code is the verdict's. */
 export function addRun(program: Command, exit: (code: number) => void): void {
   addPluginOptions(addOutputOptions(addScaleOptions(program.command("run"))))
-    .argument("[plan]", "a file, - for standard input, a run's folder, or the name of a plan that ships: quickstart")
-    .option("--target <target>", `${TARGET_FORMS}: wins over the plan's`)
-    .option("--upgrade-to <target>", "the build that the plan's upgrade leads to: wins over the plan's")
+    .argument("[plan]", "a plan file, a run folder, - for standard input, or a built-in plan such as quickstart")
+    .option("--target <target>", `the store to test (overrides the plan): ${TARGET_FORMS}`)
+    .option("--upgrade-to <target>", "the build that the plan's upgrade fault upgrades to (overrides the plan)")
     .addOption(runtimeOption())
     .addOption(proxyOption())
-    .option("--seed <n>", "repeat a run: wins over the plan's seed", parseSeed)
-    .option("--repeat <n>", "so many runs, each with a seed of its own, and how often a promise was broken", (text) =>
+    .option("--seed <n>", "random seed, to reproduce a run (overrides the plan)", parseSeed)
+    .option("--repeat <n>", "run n times with different seeds and report the failure rate", (text) =>
       parseCount(text, REPEAT_MAX, "runs"),
     )
-    .option("--threshold <text>", "'put.steady.p99 < 50ms', beside the plan's own; may be repeated", addTo)
-    .option("--thresholds <file>", "a list of what the run's figures must reach, beside the plan's own")
+    .option("--threshold <text>", "add a threshold, such as 'put.steady.p99 < 50ms'; repeatable", addTo)
+    .option("--thresholds <file>", "add the thresholds listed in a YAML file")
     .addOption(labelOption())
-    .option("--out <dir>", "where the run's folder goes", DEFAULT_OUT)
-    .option("--keep", "keep the members' data after a pass")
-    .option("--cacert <file>", "of https endpoints: whose certificates to believe")
-    .option("--cert <file>", "of https endpoints: this client's certificate")
-    .option("--key <file>", "of https endpoints: its key")
-    .option("--user <name[:password]>", "of endpoints that ask: who this is; the password may be in ETCDCTL_PASSWORD")
-    .option("--yes", "endpoints that are not this machine may be put under load")
-    .option("--json", "print samples and verdict as JSON instead of the table")
+    .option("--out <dir>", "directory in which to create the run folder", DEFAULT_OUT)
+    .option("--keep", "keep the members' data directories even if the run passes")
+    .option("--cacert <file>", "CA bundle for verifying https endpoints")
+    .option("--cert <file>", "client certificate for https endpoints")
+    .option("--key <file>", "private key of the client certificate")
+    .option("--user <name[:password]>", "user for endpoints with auth enabled (default password: $ETCDCTL_PASSWORD)")
+    .option("--yes", "confirm sending load to endpoints on other machines")
+    .option("--json", "print the metrics and verdict as JSON instead of the summary")
     .action(async (planArgument: string | undefined, options: RunOptions) =>
       exit(await run(planArgument ?? "", options)),
     );
@@ -86,13 +86,15 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
   });
   const access = accessOf({ plan, registry }, options);
   const progress = new Progress();
-  const interrupt = new Interrupt((signal) => progress.say(`${signal}: healing, stopping, writing down what there is`));
+  const interrupt = new Interrupt((signal) =>
+    progress.say(`${signal}: healing faults, stopping and saving partial results`),
+  );
   const runOf = (seed: number): Promise<RunResult> =>
     runPlan({
       plan: { ...plan, seed },
       registry,
       access,
-      // What came from standard input is only in the run's folder now.
+      // A plan read from standard input can only be repeated from its copy in the run folder.
       command: (folder) => commandLine(planArgument === STANDARD_INPUT ? folder : planArgument, options, seed),
       label: options.label,
       reportsDir: options.out,
@@ -142,7 +144,7 @@ function resultOf(
   };
 }
 
-/** The command that repeats one run. */
+/** Builds the command line that reproduces one run. */
 function commandLine(planArgument: string, options: RunOptions, seed: number): string {
   return commandText([
     "run",

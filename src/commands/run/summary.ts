@@ -1,3 +1,4 @@
+/** Formats a run's verdict and its table of metrics for the terminal. */
 import { labelledBuildText } from "../../harness/model/build.ts";
 import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
 import { evidenceOf } from "../../harness/model/outcome.ts";
@@ -19,28 +20,28 @@ import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable, paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";
 
-/** The outcome, phases that got few responses, and a line for each piece of evidence. */
+/** Returns the verdict line, a warning for each phase that got few responses, and a line for each piece of evidence. */
 export function verdictLines({ outcome, headline, silentPhases = [] }: Verdict): string[] {
   const silences = silentPhases.map((phase) => paint(`  ${silenceText(phase)}`, "yellow"));
   return [`VERDICT ${statusLine(outcome, headline)}`, ...silences, ...evidenceLines(evidenceOf(outcome))];
 }
 
-/** What a run prints at its end. */
+/** Returns the summary that is printed at the end of a run. */
 export function summaryText(
   samples: Samples,
   verdict: Verdict,
   leases: LeaseEvidence | null,
   reportPath: string,
 ): string {
-  const stretches = stretchRows(samples);
-  const classes = classesOf(stretches);
-  const isWatched = stretches.some(({ watchDelivery }) => watchDelivery.count > 0);
+  const intervals = stretchRows(samples);
+  const classes = classesOf(intervals);
+  const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
   const build = labelledBuildText(samples.environment);
   const columns = ["", ...classes.map((one) => OPERATIONS[one].label), isWatched ? "watch delivery" : ""];
   return [
     ...verdictLines(verdict),
     "",
-    formatTable([columns, ...stretches.flatMap((row) => rowsOf(row, classes))]),
+    formatTable([columns, ...intervals.flatMap((row) => rowsOf(row, classes))]),
     "",
     ...outageLines(samples),
     ...stalenessLines(verdict),
@@ -53,7 +54,10 @@ export function summaryText(
   ].join("\n");
 }
 
-/** Those with a column. For writes stand puts, or where there are none transactions that put. */
+/**
+ * The operation classes that get a column. Writes are represented by puts, or by update transactions if there are no
+ * puts.
+ */
 function classesOf(rows: readonly StretchRow[]): readonly OperationClass[] {
   const has = (one: OperationClass): boolean => rows.some((row) => classIn(row, one) !== undefined);
   const write = !has("put") && has("update") ? "update" : "put";
@@ -76,7 +80,7 @@ function rowsOf(row: StretchRow, classes: readonly OperationClass[]): string[][]
     line("  p99", (one) => formatDuration(one.latency.p99Ns), watched(delivery.p99Ns)),
     line("  p99.9", (one) => formatDuration(one.latency.p999Ns), watched(delivery.p999Ns)),
   ].filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== WITHHELD));
-  const unanswered = ({ ok, failed, unknown }: ClassSummary): string =>
+  const errorRate = ({ ok, failed, unknown }: ClassSummary): string =>
     formatShare(failed + unknown, ok + failed + unknown);
   return [
     line(
@@ -84,8 +88,8 @@ function rowsOf(row: StretchRow, classes: readonly OperationClass[]): string[][]
       (one) => formatRate(one.perSecond),
       delivery.count === 0 ? "" : formatCount(delivery.count),
     ),
-    ...(cpu === null ? [] : [["  server CPU a request", formatMicros(cpu), ...classes.map(() => "")]]),
-    ...(loop === "closed" ? [] : [...quantiles, line("  not answered", unanswered)]),
+    ...(cpu === null ? [] : [["  server CPU per request", formatMicros(cpu), ...classes.map(() => "")]]),
+    ...(loop === "closed" ? [] : [...quantiles, line("  error rate", errorRate)]),
   ];
 }
 
@@ -103,7 +107,7 @@ function stalenessLines(verdict: Verdict): string[] {
     .map(
       (one) =>
         `stale    ${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} during the fault, ` +
-        `at worst ${formatDuration(one.worstNs)} and ${formatCount(one.worstRevisions)} revisions behind`,
+        `up to ${formatDuration(one.worstNs)} and ${formatCount(one.worstRevisions)} revisions behind`,
     );
 }
 
@@ -112,7 +116,7 @@ function indicativeLines(samples: Samples): string[] {
   return [
     ...(indicative === null ? [] : [`note     ${indicative}`]),
     ...(samples.unsent > 0
-      ? [`note     ${formatCount(samples.unsent)} operations were due but not sent: too many in flight`]
+      ? [`note     ${formatCount(samples.unsent)} dropped requests: too many were already in flight`]
       : []),
   ];
 }

@@ -1,7 +1,8 @@
+/** Maps the errors of commands to exit codes. */
 import { EXIT } from "../../harness/model/exit.ts";
 import { exitCodeOfError } from "../../harness/run/error.ts";
 
-/** Something the person who called can mend: printed as it is, one line for each mistake, without a stack. */
+/** An error that the user can fix. Its message, one line per problem, is printed without a stack trace. */
 export class CommandError extends Error {
   override readonly name = "CommandError";
   readonly exitCode: number;
@@ -11,7 +12,7 @@ export class CommandError extends Error {
   }
 }
 
-/** The exit code of an error that says all a person needs; null for one that is a bug. */
+/** Returns the exit code of an expected error, or null if the error indicates a bug in faultline. */
 export function exitCodeOf(error: unknown): number | null {
   return error instanceof CommandError ? error.exitCode : exitCodeOfError(error);
 }

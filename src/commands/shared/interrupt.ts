@@ -1,13 +1,11 @@
+/** Handles SIGINT, SIGTERM and SIGHUP: the first signal requests a graceful stop, and a second one forces it. */
 import type { StopSignal } from "../../harness/model/events.ts";
 import { SIGNAL_EXITS } from "../../harness/model/exit.ts";
 
-/**
- * Ctrl-C as a run sees it, or another signal that ends programs (SIGHUP: its terminal was closed). npm delivers each SIGINT twice, so a
- * second one within a second is the same.
- */
-const SAME_MS = 1000;
+/** A signal within this time of the first one is ignored, because npm delivers each SIGINT twice. */
+const DUPLICATE_WINDOW_MS = 1000;
 
-/** The exit code that tells a shell which signal ended a program. */
+/** Returns the conventional exit code for a signal: 128 plus its number. */
 export function stoppedBy(signal: StopSignal): number {
   return SIGNAL_EXITS[signal];
 }
@@ -19,7 +17,7 @@ export class Interrupt {
   #firstMs: number | null = null;
   #by: StopSignal | null = null;
 
-  /** `onFirst` runs at the first signal, `again` resolves at the next one a second or more later. */
+  /** `onFirst` runs at the first signal. `again` resolves at another signal more than a second later. */
   constructor(onFirst: (signal: StopSignal) => void) {
     this.#again = new Promise((resolve) => {
       for (const signal of Object.keys(SIGNAL_EXITS) as StopSignal[]) {
@@ -30,7 +28,7 @@ export class Interrupt {
             this.#by = signal;
             onFirst(signal);
             this.#controller.abort();
-          } else if (nowMs - this.#firstMs > SAME_MS) {
+          } else if (nowMs - this.#firstMs > DUPLICATE_WINDOW_MS) {
             resolve(signal);
           }
         };
@@ -40,7 +38,10 @@ export class Interrupt {
     });
   }
 
-  /** Aborted at the first signal: nothing new begins, everything is healed, stopped and written down. */
+  /**
+   * Aborted at the first signal, which requests a graceful stop: heal the faults, stop the cluster and save the
+   * results.
+   */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
@@ -49,12 +50,14 @@ export class Interrupt {
     return this.#by;
   }
 
-  /** Resolves when the person insists. */
+  /** Resolves at the second signal, which forces an immediate stop. */
   get again(): Promise<StopSignal> {
     return this.#again;
   }
 
-  /** Gives the signals back to Node. After one the program is ending, and another must not take the place of its exit code. */
+  /**
+   * Removes the signal handlers. After a signal they stay installed, so that another one cannot change the exit code.
+   */
   close(): void {
     if (this.#by !== null) return;
     for (const [signal, listener] of this.#listeners) process.off(signal, listener);

@@ -1,10 +1,10 @@
-/** An outcome in the terminal. */
+/** Formats an outcome for the terminal. */
 import { type Evidence, type Outcome, type Status, statusOf } from "../../harness/model/outcome.ts";
 import { paint } from "./table.ts";
 
 const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow" } as const satisfies Record<Status, string>;
 
-/** "FAIL  n2 crashed": the first line of every result. */
+/** Returns the first line of a result, such as "FAIL  n2 crashed". */
 export function statusLine({ status }: Outcome, headline: string): string {
   return `${paint(status, COLOURS[status])}  ${headline}`;
 }
@@ -16,20 +16,20 @@ export function evidenceLines(evidence: readonly Evidence[]): string[] {
     return {
       word: isNote ? kind.toUpperCase() : statusOf(kind),
       colour: isNote ? "yellow" : COLOURS[statusOf(kind)],
-      // Most summaries name their subject; a column for it would say it twice.
-      text: mentions(summary, bare(subject)) ? summary : `${bare(subject)}: ${summary}`,
+      // Add the subject only if the summary does not already mention it.
+      text: mentions(summary, subjectName(subject)) ? summary : `${subjectName(subject)}: ${summary}`,
     } as const;
   });
   const width = rows.reduce((most, { word }) => Math.max(most, word.length), 0);
   return rows.map(({ word, colour, text }) => `  ${paint(word.padEnd(width), colour)}  ${text}`);
 }
 
-/** As a whole word: "1 watcher" does not name the check "watch". */
+/** Whether `summary` contains `name` at the end of a word: "1 watcher" does not mention the check "watch". */
 function mentions(summary: string, name: string): boolean {
   const [, ...following] = summary.toLowerCase().split(name.toLowerCase());
   return following.some((text) => !/^[a-z]/.test(text));
 }
 
-function bare(subject: string): string {
+function subjectName(subject: string): string {
   return subject.replace(/^(check|threshold) /, "");
 }

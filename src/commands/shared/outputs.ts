@@ -19,7 +19,7 @@ import { CommandError } from "./exit.ts";
 import { print } from "./print.ts";
 import { printable } from "./printable.ts";
 
-/** Where results go besides the terminal and the run's folder. */
+/** The options that select where and how a result is published. */
 export interface OutputOptions {
   readonly junit?: string;
   readonly markdown?: string;
@@ -27,23 +27,23 @@ export interface OutputOptions {
   readonly json?: true;
 }
 
-/** What the files and annotations are made of. */
+/** The content of the JUnit and Markdown files and of the GitHub annotations. */
 export interface Summary {
-  /** The JUnit test suite's name: a run's, a suite's or the command's. */
+  /** The JUnit test suite's name: that of the run, the suite or the command. */
   readonly name: string;
   readonly outcome: Outcome;
-  /** One line that starts with the cause; the status is put before it. */
+  /** One line that starts with the cause. The status is prepended to it. */
   readonly headline: string;
-  /** Repeats the whole command. It is added to each reason's details. */
+  /** The command line that reproduces the result. It is added to the details of each piece of evidence. */
   readonly command?: string;
   /** Markdown that follows the outcome: tables of metrics. */
   readonly markdown?: string;
 }
 
 export interface CommandResult extends Summary {
-  /** For the terminal. */
+  /** The result as it is printed in the terminal. */
   readonly text: string;
-  /** For `--json`; `outcome` is added to it. */
+  /** The object that `--json` prints, with `outcome` added. */
   readonly json: object;
 }
 
@@ -63,7 +63,7 @@ export function addOutputOptions(command: Command): Command {
     });
 }
 
-/** The output options of a command line, even one that the command's own parser has refused. */
+/** Extracts the output options from a command line, even one that the command's parser has rejected. */
 export function outputOptionsIn(argv: readonly string[]): OutputOptions {
   const file = { type: "string" } as const;
   const { values } = parseArgs({ args: [...argv], strict: false, options: { junit: file, markdown: file } });
@@ -97,10 +97,13 @@ export async function publishResult(result: CommandResult, options: OutputOption
   return published.outcome.exitCode;
 }
 
-/** Publishes the end of a command that has no result. Synchronous, so that it can run while the process exits. */
+/**
+ * Publishes the error of a command that ended without a result. Synchronous, so that it can run while the process
+ * exits.
+ */
 export function publishError(name: string, kind: EvidenceKind, message: string, options: OutputOptions): void {
   const summary = summaryOfError(name, kind, message);
-  // The error that ended the command has been printed; one about these files would only bury it.
+  // Ignore write errors here: they would only bury the error that ended the command.
   writeFiles(summary, options);
   announce(summary, options);
   const { outcome, headline } = summary;
@@ -117,7 +120,7 @@ function outputError(summary: string): Evidence {
   return { subject: "output", kind: "environment", summary };
 }
 
-/** Returns a line for each file that could not be written. */
+/** Writes the JUnit and Markdown files. Returns an error message for each file that could not be written. */
 function writeFiles(summary: Summary, { junit, markdown }: OutputOptions): string[] {
   return [
     ...(junit === undefined ? [] : write(junit, junitOf(summary.name, withCommand(summary)))),
@@ -127,7 +130,7 @@ function writeFiles(summary: Summary, { junit, markdown }: OutputOptions): strin
 
 function announce(summary: Summary, { github }: OutputOptions): void {
   if (github !== true && process.env["GITHUB_ACTIONS"] !== "true") return;
-  // The runner reads commands from both streams, and stdout may be JSON.
+  // Use stderr: the GitHub runner reads workflow commands from both streams, and stdout may carry JSON.
   for (const line of annotationsOf(withCommand(summary))) console.error(line);
   const file = process.env["GITHUB_STEP_SUMMARY"] ?? "";
   // The job summary is a convenience: losing it does not change the outcome that has just been published.
@@ -151,6 +154,6 @@ function write(file: string, text: string, how: (file: string, text: string) => 
     how(file, text);
     return [];
   } catch (error) {
-    return [`${file} cannot be written: ${(error as Error).message}`];
+    return [`cannot write ${file}: ${(error as Error).message}`];
   }
 }

@@ -21,12 +21,12 @@ export function addPluginOptions(command: Command): Command {
   return addPluginOption(command).option("--trust", "allow the plugins that a plan names to run");
 }
 
-/** The built-in kinds and those of every `--plugin`. Rejects with `PluginError`. */
+/** Returns a registry of the built-in kinds plus those of every `--plugin`. Rejects with `PluginError`. */
 export function registryOf({ plugin = [] }: PluginOptions): Promise<Registry> {
   return loadPlugins(BUILT_IN, plugin);
 }
 
-/** The options as they were given, for a child process or a command that repeats this one. */
+/** Returns the given options as arguments, for a child process or a command line that reproduces this one. */
 export function pluginArguments({ plugin = [], trust }: PluginOptions): readonly string[] {
   return [...plugin.flatMap((file) => ["--plugin", file]), ...(trust ? ["--trust"] : [])];
 }

@@ -1,13 +1,15 @@
-/** A control character, and what makes a colour of `paint` of it. */
+/** Escapes untrusted text before it reaches a terminal or a CI log. */
+
+/** Matches a control character, including the rest of the sequence if it starts one of `paint`'s colours. */
 const CONTROL = /\p{Cc}(?:\[(?:0|1|31|32|33)m)?/gu;
 
 /** The colon or hash sign that would complete a CI log command: `::name` at a line's start, `##[name` anywhere. */
 const LOG_COMMAND = /:(?=:)(?<=^[^\S\n]*:)|#(?<=##)(?=(?:vso)?\[)/gm;
 
 /**
- * Keys, names and lines of files are untrusted text: whatever a terminal or a CI runner would obey in them is written
- * as an escape, "\u001b", which also keeps JSON valid and unchanged in value. Line breaks, tabs and the colours of
- * `paint` stay.
+ * Escapes control characters and CI log commands in the form "\u001b", which keeps JSON valid and unchanged in value.
+ * Keys, names and file contents are untrusted, and a terminal or CI runner would interpret them. Line breaks, tabs and
+ * the colours of `paint` are kept.
  */
 export function printable(text: string): string {
   const isKept = (found: string): boolean => /^[\n\t]/.test(found) || (found.length > 1 && found.startsWith("\u001b"));

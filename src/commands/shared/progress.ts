@@ -1,6 +1,10 @@
+/** Prints a command's progress to standard error. */
 import { printable } from "./printable.ts";
 
-/** What a person sees while the load runs: one line that is drawn over on a terminal, a plain line every few seconds elsewhere. */
+/**
+ * Writes timestamped log lines and a status line. On a terminal the status is redrawn in place; otherwise it is logged
+ * every few seconds.
+ */
 export class Progress {
   readonly #terminal: boolean;
   readonly #out: NodeJS.WriteStream;
@@ -13,13 +17,13 @@ export class Progress {
     this.#terminal = out.isTTY === true && process.env["TERM"] !== "dumb";
   }
 
-  /** A line that stays: a step begun, a fault, a surprise. */
+  /** Prints a permanent line, such as the start of a phase or a fault. */
   say(text: string): void {
     this.#clear();
     this.#out.write(`${this.#clock()} ${printable(text)}\n`);
   }
 
-  /** The state of things just now; call it as often as you like. */
+  /** Updates the status line. Safe to call frequently. */
   show(text: string): void {
     if (this.#terminal) {
       this.#clear();

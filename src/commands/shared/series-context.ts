@@ -1,9 +1,11 @@
-/** The terminal and the signals of a command that runs a series. */
+/** Sets up progress output and signal handling for a command that runs a series. */
 import type { SeriesContext } from "../../harness/series/series.ts";
 import { Interrupt } from "./interrupt.ts";
 import { Progress } from "./progress.ts";
 
-/** Calls `body` with progress on standard error and with signal handlers installed. The first signal prints `notice`. */
+/**
+ * Calls `body` with progress on standard error and with signal handlers installed. The first signal prints `notice`.
+ */
 export async function withSeriesContext<Result>(
   notice: string,
   body: (context: SeriesContext) => Promise<Result>,

@@ -1,4 +1,6 @@
-/** Columns of text for a terminal: the first left-aligned, the rest right-aligned; a row of one cell is a heading. */
+/** Tables and colours for terminal output. */
+
+/** Aligns the first column left and the others right. A row with a single cell is printed as a heading. */
 export function formatTable(rows: readonly (readonly string[])[]): string {
   const widths: number[] = [];
   for (const row of rows)
@@ -20,7 +22,7 @@ export function formatTable(rows: readonly (readonly string[])[]): string {
 
 const CODES = { bold: 1, red: 31, green: 32, yellow: 33 } as const;
 
-/** Colour where a terminal shows it and nobody asked for none (NO_COLOR). */
+/** Colours `text`, unless standard output is not a terminal or NO_COLOR is set. */
 export function paint(text: string, colour: keyof typeof CODES): string {
   const wanted = process.stdout.isTTY === true && (process.env["NO_COLOR"] ?? "") === "";
   return wanted ? `\u001b[${CODES[colour]}m${text}\u001b[0m` : text;

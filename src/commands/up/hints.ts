@@ -1,9 +1,10 @@
+/** The example commands that `faultline up` suggests for its cluster. */
 import { fileURLToPath } from "node:url";
 import { shellWord } from "../../base/shell-word.ts";
 import type { ClusterMember } from "../../harness/cluster/cluster.ts";
 import { peerProxy } from "../../harness/cluster/proxies.ts";
 
-/** Something to try on a running cluster: lines for a shell, in this order. */
+/** A description with the shell commands to run, in order. */
 export interface Hint {
   readonly about: string;
   readonly commands: readonly string[];
@@ -11,16 +12,16 @@ export interface Hint {
 
 export interface HintOptions {
   readonly members: readonly Pick<ClusterMember, "name" | "clientEndpoint">[];
-  /** The member whose health is asked and who is cut off. */
+  /** The member that the examples query for health and partition from its peers. */
   readonly subject: string;
   readonly proxyUrl: string;
-  /** Whether Go's etcdctl can be called here. */
+  /** Whether Go's etcdctl is on the PATH. */
   readonly etcdctl: boolean;
 }
 
 const ETCDCTL_TS: string = fileURLToPath(new URL("../../etcdctl/main.js", import.meta.url));
 
-/** Every command works when it is pasted into a shell on this machine, in any folder. */
+/** Returns commands that work when pasted into a shell on this machine, from any directory. */
 export function hints({ members, subject, proxyUrl, etcdctl }: HintOptions): readonly Hint[] {
   const endpoints = members.map(({ clientEndpoint }) => new URL(clientEndpoint).host).join(",");
   const url = members.find(({ name }) => name === subject)?.clientEndpoint;
@@ -31,9 +32,9 @@ export function hints({ members, subject, proxyUrl, etcdctl }: HintOptions): rea
   ];
   return [
     { about: "write and read", commands: client(`node ${shellWord(ETCDCTL_TS)}`, "greeting") },
-    ...(etcdctl ? [{ about: "the same with Go's client", commands: client("etcdctl", "greeting-from-go") }] : []),
+    ...(etcdctl ? [{ about: "the same with Go's etcdctl", commands: client("etcdctl", "greeting-from-go") }] : []),
     {
-      about: `a linearizable and a serializable read, as ${subject}'s health`,
+      about: `check ${subject}'s health with a linearizable and a serializable read`,
       commands: [`curl '${url}/health'`, `curl '${url}/health?serializable=true'`],
     },
     ...(others.length === 0 ? [] : partition(subject, others, proxyUrl)),
@@ -42,14 +43,14 @@ export function hints({ members, subject, proxyUrl, etcdctl }: HintOptions): rea
 
 function partition(subject: string, others: readonly string[], proxyUrl: string): readonly Hint[] {
   const proxies = others.flatMap((other) => [peerProxy(subject, other), peerProxy(other, subject)]);
-  // curl itself goes through the list in braces, whatever the shell.
+  // The braces are expanded by curl, so the command works in any shell.
   const set = (enabled: boolean): string =>
     `curl '${proxyUrl}/proxies/{${proxies.join(",")}}' -d '{"enabled":${enabled}}'`;
   return [
     {
-      about: `cut ${subject} off from its peers; its clients still reach it: ask for its health again`,
+      about: `partition ${subject} from its peers (clients still reach it), then check its health again`,
       commands: [set(false)],
     },
-    { about: "heal it", commands: [set(true)] },
+    { about: "heal the partition", commands: [set(true)] },
   ];
 }

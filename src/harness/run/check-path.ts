@@ -11,8 +11,8 @@ import { RunError } from "./error.ts";
 import { checkHistory, checkRunFolder } from "./evaluate.ts";
 
 /**
- * `path` is a run folder, whose verdict.json is rewritten, a history file, or "-" for standard input. `trust` allows the
- * plugins that the folder's plan names. Rejects with `RunError` or `PluginError` for input that cannot be checked.
+ * `path` is a run folder, whose verdict.json is rewritten, a history file, or "-" for standard input. `trust` allows
+ * the plugins that the folder's plan names. Rejects with `RunError` or `PluginError` for input that cannot be checked.
  */
 export async function checkPath(path: string, registry: Registry, trust: boolean): Promise<Verdict> {
   if (path !== STANDARD_INPUT && !existsSync(path))
@@ -25,12 +25,15 @@ export async function checkPath(path: string, registry: Registry, trust: boolean
   } catch (error) {
     if (error instanceof HistoryError) throw new RunError(error.message, "usage");
     const { code, message } = error as NodeJS.ErrnoException;
-    if (code !== undefined) throw new RunError(`${path} cannot be read: ${message}`, "usage");
+    if (code !== undefined) throw new RunError(`cannot read ${path}: ${message}`, "usage");
     throw error;
   }
 }
 
-/** Refuses a run with an unknown check, since its stored verdict would be replaced by an inconclusive one. */
+/**
+ * Loads the plugins that the run's plan names. Rejects if a check is still unknown, since the stored verdict would be
+ * replaced by an inconclusive one.
+ */
 async function registryOfRun(folder: string, given: Registry, trust: boolean): Promise<Registry> {
   if (!existsSync(join(folder, RUN_FILES.plan))) return given;
   const { plugins: paths = [], checks } = readPlan(folder);

@@ -1,13 +1,16 @@
-/** Reads the CPU time and memory of the members while a run's load goes on. */
+/** Samples the members' CPU time and memory during a run's load. */
 import type { Cluster } from "../cluster/cluster.ts";
 import type { CpuReading } from "../metrics/cpu.ts";
 import type { RunEvent } from "../model/events.ts";
 
-const CUTS: readonly RunEvent["kind"][] = ["phase-started", "phase-ended", "fault-injected", "fault-healed"];
-/** Rare, because a scrape costs a member milliseconds of CPU, which would show in its CPU per request. */
+const BOUNDARY_EVENTS: readonly RunEvent["kind"][] = ["phase-started", "phase-ended", "fault-injected", "fault-healed"];
+/**
+ * Interval between memory readings. It is long because a scrape costs a member milliseconds of CPU, which would inflate
+ * its CPU per request.
+ */
 const MEMORY_EVERY_NS = 10e9;
 
-/** Takes a reading at each stretch boundary, and in between for the peak of memory. */
+/** Takes a reading at the start and end of every phase and fault, and periodically in between to find peak memory. */
 export class CpuMeter {
   readonly #cluster: Pick<Cluster, "usage">;
   readonly #readings: Promise<CpuReading>[] = [];
@@ -20,12 +23,12 @@ export class CpuMeter {
   }
 
   happened({ kind, atNs }: RunEvent): void {
-    if (!CUTS.includes(kind)) return;
+    if (!BOUNDARY_EVENTS.includes(kind)) return;
     this.#read(atNs);
     if (kind === "phase-ended") this.#lastNs = Number.POSITIVE_INFINITY;
   }
 
-  /** Call at least once a second. */
+  /** Takes a periodic reading if one is due. Must be called at least once per second. */
   tick(nowNs: number): void {
     if (nowNs - this.#lastNs >= MEMORY_EVERY_NS) this.#read(nowNs);
   }

@@ -1,8 +1,12 @@
+/** The error that ends a run without a result, and its exit code. */
 import type { StopSignal } from "../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
 import { PlanError } from "../plan/text.ts";
 
-/** Why a run ended without its result, in one line for people. A broken promise whose report could not be written stays one. */
+/**
+ * A one-line reason why a run has no result. `kind` selects the exit code: a consistency violation keeps its code even
+ * if the report could not be written.
+ */
 export class RunError extends Error {
   override readonly name = "RunError";
   readonly kind: keyof typeof EXIT | StopSignal;

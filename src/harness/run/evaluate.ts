@@ -1,3 +1,4 @@
+/** Computes a run's verdict from its history, events and metrics, either in memory or from stored files. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { LivenessOptions } from "../checks/liveness/liveness.ts";
@@ -21,7 +22,7 @@ import { type ReadTables, readTables } from "./read-tables.ts";
 import { electionTimeoutMsOf } from "./recovery.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
 
-/** What a run's verdict needs beside its history. */
+/** The inputs of a run's verdict other than its history. */
 export interface RunFacts {
   readonly plan: Plan;
   readonly registry: Registry;
@@ -30,8 +31,8 @@ export interface RunFacts {
 }
 
 /**
- * Judges a run's folder by its files and writes verdict.json there; one that was killed has left only its history. Throws `HistoryError` and
- * the system's errors.
+ * Checks a run from the files in its folder and writes verdict.json there. For a killed run, which left only its
+ * history, nothing is written. Rejects with `HistoryError` or a file system error.
  */
 export async function checkRunFolder(folder: string, registry: Registry): Promise<Verdict> {
   if (!existsSync(join(folder, RUN_FILES.samples))) return await checkUnfinished(folder, registry);
@@ -41,7 +42,10 @@ export async function checkRunFolder(folder: string, registry: Registry): Promis
   return verdict;
 }
 
-/** A plan asks for more than its history can show, so a run without its samples can fail but not pass. */
+/**
+ * Checks a run that has no samples.json. It can fail but not pass, because a history alone cannot verify all that a
+ * plan requires.
+ */
 async function checkUnfinished(folder: string, registry: Registry): Promise<Verdict> {
   const verdict = await checkHistory(historyOf(folder), registry);
   if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
@@ -49,7 +53,7 @@ async function checkUnfinished(folder: string, registry: Registry): Promise<Verd
   return amendVerdict(verdict, [{ subject: RUN_SUBJECT, kind: "inconclusive", summary }]);
 }
 
-/** Judges a run that has just ended from memory, whatever became of its files. */
+/** Checks a run that has just ended from its in-memory recording, so the verdict does not depend on its files. */
 export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Recorder): Verdict {
   const { operations, watchEvents, watchers, leases, otherRecords: lists } = recorder;
   return checkTables(run, {
@@ -66,7 +70,7 @@ export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Re
   });
 }
 
-/** What the liveness check needs to know of a run of `plan`; errors count in `intervals`. */
+/** Derives the liveness check's options from `plan`. Errors are counted per interval of `intervals`. */
 export function livenessOptionsOf(
   plan: Plan,
   registry: Registry,
@@ -87,7 +91,7 @@ export function livenessOptionsOf(
 function checkTables({ plan, registry, events, samples }: RunFacts, tables: ReadTables): Verdict {
   const interrupted = events.find((event) => event.kind === "interrupted");
   const { thresholds } = readThresholds(plan);
-  const stretches = measuredIntervals(plan.phases, events, samples.durationNs);
+  const intervals = measuredIntervals(plan.phases, events, samples.durationNs);
   const checked = runChecks(tables, {
     kinds: registry.checks,
     checks: plan.checks,
@@ -96,18 +100,21 @@ function checkTables({ plan, registry, events, samples }: RunFacts, tables: Read
       (kind) => kind.compacts && plan.faults.some(({ fault }) => fault.kind === kind.name),
     ),
     windows: samples.windows,
-    intervals: stretches,
-    liveness: livenessOptionsOf(plan, registry, stretches, starvationOf(samples)),
+    intervals,
+    liveness: livenessOptionsOf(plan, registry, intervals, starvationOf(samples)),
     interruptedBy: interrupted === undefined ? null : interrupted.signal,
     doubts: tables.doubts ?? [],
     nowMs: () => performance.now(),
   });
   const measured = thresholds.length === 0 ? samples : currentSamples({ plan, events, samples }, tables);
   const results = evaluateRunThresholds(thresholds, measured, checked);
-  return gate(checked, interrupted === undefined ? results : afterInterrupt(results, plan.phases, stretches));
+  return gate(checked, interrupted === undefined ? results : afterInterrupt(results, plan.phases, intervals));
 }
 
-/** Judges a history file alone: what needs the run's events is left out, and so is a check that finds nothing to judge. */
+/**
+ * Checks a history file without its run. Skips the checks that need the run's events, and those that find nothing to
+ * check.
+ */
 export async function checkHistory(file: string, registry: Registry, bytesMax?: number): Promise<Verdict> {
   const records = await readTables(file, [], bytesMax);
   return runChecks(records, {

@@ -1,17 +1,18 @@
+/** Creates a uniquely named folder for each run. */
 import { existsSync, mkdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
 import { RunError } from "./error.ts";
 
-/** Throws `RunError` where runs' folders cannot lie there, before anything else is looked for. */
+/** Throws `RunError` if `reportsDir` exists but is not a directory, so that the run fails before any slow setup. */
 export function checkReportsDir(reportsDir: string): void {
   if (existsSync(reportsDir) && !statSync(reportsDir).isDirectory())
-    throw new RunError(`${reportsDir} is not a folder; name another one with --out`, "usage");
+    throw new RunError(`${reportsDir} is not a folder; choose another with --out`, "usage");
 }
 
 /**
- * Makes a folder for what begins now and returns its name: `20261122-170212-quickstart-7`, with a number behind it when two begin in the
- * same second. Throws `RunError`.
+ * Creates the run folder and returns its name, such as `20261122-170212-quickstart-7`. A numeric suffix is added if the
+ * name is taken. Throws `RunError`.
  */
 export function makeRunFolder(reportsDir: string, label: string, startedAt: Date): string {
   const stamp = startedAt.toISOString().replace(/[-:]/g, "").replace("T", "-").slice(0, 15);
@@ -26,7 +27,10 @@ export function makeRunFolder(reportsDir: string, label: string, startedAt: Date
       return run;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "EEXIST") continue;
-      throw new RunError(`${folder}: ${(error as Error).message}; name another folder with --out`, "environment");
+      throw new RunError(
+        `cannot create ${folder}: ${(error as Error).message}; choose another folder with --out`,
+        "environment",
+      );
     }
   }
 }

@@ -12,13 +12,13 @@ const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" }
 /** Measures that more data can only raise. */
 const MAXIMA: readonly string[] = ["max", "outage", "staleness", "memory"];
 
-/** The verdict with the results of the plan's thresholds, and the outcome that follows from both. */
+/** Returns the verdict with the threshold results added and its outcome updated. */
 export function gate(verdict: Verdict, results: readonly ThresholdResult[]): Verdict {
   if (results.length === 0) return verdict;
   return { ...amendVerdict(verdict, results.map(thresholdEvidence)), thresholds: results };
 }
 
-/** One threshold's result as evidence for an outcome. */
+/** Converts one threshold's result into evidence for an outcome. */
 export function thresholdEvidence(result: ThresholdResult): Evidence {
   const state = result.verdict === "inconclusive" ? "not decided" : result.verdict;
   return {
@@ -29,24 +29,24 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
 }
 
 /**
- * The results of an interrupted run, whose measured `stretches` are given. Part of an interval decides no threshold on
- * the whole of it, unless a maximum has already exceeded its limit.
+ * Adjusts the threshold results of an interrupted run. A threshold on an interval that was cut short becomes
+ * inconclusive, unless it bounds a maximum that has already exceeded its limit.
  */
 export function afterInterrupt(
   results: readonly ThresholdResult[],
   phases: readonly Phase[],
-  stretches: readonly Interval[],
+  intervals: readonly Interval[],
 ): readonly ThresholdResult[] {
-  const cut = new Set<string>();
+  const incomplete = new Set<string>();
   for (const { name, durationMs } of phases.filter(({ measured }) => measured)) {
-    const own = stretches.filter(({ phase }) => phase.name === name);
+    const own = intervals.filter(({ phase }) => phase.name === name);
     if (own.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0) >= durationMs * 1e6) continue;
-    cut.add(WHOLE_RUN).add(own.at(-1)?.name ?? WHOLE_RUN);
+    incomplete.add(WHOLE_RUN).add(own.at(-1)?.name ?? WHOLE_RUN);
   }
   return results.map((result) => {
     const { where = "", measure = "" } = splitMetricName(standardName(result.figure)) ?? {};
     const isExceeded = result.verdict === "missed" && result.comparison.startsWith("<") && MAXIMA.includes(measure);
-    if (result.verdict === "inconclusive" || isExceeded || !cut.has(where)) return result;
+    if (result.verdict === "inconclusive" || isExceeded || !incomplete.has(where)) return result;
     return { ...result, verdict: "inconclusive", reason: "the run was interrupted" };
   });
 }

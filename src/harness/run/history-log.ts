@@ -1,3 +1,4 @@
+/** Streams a run's history to disk while the run is in progress. */
 import { join } from "node:path";
 import { HistoryCursor } from "../history/cursor.ts";
 import type { Recorder } from "../history/recorder.ts";
@@ -5,10 +6,12 @@ import { RUN_FILES } from "../history/run-files.ts";
 import { HistoryWriter } from "../history/writer.ts";
 import type { HistoryHeader } from "../model/history.ts";
 
-/** What is certain by then is on its way to the disk: so much, and what is under way, is lost with a run that is killed. */
-const EVERY_MS = 1000;
+/**
+ * Interval between writes of completed records. A killed run loses at most this much, plus the operations in flight.
+ */
+const FLUSH_INTERVAL_MS = 1000;
 
-/** Writes a run's history while the run goes on. Whoever begins it ends it. What the system refuses is told at once, and by `end`. */
+/** The creator must call `end`. A write error is passed to `onError` immediately, and also makes `end` reject. */
 export class HistoryLog {
   readonly #header: HistoryHeader;
   readonly #recorder: Recorder;
@@ -17,24 +20,27 @@ export class HistoryLog {
   readonly #timer: NodeJS.Timeout;
   #writing: Promise<void> | null = null;
 
-  constructor(folder: string, header: HistoryHeader, recorder: Recorder, refused: (error: Error) => void) {
+  constructor(folder: string, header: HistoryHeader, recorder: Recorder, onError: (error: Error) => void) {
     this.#header = header;
     this.#recorder = recorder;
     this.#cursor = new HistoryCursor(recorder);
     this.#writer = new HistoryWriter(join(folder, RUN_FILES.history), header);
     void this.#writer.written.then((error) => {
-      if (error !== null) refused(error);
+      if (error !== null) onError(error);
     });
-    this.#timer = setInterval(() => this.#goOn(), EVERY_MS);
+    this.#timer = setInterval(() => this.#flush(), FLUSH_INTERVAL_MS);
   }
 
-  /** As it is now: with the watch events that the recorder had no room for. */
+  /** The current header, including the number of watch events that the recorder dropped at its limit. */
   get header(): HistoryHeader {
     const { eventsLost } = this.#recorder;
     return eventsLost === 0 ? this.#header : { ...this.#header, watchEventsLost: eventsLost };
   }
 
-  /** Writes the rest: all of it when every operation has ended. Rejects with the system's error, also with one from long ago. */
+  /**
+   * Writes the remaining records and closes the file. Call it after all operations have ended. Rejects with any write
+   * error, including an earlier one.
+   */
   async end(): Promise<void> {
     clearInterval(this.#timer);
     await this.#writing;
@@ -42,13 +48,13 @@ export class HistoryLog {
     await this.#writer.end(this.header === this.#header ? undefined : this.header);
   }
 
-  #goOn(): void {
+  #flush(): void {
     if (this.#writing !== null) return;
     this.#writing = this.#writer.write(this.#cursor.take()).then(() => {
       this.#writer.flush();
       this.#writing = null;
     });
-    // A failure stays where it is, for `end` to tell.
+    // A rejected promise stays in `#writing`, so that `end` reports the error.
     this.#writing.catch(() => undefined);
   }
 }

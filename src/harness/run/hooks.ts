@@ -1,20 +1,21 @@
+/** The interfaces through which a run reports progress and is interrupted. */
 import type { StopSignal } from "../model/events.ts";
 
-/** Where a run says how far it is. */
+/** Receives a run's progress messages. */
 export interface Progress {
-  /** A step begun, a fault, a surprise: a line that stays. */
+  /** Prints a permanent line, such as the start of a phase or a fault. */
   say(text: string): void;
-  /** The state of things just now; called often. */
+  /** Updates the transient status line. Called frequently. */
   show(text: string): void;
-  /** Nothing more is shown for now. */
+  /** Clears the status line. */
   end(): void;
 }
 
-/** Whoever wants the run to stop. */
+/** Lets the caller stop a run, gracefully or by force. */
 export interface Interruption {
-  /** Aborted when they first say so: nothing new begins, everything is healed, stopped and written down. */
+  /** Aborted to request a graceful stop: the run heals its faults, stops the cluster and saves its results. */
   readonly signal: AbortSignal;
   readonly by: StopSignal | null;
-  /** Resolves when they insist: everything ends at once. */
+  /** Resolves to force a stop: all processes are killed immediately. */
   readonly again: Promise<StopSignal>;
 }

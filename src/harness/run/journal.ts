@@ -1,9 +1,10 @@
+/** A run's clock and event log. */
 import { nodeClock } from "../../env/node/clock.ts";
 import type { RunEvent } from "../model/events.ts";
 import { eventText } from "../report/event-text.ts";
 import type { Progress } from "./hooks.ts";
 
-/** A run's clock, and what happened by it. Each event is also said to whoever watches. */
+/** Records a run's events and prints them as progress lines. */
 export class Journal {
   readonly startedAt: Date = new Date();
   readonly originMs: number = nodeClock.monotonicMs();
@@ -28,7 +29,7 @@ export class Journal {
     this.record({ atNs: this.nowNs(), kind: "note", text });
   }
 
-  /** In the order of their times. */
+  /** The recorded events, sorted by time. */
   get events(): readonly RunEvent[] {
     return [...this.#events].sort((a, b) => a.atNs - b.atNs);
   }

@@ -1,3 +1,4 @@
+/** Drives a plan's load and faults against a running cluster. */
 import type { Prng } from "../../base/prng.ts";
 import { parseEndpoint } from "../../client/endpoints.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -24,21 +25,21 @@ import { recoveryMsOf } from "./recovery.ts";
 import { lateWrites, settle } from "./settle.ts";
 import { StarvationMeter } from "./starvation-meter.ts";
 
-const SHOW_MS = 200;
+const STATUS_INTERVAL_MS = 200;
 
 export interface LoadContext {
   readonly plan: Plan;
   readonly registry: Registry;
   readonly cluster: Cluster;
-  /** Dials the members' clientEndpoint. */
+  /** The network used to dial each member's `clientEndpoint`. */
   readonly network: StreamNetwork;
   readonly prng: Prng;
   readonly journal: Journal;
   readonly signal: AbortSignal;
   readonly progress: Progress;
-  /** A folder on the disk that the members use, to detect its stalls. Absent: they are not detected. */
+  /** A folder on the members' disk, used to detect disk stalls. If absent, stalls are not detected. */
   readonly diskFolder?: string | undefined;
-  /** Told once everybody is connected, before anything is asked. */
+  /** Called once all clients are connected, before the first request. */
   readonly opened?: (driver: LoadDriver) => void;
 }
 
@@ -47,13 +48,13 @@ export interface LoadResult {
   readonly cpu: readonly CpuReading[];
   readonly unsent: number;
   readonly starvation: readonly Starvation[];
-  /** What decides about the figures beside the machine. */
+  /** Warnings that the load generator was saturated, which limits what the metrics say about the store. */
   readonly warnings: readonly string[];
 }
 
 /**
- * Load and faults against a running cluster, phase by phase; then, unless the run was cut short, everything is healed, the members
- * agree, watchers catch up and every key is read. The driver that comes back is closed: only its records are left.
+ * Runs the load and faults phase by phase. Then, unless interrupted, waits for members to converge and watchers to
+ * catch up, and makes the final reads. The returned driver is closed; only its records remain usable.
  */
 export async function runLoad(context: LoadContext): Promise<LoadResult> {
   const { plan, cluster, prng, signal, journal } = context;
@@ -103,7 +104,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     display = setInterval(() => {
       cpu.tick(nowNs());
       showProgress(opened, context.progress);
-    }, SHOW_MS);
+    }, STATUS_INTERVAL_MS);
     for (const phase of plan.phases) {
       if (signal.aborted) break;
       const load = async (): Promise<void> => void runs.push(await opened.runPhase(phase));
@@ -115,7 +116,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, context.registry) };
     if (!signal.aborted) runs.push(await settle(settling, driver, sharesStore(plan)));
     if (sharesStore(plan)) await driver.cleanUp();
-    // What comes after the run's keys are removed would stay.
+    // A write of unknown outcome could still take effect after the cleanup, and would leave a key behind.
     if (sharesStore(plan) && driver.progress().unknown > 0) await lateWrites(context.progress);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const starvation = await host.stop();
@@ -140,7 +141,7 @@ function loadMember({
   return { name, address, scheme: secure ? "https" : "http", metricsUrl };
 }
 
-/** Null: the cluster is not ours, so the plan has no faults (needs.ts). */
+/** Returns null for an external cluster, whose plan cannot have faults (see requirements.ts). */
 function controllerOf(
   { plan, registry, cluster: { launched: own } }: LoadContext,
   load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "putLarge" | "recordCustom">,
@@ -150,7 +151,7 @@ function controllerOf(
   return new FaultController({ kinds: registry.faults, cluster: own, toxiproxy, seed: plan.seed, ...load });
 }
 
-/** Whether others may write to the store, too. */
+/** Whether other clients may be writing to the store during the run. */
 export function sharesStore(plan: Plan): boolean {
   return isExternal(plan.target);
 }
@@ -159,8 +160,8 @@ function showProgress(driver: LoadDriver, progress: Progress): void {
   const { phase, elapsedMs, durationMs, perSecond, ok, failed, unknown, inFlight } = driver.progress();
   if (phase === null) return;
   const seconds = `${(elapsedMs / 1000).toFixed(0)}/${(durationMs / 1000).toFixed(0)} s`;
-  const trouble = failed + unknown === 0 ? "" : `, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown`;
+  const errors = failed + unknown === 0 ? "" : `, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown`;
   progress.show(
-    `${phase} ${seconds}: ${formatRate(perSecond)}, ${formatCount(ok)} ok${trouble}, ${formatCount(inFlight)} in flight`,
+    `${phase} ${seconds}: ${formatRate(perSecond)}, ${formatCount(ok)} ok${errors}, ${formatCount(inFlight)} in flight`,
   );
 }

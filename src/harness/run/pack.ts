@@ -19,7 +19,10 @@ export async function packRun(folder: string): Promise<string> {
   return `${text}\n${stringify({ "x-evidence": evidence }, { lineWidth: 0 })}`;
 }
 
-/** Takes the text from plan.yaml, so that packing runs no plugin, and names the plugins as files beside the pack. */
+/**
+ * Reads the text from plan.yaml, so that packing runs no plugin code, and rewrites plugin paths as files next to the
+ * pack.
+ */
 function storedPlanText(folder: string, plugins: readonly string[], comment: string): string {
   const document = parseDocument(readFileSync(join(folder, RUN_FILES.planText), "utf8"));
   document.commentBefore = comment.replaceAll(/^/gm, " ");

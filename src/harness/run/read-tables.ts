@@ -1,3 +1,4 @@
+/** Loads a history file into the in-memory tables that the checks use, within a memory limit. */
 import { getHeapStatistics } from "node:v8";
 import type { RunHistory } from "../checks/kind.ts";
 import { Operations } from "../history/operations.ts";
@@ -14,13 +15,16 @@ import type {
   WatcherRecord,
 } from "../model/history.ts";
 
-/** On the heap: what an operation or an event needs while its key is searched; any other record is an object. A list takes more for each key. */
+/**
+ * Estimated heap use of an operation or watch event during checking. `RECORD_BYTES` covers any other record, and a list
+ * adds `LISTED_KEY_BYTES` per key.
+ */
 const ROW_BYTES = 100;
 const RECORD_BYTES = 400;
 const LISTED_KEY_BYTES = 300;
 
 const TOO_LONG =
-  "more records than Node has memory for; NODE_OPTIONS=--max-old-space-size=16384 gives it 16 GB, and `faultline check` judges again";
+  "too many records for Node's heap; run `faultline check` with NODE_OPTIONS=--max-old-space-size=16384 (16 GB)";
 
 function bytesOf(record: HistoryRecord): number {
   if (record.type === "operation" || record.type === "event") return ROW_BYTES;
@@ -29,13 +33,14 @@ function bytesOf(record: HistoryRecord): number {
 }
 
 export interface ReadTables extends RunHistory {
-  /** Why having passed decides nothing; absent: nothing is in the way. */
+  /** Reasons why a pass would be inconclusive, such as a truncated history. Absent if there are none. */
   readonly doubts?: readonly string[];
 }
 
 /**
- * A history as the checks want it. Of a run that was killed everything before the cut is taken: no answer from after it, which may show what
- * is missing. Throws `HistoryError`, also once its records would take more than `bytesMax`.
+ * Reads a history file. For the truncated history of a killed run, responses after the last recorded call are
+ * discarded, since they could reflect missing operations. Rejects with `HistoryError`, including when the records would
+ * exceed `bytesMax`.
  */
 export async function readTables(
   file: string,
@@ -70,7 +75,7 @@ export async function readTables(
       else locks.push(record);
     }
   } catch (error) {
-    // Only of a run's own history it is known that nothing is missing before its last operation's call.
+    // Only a history recorded by faultline is known to be complete up to its last operation's call.
     if (!(error instanceof HistoryError && error.truncated) || header.run === "") throw error;
     operations.endAt(lastNs);
     doubts.push(error.message);

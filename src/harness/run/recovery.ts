@@ -6,7 +6,7 @@ import type { Plan } from "../model/plan.ts";
 import type { Registry } from "../registry.ts";
 import { memberFlags } from "./extra-targets.ts";
 
-/** What the members are started with; for members that run already, etcd's default. */
+/** The election timeout that the members are launched with, or etcd's default for an external cluster. */
 export function electionTimeoutMsOf(plan: Plan, registry: Registry): number {
   const ms = Number(memberFlags(plan, registry)["--election-timeout"]);
   return ms > 0 ? ms : ELECTION_TIMEOUT_MS;

@@ -1,4 +1,4 @@
-/** Fills in what samples.json lacks up to release 2d1094b, so that `faultline check` treats old and new runs alike. */
+/** Upgrades the samples.json of releases up to 2d1094b, so that `faultline check` treats old and new runs alike. */
 import type { RunHistory } from "../checks/kind.ts";
 import { samplesOf } from "../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
@@ -8,7 +8,10 @@ import type { Samples, Starvation } from "../model/samples.ts";
 
 const STARVED_DELAY_NS = 250e6;
 
-/** Old latencies counted timeouts and errors, so they are measured again from the history. Only CPU time is kept. */
+/**
+ * Recomputes an old run's metrics from its history, because old latencies included timeouts and errors. Only the stored
+ * CPU time is kept.
+ */
 export function currentSamples(
   { plan, events, samples }: { readonly plan: Plan; readonly events: readonly RunEvent[]; readonly samples: Samples },
   { operations, watchEvents }: RunHistory,
@@ -23,7 +26,10 @@ export function currentSamples(
   return { ...fresh, stretches };
 }
 
-/** Old runs recorded only the load generator's scheduling delay, and not when it occurred: a long one taints the run. */
+/**
+ * Returns the times when the host was starved. Old runs recorded only the maximum scheduling delay, so a long one marks
+ * the whole run.
+ */
 export function starvationOf({ starvation, startLag, durationNs }: Samples): readonly Starvation[] {
   if (starvation !== undefined) return starvation;
   return (startLag.maxNs ?? 0) > STARVED_DELAY_NS ? [{ startNs: 0, endNs: durationNs, resource: "cpu" }] : [];

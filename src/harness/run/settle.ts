@@ -1,4 +1,7 @@
-/** After the load: waits until members and watchers have caught up, and collects what the checks need of the end. */
+/**
+ * The final stage of a run: waits until members and watchers have caught up, and collects the final state for the
+ * checks.
+ */
 
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
@@ -14,34 +17,36 @@ import type { Progress } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
 import { Standstill } from "./standstill.ts";
 
-/** Without any member having got further. */
-const CONVERGE_LIMIT_MS = 20_000;
-/** Altogether, for members that get on slowly: on a busy machine they may be far behind. */
-const CONVERGE_MOST_MS = 120_000;
+/** Timeout for convergence while the slowest member makes no progress. */
+const CONVERGE_IDLE_MS = 20_000;
+/** Overall timeout for convergence. On a busy machine, members can be far behind and catch up slowly. */
+const CONVERGE_TIMEOUT_MS = 120_000;
 const CONVERGE_POLL_MS = 50;
-/** For one try to have a read confirmed. */
-const SERVES_LIMIT_MS = 1_000;
-const PATHS_LIMIT_MS = 5000;
-/** For one attempt to commit a write. */
+/** Timeout for one linearizable read that probes a member. */
+const READ_TIMEOUT_MS = 1_000;
+const PROXY_TIMEOUT_MS = 5000;
+/** Timeout for one write that probes a member. */
 const WRITE_TIMEOUT_MS = 5000;
-/** Without any event for a watcher that is behind. Dropped events need no such wait: the fence exposes them. */
+/**
+ * Timeout while a lagging watcher receives no events. Dropped events need no such wait: the fence write exposes them.
+ */
 const CATCH_UP_IDLE_MS = 60_000;
-/** Altogether, for watchers that are still receiving events. */
-const CATCH_UP_MOST_MS = 300_000;
+/** Overall timeout for watchers that are still receiving events. */
+const CATCH_UP_TIMEOUT_MS = 300_000;
 const FENCE_AFTER_MS = 2000;
-/** Where no check is about watches: only the last deliveries are missing in the figures then. */
-const UNCHECKED_CATCH_UP_LIMIT_MS = 1000;
-/** Without any answer to the final reads. */
+/** Timeout for watchers if the plan has no watch check. At worst, the last deliveries are missing from the metrics. */
+const UNCHECKED_CATCH_UP_IDLE_MS = 1000;
+/** Timeout while the final reads get no response. */
 const FINAL_READS_IDLE_MS = 10_000;
-/** As long as etcd works on a request of its own accord: 5 s and two election time-outs. */
+/** How long etcd keeps working on a request that its client has abandoned: 5 s plus two election timeouts. */
 const LATE_WRITES_MS = 7000;
 
 export interface Settling {
   readonly cluster: Cluster;
   readonly registry: Pick<Registry, "checks">;
-  /** Of the plan: some of them ask the members something. */
+  /** The plan's checks. Some of them query the members after the load. */
   readonly checks: Plan["checks"];
-  /** How long the cluster may take to recover from a fault. Absent: no longer than the usual wait. */
+  /** How long the cluster may take to recover from a fault. It can only extend `CONVERGE_IDLE_MS`. */
   readonly recoveryMs?: number;
   readonly prng: Prng;
   readonly journal: Journal;
@@ -49,13 +54,14 @@ export interface Settling {
 }
 
 /**
- * After the load, with every fault healed: clients reach the members, these agree, watchers catch up, and every key is read where a check
- * needs that. `shared`: others may write to the store, too. Who is interrupted has not waited: then nobody is said to have been late.
+ * Runs after the load, with every fault healed: verifies the proxies, waits for members to converge and watchers to
+ * catch up, and reads every key if a check needs it. `shared` means that other clients may write to the store. An
+ * interrupt cuts the waits short, and then no member or watcher is reported as late.
  */
 export async function settle(context: Settling, driver: LoadDriver, shared: boolean): Promise<PhaseRun> {
   const { cluster, checks, signal } = context;
   const { nowNs, record } = context.journal;
-  await seePaths(context);
+  await verifyProxies(context);
   const { behind, unserved } = await converge(context, shared ? driver.newestChange : null);
   const serving = (): readonly string[] => expectedMembers(context).filter((name) => unserved[name] !== "reads");
   const isChecked = checks.includes("watch");
@@ -63,11 +69,11 @@ export async function settle(context: Settling, driver: LoadDriver, shared: bool
   const startedNs = nowNs();
   const caughtUp = await (isChecked
     ? driver.watchersCaughtUp(CATCH_UP_IDLE_MS, [...absent, ...behind], {
-        timeoutMs: CATCH_UP_MOST_MS,
+        timeoutMs: CATCH_UP_TIMEOUT_MS,
         fenceAfterMs: FENCE_AFTER_MS,
       })
-    : driver.watchersCaughtUp(UNCHECKED_CATCH_UP_LIMIT_MS, [...absent, ...behind]));
-  const progressing = !caughtUp && nowNs() - startedNs >= CATCH_UP_MOST_MS * 1e6;
+    : driver.watchersCaughtUp(UNCHECKED_CATCH_UP_IDLE_MS, [...absent, ...behind]));
+  const progressing = !caughtUp && nowNs() - startedNs >= CATCH_UP_TIMEOUT_MS * 1e6;
   if (caughtUp || (isChecked && !signal.aborted))
     record({ atNs: nowNs(), kind: "watchers-waited", caughtUp, ...(progressing ? { progressing } : {}) });
   for (const { name: check, observe } of context.registry.checks)
@@ -89,17 +95,17 @@ function expectedMembers({ cluster, journal }: Settling): readonly string[] {
   return cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed || exempt.includes(name) ? [] : [name]));
 }
 
-/** Waits until no request of unknown outcome can take effect any more. */
+/** Waits until no request of unknown outcome can still take effect. */
 export async function lateWrites(progress: Progress): Promise<void> {
   progress.say(`waiting ${LATE_WRITES_MS / 1000} s for requests of unknown outcome`);
   await new Promise<void>((resolve) => nodeClock.after(LATE_WRITES_MS, resolve));
 }
 
 /**
- * Whether clients reach, through its proxy, every member that answers past it. Where they do not, the fault is the harness's own: a
- * proxy that hangs, a network taken away; and members or watchers that do not catch up then prove nothing.
+ * Verifies that every member that responds directly also responds through its proxy. If one does not, the harness is
+ * broken (a hung proxy, a removed network), and lagging members or watchers prove nothing about the store.
  */
-async function seePaths(context: Settling): Promise<void> {
+async function verifyProxies(context: Settling): Promise<void> {
   const { cluster, prng, signal, journal } = context;
   const { nowNs, record } = journal;
   if (cluster.launched === null) return;
@@ -108,14 +114,14 @@ async function seePaths(context: Settling): Promise<void> {
   const seen = cluster.members.map(async ({ name, clientEndpoint, directClientEndpoint }) => {
     if (!expectedMembers(context).includes(name)) return;
     const probe = probeOf(clientEndpoint);
-    // As new as the other: connections that have long been open tell nothing about one that is not.
+    // Use a new connection here too: a long-open one says nothing about whether new ones succeed.
     const direct = probeOf(directClientEndpoint);
     try {
-      const polling = { clock: nodeClock, intervalMs: CONVERGE_POLL_MS, timeoutMs: PATHS_LIMIT_MS, signal };
+      const polling = { clock: nodeClock, intervalMs: CONVERGE_POLL_MS, timeoutMs: PROXY_TIMEOUT_MS, signal };
       if ((await pollUntil(() => probe.status(), polling)) !== null || signal.aborted) return;
       // The member may have come up between the two probes.
-      if ((await direct.status()) !== null && !(await answersNow(probeOf(clientEndpoint))))
-        record({ atNs: nowNs(), kind: "harness-broke", reason: `${name} answers, but not through its proxy` });
+      if ((await direct.status()) !== null && !(await respondsNow(probeOf(clientEndpoint))))
+        record({ atNs: nowNs(), kind: "harness-broke", reason: `${name} responds directly but not through its proxy` });
     } finally {
       probe.close();
       direct.close();
@@ -124,56 +130,56 @@ async function seePaths(context: Settling): Promise<void> {
   await Promise.all(seen);
 }
 
-/** Asked by somebody who has not tried in vain before, and so does not wait. */
-async function answersNow(probe: MemberProbe): Promise<boolean> {
+/** Sends one status request and closes the probe. Pass a new probe, which has no reconnect backoff to wait for. */
+async function respondsNow(probe: MemberProbe): Promise<boolean> {
   return (await probe.status().finally(() => probe.close())) !== null;
 }
 
 interface Converged {
-  /** Members that stay behind the others for good: so do their watchers. */
+  /** Members that are permanently behind the others, and whose watchers therefore cannot catch up. */
   readonly behind: readonly string[];
   readonly unserved: Readonly<Record<string, "reads" | "writes">>;
 }
 
 /**
- * Waits until every expected member serves and has reached `needed`, or shows the same revision where that is null, and
- * records the result. The wait goes on while the slowest member makes progress.
+ * Waits until every expected member serves requests and has reached revision `needed` (if null: until all report the
+ * same revision), and records the result. The timeout extends while the slowest member makes progress.
  */
 async function converge(context: Settling, needed: number | null): Promise<Converged> {
   const { cluster, signal, journal, recoveryMs = 0 } = context;
   const { nowNs, record } = journal;
   const [startNs, startMs] = [nowNs(), nodeClock.monotonicMs()];
-  const idleMs = Math.max(CONVERGE_LIMIT_MS, recoveryMs);
-  const mostMs = Math.max(CONVERGE_MOST_MS, 2 * idleMs);
-  const patience = new ProgressDeadline({ startMs, idleMs, maxMs: mostMs });
+  const idleMs = Math.max(CONVERGE_IDLE_MS, recoveryMs);
+  const maxMs = Math.max(CONVERGE_TIMEOUT_MS, 2 * idleMs);
+  const deadline = new ProgressDeadline({ startMs, idleMs, maxMs });
   const served = new Set<string>();
   const standstill = new Standstill(cluster);
   const attempt = async (): Promise<Converged | null> => {
-    // Without a leader members may agree and not stay as they are.
-    const living = expectedMembers(context);
-    const serving = living
+    // Require a linearizable read from each member: without a leader, equal revisions may still change.
+    const expected = expectedMembers(context);
+    const serving = expected
       .filter((name) => !served.has(name))
       .map(async (name) => {
-        if (await cluster.servesLinearizable(name, SERVES_LIMIT_MS)) served.add(name);
+        if (await cluster.servesLinearizable(name, READ_TIMEOUT_MS)) served.add(name);
       });
     await Promise.all(serving);
     const revisions = await cluster.revisions();
-    const seen = living.map((name) => revisions[name] ?? null);
-    for (const name of living) if ((revisions[name] ?? null) === null) served.delete(name);
+    const seen = expected.map((name) => revisions[name] ?? null);
+    for (const name of expected) if ((revisions[name] ?? null) === null) served.delete(name);
     const agree = seen.every(
       (revision) => revision !== null && (needed === null ? revision === seen[0] : revision >= needed),
     );
     if (!agree && signal.aborted) return { behind: [], unserved: {} };
     const nowMs = nodeClock.monotonicMs();
-    // Where others write, too, no member stands still.
-    const behind = agree || needed !== null ? [] : await standstill.behind(living, revisions, nowMs);
-    patience.observe(Math.min(...seen.map((revision) => revision ?? 0)), nowMs);
-    const isOver = patience.isExpired(nowMs);
-    const hasQuorum = hasQuorumWithout(cluster.members.length - living.length, cluster.members.length);
-    const isReady = agree && living.every((name) => served.has(name));
+    // Divergence cannot be detected in a shared store, where other clients keep the revisions moving.
+    const behind = agree || needed !== null ? [] : await standstill.behind(expected, revisions, nowMs);
+    deadline.observe(Math.min(...seen.map((revision) => revision ?? 0)), nowMs);
+    const isOver = deadline.isExpired(nowMs);
+    const hasQuorum = hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
+    const isReady = agree && expected.every((name) => served.has(name));
     if (isReady || isOver || behind.length > 0 || !hasQuorum || signal.aborted) {
-      const unread = isOver ? living.filter((name) => !served.has(name)) : [];
-      const unwritten = isReady && hasQuorum ? await refusingWrites(context, idleMs) : [];
+      const unread = isOver ? expected.filter((name) => !served.has(name)) : [];
+      const unwritten = isReady && hasQuorum ? await membersFailingWrites(context, idleMs) : [];
       const unserved = Object.fromEntries([
         ...unread.map((name) => [name, "reads"] as const),
         ...unwritten.map((name) => [name, "writes"] as const),
@@ -183,29 +189,29 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
         atNs,
         kind: "converged",
         converged: agree && !cluster.members.some(({ hasCrashed }) => hasCrashed),
-        // A member that does not answer has no revision to show: -1 in the file.
+        // A member that does not respond is recorded with revision -1.
         revisions: Object.fromEntries(Object.entries(revisions).map(([name, revision]) => [name, revision ?? -1])),
         ...(needed === null ? {} : { needed }),
         unserved,
         waitedNs: atNs - startNs,
-        ...(!isReady && nowMs - startMs > mostMs ? { progressing: true } : {}),
+        ...(!isReady && nowMs - startMs > maxMs ? { progressing: true } : {}),
       });
       return { behind, unserved };
     }
     return null;
   };
-  // There is no timeout here: `attempt` gives up by its own deadline.
+  // No polling timeout: `attempt` gives up when its own deadline expires.
   return (await pollUntil(attempt, { clock: nodeClock, intervalMs: CONVERGE_POLL_MS })) as Converged;
 }
 
 /**
- * The expected members that commit no write within `timeoutMs`. Reads alone would miss a write path that the last fault
- * left stuck. Another owner's cluster is not written to outside the run's keys.
+ * Returns the expected members that commit no write within `timeoutMs`. Reads alone would miss a write path that the
+ * last fault left stuck. Skips external clusters, where a run writes only its own keys.
  */
-async function refusingWrites(context: Settling, timeoutMs: number): Promise<readonly string[]> {
+async function membersFailingWrites(context: Settling, timeoutMs: number): Promise<readonly string[]> {
   const { cluster, prng, signal } = context;
   if (cluster.launched === null) return [];
-  const refusing = cluster.members.map(async ({ name, directClientEndpoint }) => {
+  const failing = cluster.members.map(async ({ name, directClientEndpoint }) => {
     const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
     const isExcused = (): boolean => {
       // A member may crash meanwhile, and the quorum go with it.
@@ -221,5 +227,5 @@ async function refusingWrites(context: Settling, timeoutMs: number): Promise<rea
       probe.close();
     }
   });
-  return (await Promise.all(refusing)).flat();
+  return (await Promise.all(failing)).flat();
 }

@@ -1,9 +1,10 @@
+/** Detects members whose revisions have permanently diverged. */
 import type { Cluster } from "../cluster/cluster.ts";
 
-/** Members that have applied the same entries for so long, and show different revisions, stay apart. */
-const APART_MS = 2000;
+/** Members have diverged if they report the same applied index but different revisions for this long. */
+const DIVERGED_AFTER_MS = 2000;
 
-/** Sees when members will never agree, long before patience is over. Ask again and again. */
+/** Lets a run stop waiting for convergence long before its timeout. Call `behind` on every poll. */
 export class Standstill {
   readonly #cluster: Pick<Cluster, "appliedIndexes">;
   #state = "";
@@ -13,7 +14,10 @@ export class Standstill {
     this.#cluster = cluster;
   }
 
-  /** Of `members`, who show these revisions now, those that stay behind the others for good; empty: they may still meet. */
+  /**
+   * Given the current `revisions`, returns the members that are permanently behind. Empty while they may still
+   * converge.
+   */
   async behind(
     members: readonly string[],
     revisions: Readonly<Record<string, number | null>>,
@@ -25,7 +29,7 @@ export class Standstill {
     if (state !== this.#state) [this.#state, this.#sinceMs] = [state, nowMs];
     const [first] = shown;
     const haveSameLog = shown.every(([revision, entry]) => revision !== null && entry !== null && entry === first?.[1]);
-    if (!haveSameLog || nowMs - this.#sinceMs < APART_MS) return [];
+    if (!haveSameLog || nowMs - this.#sinceMs < DIVERGED_AFTER_MS) return [];
     const newest = Math.max(...shown.map(([revision]) => revision ?? 0));
     return members.filter((name) => revisions[name] !== newest);
   }

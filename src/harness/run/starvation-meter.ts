@@ -1,4 +1,7 @@
-/** Detects when the host withholds CPU or disk time, by delays of the harness's own that no store can fake. */
+/**
+ * Detects when the host starves the run of CPU or disk time. It measures the harness's own delays, so a slow store
+ * cannot trigger it.
+ */
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,11 +13,11 @@ const WINDOW_NS = 500e6;
 /** A window is starved when timers were overdue for more than this share of it. */
 const OVERDUE_SHARE_MAX = 0.5;
 const SYNC_EVERY_MS = 1000;
-/** Half the default election timeout; etcd itself warns of a sync that takes a second. */
+/** A sync slower than this is a disk stall: half the default election timeout. etcd itself warns at one second. */
 const SYNC_STALL_NS = 500e6;
 const PROBE_FILE = "sync-probe";
 
-/** Measures from its construction until `stop`. */
+/** Measures starvation from construction until `stop`. */
 export class StarvationMeter {
   readonly #clock: Clock;
   readonly #nowNs: () => number;
@@ -31,11 +34,11 @@ export class StarvationMeter {
 
   /** Also times one small sync per second in `folder`, which is on the members' disk. */
   watchDisk(folder: string): void {
-    // A disk that is full or read-only is reported by whatever writes the run's files.
+    // Ignore errors: a full or read-only disk is reported when the run's files are written.
     this.#syncing = this.#sync(join(folder, PROBE_FILE)).catch(() => undefined);
   }
 
-  /** Resolves with the starved times in order. May be called more than once. */
+  /** Resolves with the starved intervals in time order. May be called more than once. */
   async stop(): Promise<readonly Starvation[]> {
     this.#timer?.cancel();
     this.#stopped.abort();

@@ -1,3 +1,4 @@
+/** Builds a run's history header and its samples.json. */
 import type { LoadDriver } from "../load/driver.ts";
 import { samplesOf } from "../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
@@ -42,7 +43,7 @@ export function headerOf(
   };
 }
 
-/** The figures of a run that has just ended. */
+/** Computes the metrics of a run that has just ended. */
 export function samplesOfRun(run: string, recorded: Recorded): Samples {
   const { plan, command, version, label, subject, load, journal } = recorded;
   const { cluster, machine, description, build } = subject;

@@ -63,7 +63,7 @@ test("what cannot be compared is said in one line, before anything starts", asyn
     [["ts", "tss"], /^faultline compare: "tss" is not a target; write ts, /],
     [["ts", "endpoints=127.0.0.1"], /is an external cluster; expected a target that faultline can launch/],
     [[MISSING, "ts", "--duration", "5m"], /lasts 1s to 1m/],
-    [[MISSING, "ts", "--label", "two\nlines"], /a label is one line/],
+    [[MISSING, "ts", "--label", "two\nlines"], /a label must be one line/],
     [[MISSING, "ts", "--budget", "3m"], /a comparison takes 8m to 24h/],
     [[MISSING, "ts", "--limit", "put.stedy.p99 +10%"], /^--limit: .* did you mean put\.steady\.p99\?/],
     [[MISSING, "ts", "--limit", "put.steady.p99 +1%", "--limit", "put.steady.p99 +2%"], /has two limits/],

@@ -1,4 +1,4 @@
-/** Load and checks on members that run already, while others write there. */
+/** Tests runs against an external cluster (`--target endpoints=...`) that other clients write to at the same time. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -49,8 +49,11 @@ after(() => place.remove());
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** Somebody else's writes, one after the other, to keys around those of the run, until told to stop: how many. */
-function writeOn(context: TestContext, servers: readonly ServerProcess[]): () => Promise<number> {
+/**
+ * Starts a foreign client that keeps writing keys next to the run's. The returned function stops it and resolves with
+ * its number of writes.
+ */
+function startForeignWriter(context: TestContext, servers: readonly ServerProcess[]): () => Promise<number> {
   const endpoints = servers.map(({ clientUrl }) => clientUrl);
   const client = new EtcdClient({ endpoints, network: nodeStreams, clock: nodeClock, prng: new Prng(1) });
   let stopped = false;
@@ -74,7 +77,7 @@ function writeOn(context: TestContext, servers: readonly ServerProcess[]): () =>
   };
 }
 
-/** All keys of the store, but those that the other writer has. */
+/** Returns all keys in the store except the foreign writer's. */
 async function keysLeft(context: TestContext, { clientUrl }: ServerProcess): Promise<readonly string[]> {
   const client = new EtcdClient({ endpoints: [clientUrl], network: nodeStreams, clock: nodeClock, prng: new Prng(3) });
   context.after(() => client.close());
@@ -83,7 +86,7 @@ async function keysLeft(context: TestContext, { clientUrl }: ServerProcess): Pro
   return kvs.map(({ key }) => new TextDecoder().decode(key)).filter((key) => !others.includes(key));
 }
 
-/** How many leases the store has: nobody but a run takes any here. */
+/** Returns the number of leases in the store. In these tests only the run grants leases. */
 async function leasesLeft(context: TestContext, { clientUrl }: ServerProcess): Promise<number> {
   const client = new EtcdClient({ endpoints: [clientUrl], network: nodeStreams, clock: nodeClock, prng: new Prng(4) });
   context.after(() => client.close());
@@ -93,7 +96,7 @@ async function leasesLeft(context: TestContext, { clientUrl }: ServerProcess): P
 const targetOf = (servers: readonly ServerProcess[]): string =>
   `endpoints=${servers.map((server) => server.endpoint).join(",")}`;
 
-/** Stops a run in the middle. */
+/** Starts a long run and interrupts it with SIGINT during the load. */
 async function interrupt(servers: readonly ServerProcess[]): Promise<void> {
   const long = new Workspace(PLAN.replace("1s", "60s"));
   const running = long.run("--target", targetOf(servers));
@@ -106,11 +109,11 @@ async function interrupt(servers: readonly ServerProcess[]): Promise<void> {
 }
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  test(`${kind} that runs already, while others write to it: every promise is judged, and only the run's keys are gone`, async (t) => {
+  test(`an external ${kind} with a foreign writer passes every check, and only the run's keys are removed`, async (t) => {
     const unavailable = whyUnavailable(kind);
     if (unavailable !== null) return t.skip(unavailable);
     const servers = await startThree(t, kind);
-    const stop = writeOn(t, servers);
+    const stop = startForeignWriter(t, servers);
     const before = place.runs().length;
     const { code, stdout, stderr } = await place.run("--target", targetOf(servers), "--seed", "7").ended;
     const writes = await stop();
@@ -135,19 +138,19 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     assert.ok(readFileSync(join(run, "report.html"), "utf8").includes("members that ran already"));
     assert.equal(existsSync(join(run, "data")), false);
 
-    // The same writes, unknown of, would look like revisions made out of nothing.
-    assert.ok(writes > 10, `${writes} writes of others`);
+    // The foreign writes create revisions that the history cannot explain, which must not count as a violation.
+    assert.ok(writes > 10, `${writes} foreign writes`);
     assert.equal((await checkHistory(join(run, "history.jsonl.gz"), BUILT_IN)).verdict, "valid");
 
     if (kind === "etcd") return;
     await interrupt(servers);
-    assert.deepEqual(await keysLeft(t, servers[0] as ServerProcess), [], "Ctrl-C in the middle removes them, too");
-    assert.equal(await leasesLeft(t, servers[0] as ServerProcess), 0, "and its leases");
+    assert.deepEqual(await keysLeft(t, servers[0] as ServerProcess), [], "an interrupted run removes its keys too");
+    assert.equal(await leasesLeft(t, servers[0] as ServerProcess), 0, "an interrupted run revokes its leases");
   });
 }
 
-/** TLS as a proxy before a member has it, with a certificate asked of clients. */
-async function secured(context: TestContext, port: number): Promise<number> {
+/** Starts a TLS-terminating proxy that requires client certificates in front of a member, and returns its port. */
+async function startTlsProxy(context: TestContext, port: number): Promise<number> {
   const server = tls.createServer({
     ...SERVER,
     ca: CA,
@@ -191,40 +194,47 @@ async function runSecurely(endpoint: string): Promise<void> {
   const { code, stdout, stderr } = await place.run("--target", `endpoints=${endpoint}`, ...CERTIFICATES).ended;
   assert.equal(code, 0, stderr + stdout);
   const { capacity } = readSamples(place.runs()[before] as string);
-  assert.notEqual(capacity[0]?.serverCpuMicrosPerOperation ?? null, null, "metrics over TLS, too");
+  assert.notEqual(capacity[0]?.serverCpuMicrosPerOperation ?? null, null, "metrics are scraped over TLS too");
 }
 
-test("with certificates an endpoint without a scheme is https: the client shows its certificate and believes no stranger", async (t) => {
+test("TLS options make a schemeless endpoint https, and both certificates are verified", async (t) => {
   const [clientPort] = (await freePorts(t, 1)) as [number];
   const server = new ServerProcess(t, { clientPort });
   server.start();
   await server.ready();
-  const port = await secured(t, clientPort);
+  const port = await startTlsProxy(t, clientPort);
   await runSecurely(`127.0.0.1:${port}`);
   assert.deepEqual(await keysLeft(t, server), []);
-  const believer = (trusted: TlsOptions) =>
+  const connectWith = (trusted: TlsOptions) =>
     connectEndpoints({
-      ...{ endpoints: [`https://127.0.0.1:${port}`], keyPrefix: "x/", prng: new Prng(1), say: () => undefined },
+      endpoints: [`https://127.0.0.1:${port}`],
+      keyPrefix: "x/",
+      prng: new Prng(1),
+      say: () => undefined,
       tls: trusted,
     });
   const refused = (error: unknown) =>
     error instanceof TargetError && /^https:\S+ does not answer: /.test(error.message);
-  await assert.rejects(() => believer({ ...CLIENT, ca: UNTRUSTED.cert }), refused);
-  await assert.rejects(() => believer({ ca: CA }), refused, "without a certificate of its own it is not let in");
+  await assert.rejects(() => connectWith({ ...CLIENT, ca: UNTRUSTED.cert }), refused);
+  await assert.rejects(() => connectWith({ ca: CA }), refused, "a client without a certificate is rejected");
 });
 
-test("Go etcd behind its own TLS", async (t) => {
+test("a run passes against Go etcd's native TLS", async (t) => {
   const unavailable = whyUnavailable("etcd");
   if (unavailable !== null) return t.skip(unavailable);
   const [clientPort, metricsPort] = (await freePorts(t, 2)) as [number, number];
   const url = `https://127.0.0.1:${clientPort}`;
   const server = new ServerProcess(t, {
-    ...{ kind: "etcd", clientPort: metricsPort, advertiseClientUrl: url },
+    kind: "etcd",
+    clientPort: metricsPort,
+    advertiseClientUrl: url,
     flags: [
       `--listen-client-urls=${url}`,
       `--listen-metrics-urls=http://127.0.0.1:${metricsPort}`,
-      ...["--client-cert-auth", `--trusted-ca-file=${pem("ca", CA)}`],
-      ...[`--cert-file=${pem("server", SERVER.cert)}`, `--key-file=${pem("server-key", SERVER.key)}`],
+      "--client-cert-auth",
+      `--trusted-ca-file=${pem("ca", CA)}`,
+      `--cert-file=${pem("server", SERVER.cert)}`,
+      `--key-file=${pem("server-key", SERVER.key)}`,
     ],
   });
   server.start();
@@ -232,9 +242,9 @@ test("Go etcd behind its own TLS", async (t) => {
   await runSecurely(url);
 });
 
-test("what does not go together is one line and exit code 64, before anything is touched", async () => {
+test("incompatible plans, endpoints and options give a one-line error and exit code 64 before any request", async () => {
   const faulty = new Workspace();
-  // Without its faults it still compacts, which takes the history of everybody's keys.
+  // Even without its faults this plan compacts, which would discard the history of other clients' keys.
   const compacting = join(place.folder, "compacting.yaml");
   writeFileSync(compacting, readFileSync("workloads/kubernetes.yaml", "utf8").replace(/^faults:\n( .*\n)+/m, ""));
   const cases: readonly [plan: string, target: string | null, options: AccessOptions, line: RegExp][] = [
@@ -290,7 +300,7 @@ test("what does not go together is one line and exit code 64, before anything is
   faulty.remove();
 });
 
-test("members that do not answer are one line and exit code 69, with no report of a run that never was", async () => {
+test("unreachable endpoints give a one-line error and exit code 69", async () => {
   const { code, stderr } = await place.run("--target", "endpoints=127.0.0.1:1").ended;
   assert.equal(code, 69, stderr);
   assert.match(stderr, /^http:\/\/127\.0\.0\.1:1 does not answer: /m);

@@ -1,4 +1,4 @@
-/** A disk that is full in the middle of a run costs its files, not its verdict. */
+/** Tests that a run whose disk fills up loses its files but still reports its verdict. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { text } from "node:stream/consumers";
@@ -6,7 +6,7 @@ import { after, type TestContext, test } from "node:test";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { FAULTLINE, Workspace } from "../../support/faultline.ts";
 
-// Each put is told to forty watchers: that makes a long history in a short time.
+// Forty watchers receive each put, which produces a large history quickly.
 const place = new Workspace(`
 name: full
 seed: 7
@@ -21,7 +21,7 @@ checks: [linearizable]
 `);
 after(() => place.remove());
 
-/** A run of a program that alone may write no file longer than so many KB, against a member that has no such limit. */
+/** Runs faultline under a file size limit of `kilobytes`, against a member without that limit. Returns its stderr. */
 async function runWithin(context: TestContext, kilobytes: number): Promise<string> {
   const [clientPort] = await freePorts(context, 1);
   const server = new ServerProcess(context, { clientPort: clientPort as number });
@@ -32,18 +32,18 @@ async function runWithin(context: TestContext, kilobytes: number): Promise<strin
   const program = spawn("bash", limited, { stdio: ["ignore", "ignore", "pipe"] });
   context.after(() => program.kill("SIGKILL"));
   const ended = new Promise((resolve) => program.on("close", resolve));
-  const said = await text(program.stderr);
-  assert.equal(await ended, 69, said);
-  return said;
+  const stderr = await text(program.stderr);
+  assert.equal(await ended, 69, stderr);
+  return stderr;
 }
 
-test("when the disk is full in the middle the run goes on, and says what it found", async (t) => {
-  // Room for what is written before: 100 KB of syncs.
-  const said = await runWithin(t, 110);
-  assert.match(said, /the history cannot be written any more \(EFBIG.*\); the run goes on and is judged from memory/);
-  assert.match(said, /could not be written: EFBIG.*; the run itself: PASS, All checks passed: linearizable/);
+test("if the disk fills up during the load, the run continues and reports its verdict", async (t) => {
+  // Leave room for the files that are written before the history.
+  const stderr = await runWithin(t, 110);
+  assert.match(stderr, /the history cannot be written any more \(EFBIG.*\); the run goes on and is judged from memory/);
+  assert.match(stderr, /could not be written: EFBIG.*; the run itself: PASS, All checks passed: linearizable/);
 });
 
-test("where the disk is full from the start one line says so", async (t) => {
+test("if the disk is full from the start, the run fails with a one-line error", async (t) => {
   assert.match(await runWithin(t, 8), /could not be written: EFBIG.*; there is no verdict\n$/);
 });

@@ -1,4 +1,4 @@
-/** A run in which the store refused every request has shown nothing, and says so first. */
+/** Tests that a run in which the store rejected every request fails, and reports that reason first. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

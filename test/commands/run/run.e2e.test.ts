@@ -1,3 +1,4 @@
+/** Tests `faultline run` end to end with real clusters: output files, signals, and cleanup after crashes. */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,14 +15,14 @@ after(() => {
   for (const place of places) place.remove();
 });
 
-function workplace(): Workspace {
+function newWorkspace(): Workspace {
   const place = new Workspace();
   places.push(place);
   return place;
 }
 
-test("two runs side by side: each proves the partition and leaves a report, files that every later stage reads, and no data", async () => {
-  const place = workplace();
+test("two concurrent runs each verify the partition, write all their files and remove the members' data", async () => {
+  const place = newWorkspace();
   const [first, second] = await Promise.all([
     place.run("--seed", "7", "--rate", "150", "--members", "3").ended,
     place.run("--json", "--label", "rc1").ended,
@@ -51,9 +52,9 @@ test("two runs side by side: each proves the partition and leaves a report, file
     const kinds = readEvents(run).map((event) => event.kind);
     for (const kind of ["leader", "fault-injected", "fault-healed", "converged"] as const)
       assert.ok(kinds.includes(kind), kind);
-    assert.equal(kinds.includes("fault-unproven"), false, "the partition was proven");
+    assert.equal(kinds.includes("fault-unproven"), false, "the partition took effect");
     const { staleness, serializableAsLinearizable } = readVerdict(run);
-    assert.equal(serializableAsLinearizable, "invalid", "the cut member's serializable reads were stale");
+    assert.equal(serializableAsLinearizable, "invalid", "the isolated member's serializable reads were stale");
     assert.ok(staleness.some((one) => one.window === "during" && one.stale > 0 && one.worstRevisions > 0));
   }
   const [run] = place.runs() as [string];
@@ -66,10 +67,10 @@ test("two runs side by side: each proves the partition and leaves a report, file
   assert.equal((await faultline("report", run)).stdout, `${join(run, "report.html")}\n`);
 });
 
-test("Go etcd under the same plan: the partition is proven, every promise is kept, and the report names its version", async (t) => {
+test("Go etcd passes the same plan, the partition takes effect, and the report names its version", async (t) => {
   const unavailable = whyUnavailable("etcd");
   if (unavailable !== null) return t.skip(unavailable);
-  const place = workplace();
+  const place = newWorkspace();
   const { code, stdout, stderr } = await place.run("--target", "etcd", "--seed", "7").ended;
   assert.equal(code, 0, stderr + stdout);
   assert.match(stdout, /^repeat .* --target etcd --seed 7 --out \S+$/m);
@@ -87,7 +88,7 @@ for (const [how, signals, expected] of [
   ["SIGTERM", ["SIGTERM"], 143],
 ] as const)
   test(`${how} heals, stops every process and still writes a report`, async () => {
-    const place = workplace();
+    const place = newWorkspace();
     const running = place.run();
     await running.waitForStderr(/fault partition-leader: leader n\d cut off/);
     const [run] = place.runs() as [string];
@@ -96,7 +97,7 @@ for (const [how, signals, expected] of [
     for (const signal of signals) running.process.kill(signal);
     const { code, stdout, stderr } = await running.ended;
     assert.equal(code, expected, stderr + stdout);
-    assert.match(stderr, new RegExp(`${signals[0]}: healing, stopping, writing down what there is`));
+    assert.match(stderr, new RegExp(`${signals[0]}: healing faults, stopping and saving partial results`));
     assert.ok(existsSync(join(run, "report.html")));
     assert.equal(readVerdict(run).interrupted, true);
     assert.ok(readEvents(run).some((event) => event.kind === "fault-healed"));
@@ -104,15 +105,15 @@ for (const [how, signals, expected] of [
     assert.equal(readRegistry(run), null);
   });
 
-test("a harness that was killed leaves processes behind, and the next start sweeps them up", async () => {
-  const place = workplace();
+test("the next run cleans up the processes that a killed run left behind", async () => {
+  const place = newWorkspace();
   const killed = place.run();
   await killed.waitForStderr(/phase "steady" begins/);
   const [run] = place.runs() as [string];
   const processes = readRegistry(run)?.processes ?? [];
   killed.process.kill("SIGKILL");
   await killed.ended;
-  assert.equal(processes.filter(isRunning).length, 4, "nobody has ended them yet");
+  assert.equal(processes.filter(isRunning).length, 4, "the orphaned processes are still running");
   const next = place.run();
   await next.waitForStderr(/swept up: .* was killed in the middle: stopped .*n1/);
   assert.deepEqual(processes.filter(isRunning), []);
@@ -121,14 +122,14 @@ test("a harness that was killed leaves processes behind, and the next start swee
   assert.equal((await next.ended).code, 143);
 });
 
-test("a member killed by hand is brought back, said so, and the verdict is still right", async () => {
-  const place = workplace();
+test("a member killed from outside is restarted and reported, and the run still passes", async () => {
+  const place = newWorkspace();
   const running = place.run();
   await running.waitForStderr(/phase "steady" begins/);
   const [run] = place.runs() as [string];
   await running.waitForStderr(/n\d leads term/);
   const leader = /(n\d) leads term/.exec(running.progress)?.[1];
-  // A follower: the partition that follows then still isolates somebody who lives.
+  // Kill a follower, so that the later partition of the leader still isolates a live member.
   const victim = readRegistry(run)?.processes.find(({ name }) => name !== "toxiproxy" && name !== leader);
   assert.ok(victim !== undefined);
   process.kill(victim.pid, "SIGKILL");

@@ -1,3 +1,4 @@
+/** Tests the summary that `faultline run` prints. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { summaryText } from "../../../src/commands/run/summary.ts";
@@ -5,12 +6,12 @@ import { readSamples, readVerdict } from "../../../src/harness/history/run-files
 
 const EXAMPLE = "reports/example";
 
-test("each check's line names the check, also where its summary only has a similar word", () => {
+test("each check's line names the check, even if its summary contains a similar word", () => {
   const text = summaryText(readSamples(EXAMPLE), readVerdict(EXAMPLE), null, "report.html");
   assert.match(text, /^ {2}PASS {2}watch: \d+ watchers/m);
 });
 
-test("a run's end has a column for each kind of request that there was, and no other", () => {
+test("the summary table has columns only for the operation classes that occurred", () => {
   const samples = readSamples(EXAMPLE);
   const { stretches = [] } = samples;
   const headOf = (shown: typeof stretches): string | undefined =>

@@ -1,4 +1,4 @@
-/** However a command ends, the files and annotations that it was asked for agree with its exit code. */
+/** Tests that the requested output files and annotations agree with the exit code, however a command ends. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -23,12 +23,12 @@ function outputs() {
 for (const [title, exitCode, cause, ...args] of [
   ["a failed launch", 69, /nonexistent/, "run", "short", "--target", "etcd=/nonexistent"],
   ["a failed launch of --repeat", 69, /nonexistent/, "run", "short", "--target", "etcd=/nonexistent", "--repeat", "2"],
-  ["a hunt without its target", 69, /nonexistent/, "hunt", "--target", "etcd=/nonexistent"],
-  ["a refused option", 64, /(?<!error: )option .{1,6}-seed/, "run", "short", "--seed", "x"],
+  ["a hunt with a missing target", 69, /nonexistent/, "hunt", "--target", "etcd=/nonexistent"],
+  ["an invalid option", 64, /(?<!error: )option .{1,6}-seed/, "run", "short", "--seed", "x"],
   ["a missing suite", 64, /nowhere/, "suite", "nowhere.yaml"],
-  ["a refused option of a subcommand", 64, /members/, "bench", "read-modes", "--members", "x"],
+  ["an invalid option of a subcommand", 64, /members/, "bench", "read-modes", "--members", "x"],
 ] as const)
-  test(`${title} leaves JUnit, Markdown, JSON and annotations that say so`, async () => {
+  test(`${title} is reported in JUnit, Markdown, JSON and annotations`, async () => {
     const { options, junit, markdown } = outputs();
     const { code, stdout, stderr } = await faultline(...args, ...options);
     const { outcome } = JSON.parse(stdout);
@@ -38,7 +38,7 @@ for (const [title, exitCode, cause, ...args] of [
     assert.match(/^::error .*/m.exec(stderr)?.[0] ?? "", cause);
   });
 
-/** `faultline run -` waits for its plan on standard input, so it has started and owns no process yet. */
+/** Starts `faultline run -`, which blocks on standard input: the command has started but has no child process yet. */
 async function waitingForPlan(t: TestContext, nodeArgs: readonly string[] = []) {
   const { options, junit, isWritten } = outputs();
   const child = spawn(process.execPath, [...nodeArgs, FAULTLINE, "run", "-", ...options]);
@@ -64,7 +64,7 @@ test("an unhandled rejection is published as a bug", async (t) => {
   assert.match(junit(), /<error message="faultline has a bug: Error: planted"/);
 });
 
-test("an output that cannot be written is refused before anything starts", async () => {
+test("an output that cannot be written is rejected before anything starts", async () => {
   const { code, stderr } = await faultline(
     "run",
     "short",
@@ -74,5 +74,5 @@ test("an output that cannot be written is refused before anything starts", async
     join(place.plan, "x.xml"),
   );
   assert.equal(code, 64);
-  assert.match(stderr, /^\S+x\.xml cannot be written: [^\n]+\n$/);
+  assert.match(stderr, /^cannot write \S+x\.xml: [^\n]+\n$/);
 });

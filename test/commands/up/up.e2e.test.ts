@@ -1,3 +1,4 @@
+/** Tests `faultline up`: its example commands, member restarts, signals and cleanup. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -15,7 +16,7 @@ import { type CommandResult, Faultline, faultline } from "../../support/faultlin
 const folder = mkdtempSync(join(tmpdir(), "faultline-up-"));
 const started: Faultline[] = [];
 after(async () => {
-  // A test that failed half way has left its cluster running.
+  // Stop the clusters that failed tests have left running.
   for (const { process, ended } of started) {
     process.kill("SIGTERM");
     await ended;
@@ -23,7 +24,7 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** A cluster that stays until it is told to go. */
+/** A running `faultline up` process. */
 class Up {
   readonly out: string = mkdtempSync(join(folder, "reports-"));
   readonly program: Faultline;
@@ -38,10 +39,10 @@ class Up {
     });
   }
 
-  /** What it prints for the person, when it is complete. */
+  /** Waits until the cluster is up and returns the overview printed on stdout. */
   async overview(): Promise<string> {
     await this.program.waitForStderr(/is up: Ctrl-C stops it/);
-    // The two streams need not arrive in the order they were written.
+    // Output on stdout may arrive after later output on stderr.
     await eventually(() => this.#printed.endsWith("\n"), "the overview is printed");
     return this.#printed;
   }
@@ -73,7 +74,7 @@ interface Shell {
   readonly stdout: string;
 }
 
-/** A line as it is pasted into a terminal, in a folder that knows nothing of faultline. */
+/** Runs a line in a shell, in a directory unrelated to faultline, as if a user had pasted it. */
 function paste(line: string): Promise<Shell> {
   return new Promise((resolve) => {
     execFile("sh", ["-c", line], { cwd: "/", encoding: "utf8" }, (error, stdout) =>
@@ -82,8 +83,8 @@ function paste(line: string): Promise<Shell> {
   });
 }
 
-/** The lines to try: about -> commands. */
-function tries(overview: string): ReadonlyMap<string, readonly string[]> {
+/** Parses the overview's examples into a map from description to commands. */
+function parseExamples(overview: string): ReadonlyMap<string, readonly string[]> {
   const groups = new Map<string, string[]>();
   let commands: string[] = [];
   for (const line of overview.split("Try in another terminal:\n")[1]?.trimEnd().split("\n") ?? []) {
@@ -101,9 +102,9 @@ async function healthy(command: string): Promise<boolean> {
   return stdout !== "" && (JSON.parse(stdout) as { health: string }).health === "true";
 }
 
-/** Runs every command that is printed, in the order printed, and sees that each does what it says. */
-async function tryEverything(overview: string): Promise<void> {
-  const groups = [...tries(overview)];
+/** Runs every example command in order and asserts that it has the described effect. */
+async function runExamples(overview: string): Promise<void> {
+  const groups = [...parseExamples(overview)];
   const expected = isInstalled("etcdctl") ? 5 : 4;
   assert.equal(groups.length, expected, overview);
   const [cut, heal] = groups.slice(-2).map(([, [command = ""]]) => command) as [string, string];
@@ -117,15 +118,15 @@ async function tryEverything(overview: string): Promise<void> {
   const cutOff = await paste(cut);
   assert.equal(cutOff.code, 0);
   assert.equal(cutOff.stdout.match(/"enabled":false/g)?.length, 4, cutOff.stdout);
-  await eventually(async () => !(await healthy(linearizable)), "the cut member confirms no read");
-  // Still reached by its clients: it answers, if only for itself.
+  await eventually(async () => !(await healthy(linearizable)), "the isolated member fails linearizable reads");
+  // The isolated member still responds to its clients.
   assert.match((await paste(serializable)).stdout, /"health"/);
   const healed = await paste(heal);
   assert.equal(healed.stdout.match(/"enabled":true/g)?.length, 4, healed.stdout);
-  await eventually(() => healthy(linearizable), "the member is back");
+  await eventually(() => healthy(linearizable), "the member is healthy again");
 }
 
-test("up prints endpoints and commands that work as they are pasted, and Ctrl-C, delivered twice, leaves nothing behind", async (t) => {
+test("up prints working endpoints and example commands, and Ctrl-C (delivered twice) cleans up everything", async (t) => {
   if (!isInstalled("curl")) return t.skip(NO_CURL);
   const up = new Up();
   const overview = await up.overview();
@@ -143,13 +144,13 @@ test("up prints endpoints and commands that work as they are pasted, and Ctrl-C,
   const proxy = /^proxy +(http:\S+) /m.exec(overview)?.[1];
   assert.match((await paste(`curl '${proxy}/proxies'`)).stdout, /"peer-n1-n2"/);
   await up.program.waitForStderr(/n\d leads term \d+/);
-  await tryEverything(overview);
-  // The first to be asked for its health is the leader, so cutting it off made another.
+  await runExamples(overview);
+  // The examples isolate the leader, so a new one must have been elected.
   await up.program.waitForStderr(/n\d leads term[\s\S]*n\d leads term/);
   up.program.process.kill("SIGINT");
   const { code, stdout, stderr } = await up.signal("SIGINT");
   assert.equal(code, 0, stderr);
-  assert.equal(stdout, overview, "what happens on the way goes to the other stream");
+  assert.equal(stdout, overview, "progress goes to stderr only");
   assert.equal(stderr.match(/SIGINT: healing and stopping/g)?.length, 1);
   assert.deepEqual(processes.filter(isRunning), []);
   assert.deepEqual(up.folders(), []);
@@ -161,7 +162,7 @@ test("Go etcd as the target: the same commands work", async (t) => {
   const up = new Up(["--target", "etcd"]);
   const overview = await up.overview();
   const processes = up.processes();
-  await tryEverything(overview);
+  await runExamples(overview);
   const { code, stderr } = await up.signal("SIGINT");
   assert.equal(code, 0, stderr);
   assert.match(stderr, /etcd 3\.\d+\.\d+ \(go\S+\) is up/);
@@ -169,7 +170,7 @@ test("Go etcd as the target: the same commands work", async (t) => {
   assert.deepEqual(up.folders(), []);
 });
 
-test("a member that is killed is said so and comes back; with --keep its data stays", async () => {
+test("a killed member is reported and restarted, and --keep preserves its data", async () => {
   const up = new Up(["--keep"]);
   await up.overview();
   const { pid } = up.member("n2");
@@ -184,13 +185,13 @@ test("a member that is killed is said so and comes back; with --keep its data st
   assert.equal(readRegistry(kept), null);
 });
 
-test("who reads what it says may go away, and a terminal that is closed (SIGHUP) stops it: nothing is left behind", async () => {
+test("up survives closed output streams, and SIGHUP stops it and cleans up", async () => {
   const up = new Up(["--members", "1"]);
   await up.overview();
   const processes = up.processes();
   assert.deepEqual(processes.map(({ name }) => name).sort(), ["n1", "toxiproxy"]);
   for (const stream of [up.program.process.stdout, up.program.process.stderr]) stream?.destroy();
-  // It says so, to nobody.
+  // Killing a member makes the program log to the closed stream.
   const { pid } = up.member("n1");
   process.kill(pid, "SIGKILL");
   const isBack = () => up.processes().some((each) => each.name === "n1" && each.pid !== pid);
@@ -202,10 +203,10 @@ test("who reads what it says may go away, and a terminal that is closed (SIGHUP)
   assert.deepEqual(up.folders(), []);
 });
 
-test("a crash is said so, and its logs outlive the cluster", async () => {
+test("a crash is reported, and the logs are kept after the cluster stops", async () => {
   const up = new Up(["--members", "1"]);
   const overview = await up.overview();
-  assert.equal(tries(overview).has("heal it"), false, "one member has no peers to be cut off from");
+  assert.equal(parseExamples(overview).has("heal the partition"), false, "a single member has no partition example");
   process.kill(up.member("n1").pid, "SIGABRT");
   await up.program.waitForStderr(/n1 was ended by SIGABRT: it crashed and stays down, its log is .*n1\.log/);
   const { code, stderr } = await up.signal("SIGINT");
@@ -215,13 +216,13 @@ test("a crash is said so, and its logs outlive the cluster", async () => {
   assert.deepEqual(readdirSync(left), ["logs"]);
 });
 
-test("after kill -9 the next start sweeps up; a second Ctrl-C, a second later, ends at once with 130", async () => {
+test("the next start cleans up after kill -9, and a second Ctrl-C forces exit code 130", async () => {
   const killed = new Up();
   await killed.overview();
   const processes = killed.processes();
   const [left = ""] = killed.folders();
   await killed.signal("SIGKILL");
-  assert.equal(processes.filter(isRunning).length, 4, "nobody has ended them yet");
+  assert.equal(processes.filter(isRunning).length, 4, "the orphaned processes are still running");
   const next = new Up(["--members", "1"], killed.out);
   await next.program.waitForStderr(/swept up: .* was killed in the middle: stopped .*n1.*data removed/);
   assert.deepEqual(processes.filter(isRunning), []);
@@ -229,7 +230,7 @@ test("after kill -9 the next start sweeps up; a second Ctrl-C, a second later, e
   rmSync(left, { recursive: true });
   await next.overview();
   const running = next.processes();
-  // A proxy that stands still is waited for longer than the second after which another Ctrl-C counts.
+  // A frozen proxy delays the shutdown beyond the one second after which a second Ctrl-C counts.
   process.kill(-next.member("toxiproxy").pid, "SIGSTOP");
   let ended = false;
   void next.program.ended.then(() => {
@@ -245,7 +246,7 @@ test("after kill -9 the next start sweeps up; a second Ctrl-C, a second later, e
   await eventually(() => !running.some(isRunning), "every process is killed");
 });
 
-test("Ctrl-C before it is up stops it all the same: 130, and nothing is left", async () => {
+test("Ctrl-C during launch exits with 130 and cleans up", async () => {
   const up = new Up();
   await up.program.waitForStderr(/launching 3 members of etcd-ts/);
   const { code, stderr } = await up.signal("SIGINT");
@@ -254,7 +255,7 @@ test("Ctrl-C before it is up stops it all the same: 130, and nothing is left", a
   assert.deepEqual(up.folders(), []);
 });
 
-test("a cluster that does not come up is exit code 69 with the log's last words, which stay", async () => {
+test("a failed launch exits with 69, prints the end of the log and keeps the logs", async () => {
   const notEtcd = join(folder, "not-etcd");
   writeFileSync(
     notEtcd,
@@ -269,10 +270,10 @@ test("a cluster that does not come up is exit code 69 with the log's last words,
   assert.deepEqual(readdirSync(left), ["logs"]);
 });
 
-test("what cannot be is one clear line: sizes, targets, folders", async () => {
+test("an invalid size, target or folder gives a one-line error", async () => {
   for (const [args, code, line] of [
-    [["--members", "0"], 64, /^faultline: .*--members.*a cluster has 1 to 7 members\.\n$/],
-    [["--members", "three"], 64, /^faultline: .*--members.*a cluster has 1 to 7 members\.\n$/],
+    [["--members", "0"], 64, /^faultline: .*--members.*expected 1 to 7 members\.\n$/],
+    [["--members", "three"], 64, /^faultline: .*--members.*expected 1 to 7 members\.\n$/],
     [["--target", "zookeeper"], 64, /^faultline: .*--target.*"zookeeper" is not a target; write ts, /],
     [["--target", "etcd=/nowhere/etcd"], 69, /^\/nowhere\/etcd is not a program that can be run;.*\n$/],
     [["--out", "/dev/null/inside"], 69, /^\/dev\/null\/inside: ENOTDIR.*; name another folder with --out\n$/],
@@ -284,12 +285,12 @@ test("what cannot be is one clear line: sizes, targets, folders", async () => {
   }
 });
 
-test("a shell reads back any path that is put into a command", async () => {
+test("shellWord quotes any path so that a shell reads it back unchanged", async () => {
   const paths = ["/plain/main.js", "/with blank/a", "/it's/$HOME/`x`/\\", '/"quoted"/*', "/line\nbreak"];
   for (const path of paths) assert.equal((await paste(`printf %s ${shellWord(path)}`)).stdout, path);
 });
 
-test("a partition names both directions to every peer, and health is asked of the one that is cut off", () => {
+test("the partition example covers both directions to every peer, and the health example queries the isolated member", () => {
   const members = ["n1", "n2", "n3"].map((name, i) => ({ name, clientEndpoint: `http://127.0.0.1:${20_001 + i}` }));
   const printed = hints({ members, subject: "n2", proxyUrl: "http://127.0.0.1:20000", etcdctl: false });
   const [first, health, cut, heal] = printed;

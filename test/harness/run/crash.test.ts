@@ -1,3 +1,4 @@
+/** Tests how a run records the exits of members. */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -11,12 +12,12 @@ import { launchMembers } from "../../../src/harness/run/launch.ts";
 import type { Runtime } from "../../../src/harness/run/runtime.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
-test("a member that crashes is told of with its reason, one that was killed with none", async (t) => {
+test("a crashed member is recorded with its crash signature, and a killed member without one", async (t) => {
   const folder = temporaryDirectory(t);
   const log = memberLogFile(folder, "n1");
   mkdirSync(dirname(log), { recursive: true });
   writeFileSync(log, "panic: out of room\n\ngoroutine 1 [running]:\nmain.main()\n");
-  let exit: (exit: MemberExit) => void = () => assert.fail("nobody listens");
+  let exit: (exit: MemberExit) => void = () => assert.fail("no exit listener was registered");
   const cluster = {
     members: [{ name: "n1", pid: 7 }],
     spares: [],
@@ -24,8 +25,8 @@ test("a member that crashes is told of with its reason, one that was killed with
     onExit: (listener: typeof exit) => (exit = listener),
   };
   const runtime = { label: "etcd", launch: async () => ({ cluster, machine: {}, place: "here" }) };
-  const said: string[] = [];
-  const journal = new Journal({ say: (text) => said.push(text), show: () => undefined, end: () => undefined });
+  const logged: string[] = [];
+  const journal = new Journal({ say: (text) => logged.push(text), show: () => undefined, end: () => undefined });
   await launchMembers(runtime as unknown as Runtime, {} as Plan, folder, new Prng(1), journal);
   exit({ member: "n1", code: 2, signal: null, planned: false, crashed: true });
   exit({ member: "n1", code: null, signal: "SIGKILL", planned: false, crashed: false });
@@ -34,5 +35,5 @@ test("a member that crashes is told of with its reason, one that was killed with
     exits.map(({ reason }) => reason),
     ["out of room", undefined],
   );
-  assert.equal(said[0], "n1 exited with code 2: it crashed (out of room)");
+  assert.equal(logged[0], "n1 exited with code 2: it crashed (out of room)");
 });

@@ -1,4 +1,4 @@
-/** Thresholds of a run that a signal cut short. */
+/** Tests the thresholds of a run that was interrupted by a signal. */
 
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
@@ -19,7 +19,10 @@ const THRESHOLDS = [
   "request.steady.throughput > 1000000/s",
 ];
 
-/** The recorded run has one phase of 3 s, which ends during the fault "cut". */
+/**
+ * Checks the recorded run as if its phase had been planned to last `durationMs`. The phase really lasted 3 s and ended
+ * during the fault "cut".
+ */
 async function verdictsIfPlanned(durationMs: number): Promise<readonly string[]> {
   cpSync("test/harness/run/released-run", folder, { recursive: true });
   const [plan, events] = [readPlan(folder), readEvents(folder)];
@@ -33,10 +36,10 @@ async function verdictsIfPlanned(durationMs: number): Promise<readonly string[]>
   return thresholds.map(({ verdict }) => verdict);
 }
 
-test("part of an interval neither meets nor misses a threshold, unless a maximum is already over its limit", async () => {
+test("a threshold on an incomplete interval is inconclusive, unless a maximum is already over its limit", async () => {
   assert.deepEqual(await verdictsIfPlanned(60_000), ["inconclusive", "inconclusive", "missed", "missed"]);
 });
 
-test("a signal after the load leaves the thresholds decided", async () => {
+test("a signal after the load does not change the threshold results", async () => {
   assert.deepEqual(await verdictsIfPlanned(3000), ["missed", "met", "missed", "missed"]);
 });

@@ -1,4 +1,7 @@
-/** Of a run that was killed its history is left, up to a moment: what it shows until then is judged, and nobody is accused of the rest. */
+/**
+ * Tests the truncated history of a killed run: the recorded part is checked, and the missing part causes no false
+ * positive.
+ */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -19,46 +22,52 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const SHAPE = { operations: 200, keys: 4, clients: 6, members: 3, watchers: 3, unknown: 5, serializable: 40 };
 
-/** The lines that a run would have written of this. */
+/** Returns the history lines that a run would have written for the simulated records. */
 function linesOf({ header, operations: records, watchEvents, watchers }: Simulated): string[] {
   const operations = Operations.of(records);
   const events = WatchEvents.of(
     [...watchEvents].sort((a, b) => a.atNs - b.atNs),
     operations.texts,
   );
-  const told = [...watchers].sort((a, b) => a.atNs - b.atNs);
-  const cursor = new HistoryCursor({ operations, watchEvents: events, watchers: told, leases: [], otherRecords: [] });
+  const watcherRecords = [...watchers].sort((a, b) => a.atNs - b.atNs);
+  const cursor = new HistoryCursor({
+    operations,
+    watchEvents: events,
+    watchers: watcherRecords,
+    leases: [],
+    otherRecords: [],
+  });
   return [header, ...cursor.take()].map((record) => `${JSON.stringify(record)}\n`);
 }
 
-async function judgedUpTo(lines: readonly string[], line: number): Promise<readonly [number, string]> {
+async function checkTruncatedAt(lines: readonly string[], line: number): Promise<readonly [number, string]> {
   const next = lines[line] as string;
   writeFileSync(join(folder, "history.jsonl"), lines.slice(0, line).join("") + next.slice(0, next.length / 2));
   const { exitCode, headline } = await checkRunFolder(folder, BUILT_IN);
   return [exitCode, headline];
 }
 
-test("wherever a right history is cut, nothing in it is wrong, and it says that it is cut", async () => {
+test("a correct history truncated anywhere is inconclusive and reported as truncated", async () => {
   for (let seed = 0; seed < 60; seed++) {
     const prng = new Prng(seed);
     const lines = linesOf(simulate(prng, { ...SHAPE, writes: 50 }));
     const some = lines.length >> 2;
-    const [exitCode, headline] = await judgedUpTo(lines, some + prng.below(lines.length - some));
+    const [exitCode, headline] = await checkTruncatedAt(lines, some + prng.below(lines.length - some));
     assert.equal(exitCode, 3, `seed ${seed}: ${headline}`);
     assert.match(headline, /truncated after line \d+/);
   }
 });
 
-test("what was wrong before the cut is found", async () => {
-  const right = simulate(new Prng(1), { ...SHAPE, writes: 50 });
-  const seen = right.operations.findIndex(
+test("a violation before the truncation is detected", async () => {
+  const correct = simulate(new Prng(1), { ...SHAPE, writes: 50 });
+  const seen = correct.operations.findIndex(
     ({ outcome }) => outcome.kind === "ok" && outcome.response.kind === "get" && outcome.response.kv !== null,
   );
-  const { outcome, ...read } = right.operations[seen] as OperationRecord;
+  const { outcome, ...read } = correct.operations[seen] as OperationRecord;
   assert.ok(outcome.kind === "ok" && outcome.response.kind === "get" && outcome.response.kv !== null);
   const kv = { ...outcome.response.kv, value: "phantom" };
   const wrong = { ...read, outcome: { kind: "ok", response: { ...outcome.response, kv } } } as const;
-  const lines = linesOf({ ...right, operations: right.operations.with(seen, wrong) });
-  const [exitCode, headline] = await judgedUpTo(lines, lines.length - 20);
+  const lines = linesOf({ ...correct, operations: correct.operations.with(seen, wrong) });
+  const [exitCode, headline] = await checkTruncatedAt(lines, lines.length - 20);
   assert.equal(exitCode, 2, headline);
 });

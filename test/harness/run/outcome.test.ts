@@ -1,3 +1,4 @@
+/** Tests how evidence is combined into an outcome and an exit code. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -37,7 +38,7 @@ test("exit codes follow the documented precedence", () => {
   assert.equal(codeOf("SIGINT", "crash", "violation"), 2);
 });
 
-test("a warning, or nothing expected, is no pass", () => {
+test("a warning alone, or an empty list of expected results, is inconclusive", () => {
   assert.deepEqual(decideOutcome(["a"], [one("a", "warning")]).reasons, [
     { subject: "a", kind: "inconclusive", summary: "No result for a" },
   ]);

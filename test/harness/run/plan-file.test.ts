@@ -1,3 +1,4 @@
+/** Tests finding and loading plan files, and applying command-line overrides to them. */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,9 +13,9 @@ import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 const folder = mkdtempSync(join(tmpdir(), "faultline-plans-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 const load = async (...given: Parameters<typeof loadPlanFile>): Promise<Plan> => (await loadPlanFile(...given)).plan;
-const AS_IT_IS = { target: null, seed: null };
+const NO_OVERRIDES = { target: null, seed: null };
 
-test("a plan that ships is found by its name, also one for a known bug, and the command line wins over it", async () => {
+test("built-in plans, including those for known bugs, are found by name, and options override them", async () => {
   assert.equal((await load("quickstart", { target: null, seed: 1 })).name, "quickstart");
   const bug = await load("bugs/etcd-15247", {
     target: { kind: "etcd", source: { kind: "version", version: "3.7.3" } },
@@ -25,21 +26,21 @@ test("a plan that ships is found by its name, also one for a known bug, and the 
   assert.deepEqual(bug.target, { kind: "etcd", source: { kind: "version", version: "3.7.3" } });
 });
 
-test("rate and duration scale the open phases with their faults, and what does not fit any more is said", async () => {
-  const asked = (scale: Scale, plan = "quickstart"): Promise<Plan> => load(plan, { ...AS_IT_IS, scale });
-  const { phases, faults } = await asked({ ratePerSecond: 1000, durationMs: 13_000 });
+test("rate and duration scale the open-loop phases and their faults, and an invalid result is an error", async () => {
+  const scaled = (scale: Scale, plan = "quickstart"): Promise<Plan> => load(plan, { ...NO_OVERRIDES, scale });
+  const { phases, faults } = await scaled({ ratePerSecond: 1000, durationMs: 13_000 });
   const loop = { kind: "open", ratePerSecond: 1000, arrivals: "poisson" };
   assert.deepEqual([phases[3]?.loop, phases[3]?.durationMs, phases[1]?.durationMs], [loop, 13_000, 2000]);
   assert.deepEqual([faults[0]?.atMs, faults[0]?.durationMs], [5500, 2500]);
-  const apart = await asked({ ratePerSecond: 700, durationMs: 10_001 }, "latency");
-  const whole = apart.faults.map(({ phase, durationMs }) => [phase, durationMs]);
+  const latency = await scaled({ ratePerSecond: 700, durationMs: 10_001 }, "latency");
+  const whole = latency.faults.map(({ phase, durationMs }) => [phase, durationMs]);
   assert.deepEqual(
     whole,
-    apart.phases.slice(2).map(({ name, durationMs }) => [name, durationMs]),
+    latency.phases.slice(2).map(({ name, durationMs }) => [name, durationMs]),
   );
-  assert.equal((await asked({ members: 5 })).members, 5);
+  assert.equal((await scaled({ members: 5 })).members, 5);
   await assert.rejects(
-    asked({ members: 1 }),
+    scaled({ members: 1 }),
     /quickstart\.yaml, with overrides: members: the fault .* at least 3 members/,
   );
   const closed = join(folder, "closed.yaml");
@@ -47,28 +48,28 @@ test("rate and duration scale the open phases with their faults, and what does n
     closed,
     "name: c\nkeys: { prefix: c/, count: 1, valueBytes: 16 }\nclients: { connectionsPerMember: 1, deadline: 1s }\nphases: [{ name: a, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }]\nchecks: [linearizable]\n",
   );
-  await assert.rejects(asked({ ratePerSecond: 5 }, closed), /--rate and --duration apply to open-loop phases/);
+  await assert.rejects(scaled({ ratePerSecond: 5 }, closed), /--rate and --duration apply to open-loop phases/);
 });
 
-test("a name leads nowhere but to the plans that ship", async () => {
+test("a plan name cannot escape the folder of built-in plans", async () => {
   for (const name of ["bugs/absent", "../package", "bugs/../quickstart", "/etc/passwd", ""])
     await assert.rejects(load(name, { target: null, seed: 1 }), PlanError, name);
 });
 
-test("a run's folder, its plan.json and any copy of them are that run's plan", async () => {
+test("a run folder, its plan.json and a gzipped copy all load as that run's plan", async () => {
   const run = join(folder, "copied run");
   cpSync("reports/example", run, { recursive: true });
-  const plan = await load(run, AS_IT_IS);
+  const plan = await load(run, NO_OVERRIDES);
   assert.deepEqual([plan.name, plan.seed, plan.members], ["short", 7, 3]);
-  assert.deepEqual(await load(join(run, "plan.json"), AS_IT_IS), plan);
+  assert.deepEqual(await load(join(run, "plan.json"), NO_OVERRIDES), plan);
   const packed = join(folder, "plan");
   writeFileSync(packed, gzipSync(readFileSync(join(run, "plan.json"))));
-  assert.deepEqual(await load(packed, AS_IT_IS), plan);
+  assert.deepEqual(await load(packed, NO_OVERRIDES), plan);
 });
 
-async function refusal(argument: string): Promise<readonly string[]> {
+async function errorLines(argument: string): Promise<readonly string[]> {
   try {
-    await load(argument, AS_IT_IS);
+    await load(argument, NO_OVERRIDES);
   } catch (error) {
     assert.ok(error instanceof PlanError, String(error));
     return error.message.split("\n");
@@ -76,7 +77,7 @@ async function refusal(argument: string): Promise<readonly string[]> {
   return assert.fail(`${argument} was found`);
 }
 
-test("who mistypes a plan is told which there are, and the nearest", async () => {
+test("a mistyped plan name gets a suggestion and the list of built-in plans", async () => {
   const mine = join(folder, "my-plan.yaml");
   writeFileSync(mine, "");
   for (const [typed, meant] of [
@@ -86,21 +87,24 @@ test("who mistypes a plan is told which there are, and the nearest", async () =>
     ["etcd-15274", "bugs/etcd-15247"],
     [join(folder, "my_plan.yml"), mine],
   ] as const) {
-    const [first, ...rest] = await refusal(typed);
+    const [first, ...rest] = await errorLines(typed);
     assert.equal(first, `${typed}: no such plan; did you mean ${meant}?`);
     assert.ok(
       rest.some((line) => /^ {2}quickstart +Reads in both modes, /.test(line)),
       rest.join("\n"),
     );
   }
-  assert.equal((await refusal("zookeeper"))[0], "zookeeper: no such plan");
-  assert.equal((await refusal(folder))[0], `${folder}: no such plan`);
+  assert.equal((await errorLines("zookeeper"))[0], "zookeeper: no such plan");
+  assert.equal((await errorLines(folder))[0], `${folder}: no such plan`);
 });
 
-test("what is no text is named with its file", async () => {
+test("a file that is not UTF-8 or is too large is rejected by name", async () => {
   const file = join(folder, "latin.yaml");
   writeFileSync(file, Buffer.from("name: x\nkeys: { prefix: schlüssel/ }\n", "latin1"));
-  assert.match((await refusal(file))[0] ?? "", /latin\.yaml:2: byte 0xFC \("ü" in Windows-1252\) is not UTF-8/);
+  assert.match(
+    (await errorLines(file))[0] ?? "",
+    /latin\.yaml:2: byte 0xFC \("ü" in Windows-1252\) is not valid UTF-8/,
+  );
   writeFileSync(file, gzipSync(Buffer.alloc(10_000_000)));
-  assert.deepEqual(await refusal(file), [`${file}: more than 256 KiB`]);
+  assert.deepEqual(await errorLines(file), [`${file}: more than 256 KiB`]);
 });

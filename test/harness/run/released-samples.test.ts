@@ -1,4 +1,4 @@
-/** `faultline check` on a run folder that a release wrote. */
+/** Tests `faultline check` on a run folder written by an earlier release. */
 
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** What a run waits for after its load, and what it says when somebody does not wait. */
+/** Tests what a run waits for after its load, and what it records when it is interrupted. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,15 +15,18 @@ interface Settled {
   readonly readsAll: boolean;
 }
 
-/** Nobody interrupts. */
-const ALWAYS = Number.POSITIVE_INFINITY;
+/** A value for `polls` that never interrupts. */
+const UNINTERRUPTED = Number.POSITIVE_INFINITY;
 
-/** Two members apart, and a watcher that lags behind: `looks` times until somebody interrupts. */
-async function settled(looks: number, ...checks: readonly CheckName[]): Promise<Settled> {
+/**
+ * Settles a fake two-member cluster with a lagging watcher. With 0 `polls` it is interrupted while the members differ;
+ * with another finite number, while waiting for the watcher.
+ */
+async function settled(polls: number, ...checks: readonly CheckName[]): Promise<Settled> {
   const interruption = new AbortController();
   let readsAll = false;
   const journal = new Journal({ say: () => undefined, show: () => undefined, end: () => undefined });
-  let left = looks;
+  let left = polls;
   const cluster = {
     launched: null,
     members: [{ name: "n1" }, { name: "n2" }],
@@ -35,7 +38,7 @@ async function settled(looks: number, ...checks: readonly CheckName[]): Promise<
   } as unknown as Cluster;
   const driver = {
     watchersCaughtUp: async () => {
-      if (looks < ALWAYS) interruption.abort();
+      if (polls < UNINTERRUPTED) interruption.abort();
       return false;
     },
     finalReads: async (_: number, through: readonly string[]) => (readsAll = through.length === 2),
@@ -45,19 +48,22 @@ async function settled(looks: number, ...checks: readonly CheckName[]): Promise<
   return { events: journal.events.map((event) => event.kind), readsAll };
 }
 
-test("neither members that were still apart nor watchers that lagged are said to have been waited for", async () => {
+test("an interrupted wait records no result for lagging members or watchers", async () => {
   assert.deepEqual((await settled(0, "watch")).events, []);
-  // Here the members had agreed before.
+  // In this case the members converge before the interrupt.
   assert.deepEqual((await settled(1, "watch")).events, ["converged"]);
 });
 
-test("watchers that lag are told of, and every key is read, only where a check is about that", async () => {
-  assert.deepEqual(await settled(ALWAYS, "watch"), { events: ["converged", "watchers-waited"], readsAll: false });
-  assert.deepEqual(await settled(ALWAYS, "linearizable"), { events: ["converged"], readsAll: true });
+test("lagging watchers are recorded, and final reads are made, only if a check needs them", async () => {
+  assert.deepEqual(await settled(UNINTERRUPTED, "watch"), {
+    events: ["converged", "watchers-waited"],
+    readsAll: false,
+  });
+  assert.deepEqual(await settled(UNINTERRUPTED, "linearizable"), { events: ["converged"], readsAll: true });
 });
 
 for (const how of ["crashed", "refused to start"])
-  test(`a member that has ${how} is not waited for, nor any watcher on it; the others are`, async () => {
+  test(`a member that has ${how} and its watchers are not waited for, but the other members are`, async () => {
     const journal = new Journal({ say: () => undefined, show: () => undefined, end: () => undefined });
     const hasCrashed = how === "crashed";
     if (!hasCrashed) journal.record({ atNs: 0, kind: "member-refused", member: "n2" });
@@ -69,13 +75,13 @@ for (const how of ["crashed", "refused to start"])
       revisions: async () => ({ n1: 9, n2: null, n3: left-- > 0 ? 8 : 9 }),
       appliedIndexes: async () => ({ n1: 12, n2: null, n3: left > 0 ? 11 : 12 }),
     } as unknown as Cluster;
-    const asked: unknown[] = [];
+    const calls: unknown[] = [];
     const driver = {
       watchersCaughtUp: async (_: number, down: readonly string[]) => {
-        asked.push(down);
+        calls.push(down);
         return false;
       },
-      finalReads: async (_: number, through: readonly string[]) => asked.push(through),
+      finalReads: async (_: number, through: readonly string[]) => calls.push(through),
     } as unknown as LoadDriver;
     const { signal } = new AbortController();
     await settle(
@@ -83,7 +89,7 @@ for (const how of ["crashed", "refused to start"])
       driver,
       false,
     );
-    assert.deepEqual(asked, [["n2"], ["n1", "n3"]]);
+    assert.deepEqual(calls, [["n2"], ["n1", "n3"]]);
     const converged = journal.events.at(-1);
     assert.ok(converged?.kind === "converged");
     assert.deepEqual([converged.converged, converged.unserved], [!hasCrashed, {}]);

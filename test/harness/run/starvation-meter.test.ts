@@ -1,4 +1,4 @@
-/** The starvation meter on a clock whose timers fire as late as the test says. */
+/** Tests the starvation meter with a manual clock whose timers fire late by a controlled amount. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StarvationMeter } from "../../../src/harness/run/starvation-meter.ts";

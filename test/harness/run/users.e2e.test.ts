@@ -1,4 +1,4 @@
-/** Runs in which everybody has to log in. */
+/** Tests runs against clusters with authentication enabled. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -23,7 +23,7 @@ faults:
 checks: [linearizable, serializable, watch, converged, hashes, lease, lock, auth]
 `;
 
-test("users log in before and after a member's restart, and all that goes on beside them does, too", async (t) => {
+test("all workloads authenticate before and after a member's restart", async (t) => {
   const place = new Workspace(EVERYTHING);
   t.after(() => place.remove());
   const { code, stdout, stderr } = await place.run("--target", "ts").ended;
@@ -33,7 +33,7 @@ test("users log in before and after a member's restart, and all that goes on bes
   assert.match(summary, /^[\d,]+ authorized requests served; 3 members rejected an unauthenticated client\.$/);
 });
 
-/** Nobody but the watch is left who could log in again. */
+/** A plan in which only the watcher is still active after the restart, so no other request refreshes its token. */
 const WATCHED = `
 name: watched
 clients: { users: 1 }
@@ -44,7 +44,7 @@ faults:
 checks: [watch, auth]
 `;
 
-test("a watch that a member does not know after its restart is begun anew with a new login", async (t) => {
+test("a watcher reauthenticates and resumes when a restarted member rejects its token", async (t) => {
   const place = new Workspace(WATCHED);
   t.after(() => place.remove());
   const { code, stdout, stderr } = await place.run("--target", "ts").ended;
@@ -62,13 +62,16 @@ checks: [linearizable, converged]
 const place = new Workspace(STEADY);
 after(() => place.remove());
 
-test("a member that runs already and asks who it is: the run logs in, and shows nobody the password", async (t) => {
+test("a run authenticates to an external cluster with --user and never prints the password", async (t) => {
   const [clientPort] = (await freePorts(t, 1)) as [number];
   const server = new ServerProcess(t, { clientPort });
   server.start();
   await server.ready();
   const client = new EtcdClient({
-    ...{ endpoints: [server.clientUrl], network: nodeStreams, clock: nodeClock, prng: new Prng(1) },
+    endpoints: [server.clientUrl],
+    network: nodeStreams,
+    clock: nodeClock,
+    prng: new Prng(1),
     user: { username: "root", password: "top:secret" },
   });
   t.after(() => client.close());
@@ -81,10 +84,10 @@ test("a member that runs already and asks who it is: the run logs in, and shows 
   assert.equal(code, 0, stderr + stdout);
   assert.match(stdout, /^repeat .* --user root$/m);
   assert.ok(!(stderr + stdout).includes("secret"));
-  const stranger = await place.run(...target).ended;
-  assert.equal(stranger.code, 69, stranger.stderr);
-  assert.match(stranger.stderr, /^http:\S+ does not answer: .*user name is empty/m);
-  const nameless = await place.run(...target, "--user", "root").ended;
-  assert.deepEqual([nameless.code, nameless.stdout], [64, ""]);
-  assert.match(nameless.stderr, /^--user is NAME:PASSWORD, or NAME with the password in ETCDCTL_PASSWORD$/m);
+  const anonymous = await place.run(...target).ended;
+  assert.equal(anonymous.code, 69, anonymous.stderr);
+  assert.match(anonymous.stderr, /^http:\S+ does not answer: .*user name is empty/m);
+  const withoutPassword = await place.run(...target, "--user", "root").ended;
+  assert.deepEqual([withoutPassword.code, withoutPassword.stdout], [64, ""]);
+  assert.match(withoutPassword.stderr, /^--user is NAME:PASSWORD, or NAME with the password in ETCDCTL_PASSWORD$/m);
 });

@@ -1,4 +1,4 @@
-/** What a history says of the store that it was taken of. */
+/** Tests plans with locks: their history header, and the settings that conflict with them. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { headerOf } from "../../../src/harness/run/write.ts";
 
 const WITH_LOCKS = readFileSync("workloads/bugs/etcd-11456.yaml", "utf8");
 
-test("where locks are taken revisions move without the operations, and the history says so", () => {
+test("the history of a plan with locks is not exclusive, because locks create unrecorded revisions", () => {
   const header = (text: string) =>
     headerOf(
       "r",
@@ -24,14 +24,14 @@ test("where locks are taken revisions move without the operations, and the histo
   assert.equal(header(WITH_LOCKS.replace(/^locks:.*$/m, "").replace("[lock]", "[watch]")).exclusive, undefined);
 });
 
-test("keys of a run are no locks of it", () => {
+test("the key prefix must not overlap the locks' keys", () => {
   const plan = (prefix: string) => parsePlan(`${WITH_LOCKS}keys: { prefix: ${prefix} }\n`, "p", () => 7, BUILT_IN);
   for (const prefix of ["l", "locks/"])
     assert.throws(() => plan(prefix), /keys\.prefix: overlaps the locks' keys, such as locks\//);
   plan("locks/a");
 });
 
-test("a rewrite, which deletes all keys behind its own, does not go with locks", () => {
+test("rewrite, which deletes all keys after its own, cannot be combined with locks", () => {
   const text = WITH_LOCKS.replace("mix: { put: 1 }", "mix: { rewrite: 1 }");
   assert.throws(() => parsePlan(text, "p", () => 7, BUILT_IN), /locks: cannot be combined with `rewrite`/);
 });
