@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import type { MemberExit } from "../../../src/harness/cluster/cluster.ts";
 import { memberLogFile } from "../../../src/harness/cluster/paths.ts";
+import { crashSignature } from "../../../src/harness/cluster/targets/crash-signature.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { Journal } from "../../../src/harness/run/journal.ts";
 import { launchMembers } from "../../../src/harness/run/launch.ts";
@@ -21,6 +22,7 @@ test("a crashed member is recorded with its crash signature, and a killed member
   const cluster = {
     members: [{ name: "n1", pid: 7 }],
     spares: [],
+    builds: { initial: { crashSignature } },
     onStart: () => undefined,
     onExit: (listener: typeof exit) => (exit = listener),
   };
