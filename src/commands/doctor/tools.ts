@@ -1,8 +1,8 @@
 /** The checks of `faultline doctor` for optional tools: Docker, Go etcd, etcdctl, Go, Toxiproxy and a browser. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { askEngine } from "../../harness/cluster/docker/engine/ping.ts";
-import { whatIsMissing } from "../../harness/cluster/docker/engine/testcontainers.ts";
+import { pingEngine } from "../../harness/cluster/docker/engine/ping.ts";
+import { whyNoTestcontainers } from "../../harness/cluster/docker/engine/testcontainers.ts";
 import { cacheFolder } from "../../harness/cluster/targets/go-etcd-build.ts";
 import { CommandFailure, runCommand } from "../../harness/host/exec.ts";
 import type { Finding } from "./finding.ts";
@@ -157,18 +157,18 @@ function builtReleases(environment: NodeJS.ProcessEnv): readonly string[] {
 /** Only the engine matters: faultline uses its API directly, so the CLI is neither sufficient nor required. */
 async function checkDocker(environment: NodeJS.ProcessEnv): Promise<Finding> {
   const { name, enables, remedy } = DOCKER_CLIENT;
-  const [engine, client] = await Promise.all([askEngine(environment), checkTool(DOCKER_CLIENT, environment)]);
+  const [engine, client] = await Promise.all([pingEngine(environment), checkTool(DOCKER_CLIENT, environment)]);
   const about = { name, needed: false, enables };
   const clientVersion = client.figures["version"] ?? null;
   if (engine.kind === "engine") {
-    const { place, version, apiVersion } = engine;
-    const missing = whatIsMissing();
+    const { endpoint, version, apiVersion } = engine;
+    const missing = whyNoTestcontainers();
     return {
       ...about,
       state: missing === null ? "ok" : "missing",
-      found: `engine ${version} (API ${apiVersion}) at ${place.host} (${place.setting})`,
+      found: `engine ${version} (API ${apiVersion}) at ${endpoint.host} (${endpoint.setting})`,
       remedy: missing,
-      figures: { host: place.host, setting: place.setting, version, apiVersion, clientVersion },
+      figures: { host: endpoint.host, setting: endpoint.setting, version, apiVersion, clientVersion },
     };
   }
   const closed = engine.reasons.some((reason) => reason.endsWith("is not open to this user"));

@@ -9,7 +9,7 @@ import { EXIT } from "../../harness/model/exit.ts";
 import type { LaunchedTarget, ProxyChoice, Runtime as RuntimeName } from "../../harness/model/plan.ts";
 import type { Registry } from "../../harness/registry.ts";
 import { eventText } from "../../harness/report/event-text.ts";
-import { findRuntime, isEnvironmental, type Runtime } from "../../harness/run/runtime.ts";
+import { findRuntime, isEnvironmentError, type Runtime } from "../../harness/run/runtime.ts";
 import { onPath } from "../doctor/on-path.ts";
 import { CommandError } from "../shared/exit.ts";
 import { type Interrupt, stoppedBy } from "../shared/interrupt.ts";
@@ -67,7 +67,7 @@ export class UpSession {
     } catch (error) {
       if (interrupt.by !== null && this.#cluster === null)
         throw new CommandError("interrupted before the cluster was up", stoppedBy(interrupt.by));
-      if (isEnvironmental(error)) throw new CommandError(error.message, EXIT.environment);
+      if (isEnvironmentError(error)) throw new CommandError(error.message, EXIT.environment);
       throw error;
     }
   }

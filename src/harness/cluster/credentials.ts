@@ -19,7 +19,7 @@ export function clientUser(index: number): string {
   return `client-${index + 1}`;
 }
 
-/** Of `requireLogins`, with so many users for the load. */
+/** Of `enableAuth`, with so many users for the load. */
 export function makeLogins(users: number): Logins {
   const login = (username: string): Login => new Login({ username, password: PASSWORD });
   return { operator: login(ROOT), clients: Array.from({ length: users }, (_, i) => login(clientUser(i))) };

@@ -38,7 +38,7 @@ export interface MemberDisks {
   /** Each sync takes `delayMs` longer from now on; 0: as long as the disk itself takes. */
   slow(member: string, delayMs: number): Promise<void>;
   /** Whether a kill loses what the member has written to its log and not synced. */
-  dropUnsyncedWrites(member: string, isForgetful: boolean): Promise<void>;
+  dropUnsyncedWrites(member: string, enabled: boolean): Promise<void>;
   /** How many bytes that was at the member's last write since it was told to forget; null: it has written nothing since. */
   unsyncedBytes(member: string): Promise<number | null>;
   /**

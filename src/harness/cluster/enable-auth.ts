@@ -14,7 +14,7 @@ const ALL_KEYS = new Uint8Array(1);
  * From now on the members of a new cluster ask everybody who they are: the operator, or one of the clients' users, who may read and write
  * every key and do nothing else. Rejects with `LaunchError`.
  */
-export async function requireLogins(
+export async function enableAuth(
   { members }: Pick<Cluster, "members">,
   { clients }: Logins,
   prng: Prng,

@@ -11,13 +11,13 @@ import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { Cluster, ClusterMember } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
-import { MemberProbes } from "./member-probes.ts";
+import { MemberProbes } from "./probed-cluster.ts";
 import { TargetError } from "./targets/target.ts";
 
 /** Looks at each address, each over a connection of its own: a balancer's members take turns. */
-const LOOKS = 4;
-const LOOK_MS = 5000;
-const REMOVE_LIMIT_MS = 10_000;
+const STATUS_REQUESTS = 4;
+const STATUS_TIMEOUT_MS = 5000;
+const REMOVE_TIMEOUT_MS = 10_000;
 const encoder = new TextEncoder();
 
 export interface EndpointsOptions {
@@ -42,31 +42,31 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
   const { endpoints, prng } = options;
   const login = options.user === undefined ? undefined : new Login(options.user);
   const network = endpoints.some((endpoint) => endpoint.startsWith("https:")) ? tlsStreams(options.tls) : nodeStreams;
-  const looks: StatusResponse[] = [];
+  const statuses: StatusResponse[] = [];
   for (const endpoint of endpoints) {
     // In turn: an address before several members gives them away only when nobody else dials in between.
     const seen: StatusResponse[] = [];
-    for (let i = 0; i < LOOKS; i++) seen.push(await lookAt(endpoint, network, prng, login));
+    for (let i = 0; i < STATUS_REQUESTS; i++) seen.push(await fetchStatus(endpoint, network, prng, login));
     const [first] = seen as [StatusResponse];
     if (seen.some((each) => each.header?.memberId !== first.header?.memberId))
       throw new TargetError(
         `${endpoint} answers for several members: name the members, not what balances between them`,
       );
     if (first.isLearner) throw new TargetError(`${endpoint} is a learner, which serves nobody`);
-    const same = looks.findIndex((each) => each.header?.memberId === first.header?.memberId);
+    const same = statuses.findIndex((each) => each.header?.memberId === first.header?.memberId);
     if (same >= 0) throw new TargetError(`${endpoint} and ${endpoints[same]} are the same member: name it once`);
-    if (looks[0] !== undefined && looks[0].header?.clusterId !== first.header?.clusterId)
+    if (statuses[0] !== undefined && statuses[0].header?.clusterId !== first.header?.clusterId)
       throw new TargetError(`${endpoint} and ${endpoints[0]} belong to different clusters`);
-    looks.push(first);
+    statuses.push(first);
   }
   const client = new EtcdClient({
     ...{ endpoints, network, secureNetwork: network, clock: nodeClock, prng: prng.fork() },
-    ...{ timeoutMs: LOOK_MS, user: login },
+    ...{ timeoutMs: STATUS_TIMEOUT_MS, user: login },
   });
   try {
     const { members } = await client.cluster.memberList();
-    const names = namesOf(looks, members);
-    const version = [...new Set(looks.map((look) => look.version))].join(", ");
+    const names = namesOf(statuses, members);
+    const version = [...new Set(statuses.map((status) => status.version))].join(", ");
     return new ExternalCluster({ ...options, login, network, client, names, version });
   } catch (error) {
     client.close();
@@ -74,7 +74,7 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
   }
 }
 
-async function lookAt(
+async function fetchStatus(
   endpoint: string,
   network: StreamNetwork,
   prng: Prng,
@@ -82,7 +82,7 @@ async function lookAt(
 ): Promise<StatusResponse> {
   const client = new EtcdClient({
     ...{ endpoints: [endpoint], network, secureNetwork: network, clock: nodeClock, prng: prng.fork() },
-    ...{ timeoutMs: LOOK_MS, dialTimeoutMs: LOOK_MS, pinned: true, user },
+    ...{ timeoutMs: STATUS_TIMEOUT_MS, dialTimeoutMs: STATUS_TIMEOUT_MS, pinned: true, user },
   });
   try {
     return await client.maintenance.status();
@@ -94,9 +94,9 @@ async function lookAt(
 }
 
 /** The names the members have given themselves; n1, n2, ... where these do not tell them apart. */
-function namesOf(looks: readonly StatusResponse[], members: readonly Member[]): readonly string[] {
-  const names = looks.map(({ header }) => members.find(({ id }) => id === header?.memberId)?.name ?? "");
-  return names.includes("") || new Set(names).size < names.length ? looks.map((_, i) => `n${i + 1}`) : names;
+function namesOf(statuses: readonly StatusResponse[], members: readonly Member[]): readonly string[] {
+  const names = statuses.map(({ header }) => members.find(({ id }) => id === header?.memberId)?.name ?? "");
+  return names.includes("") || new Set(names).size < names.length ? statuses.map((_, i) => `n${i + 1}`) : names;
 }
 
 interface Connected extends EndpointsOptions {
@@ -184,7 +184,7 @@ export class ExternalCluster implements Cluster {
   }
 
   killAll(): void {
-    if (!this.#removed) this.#sayThatKeysStay("there was no time to remove them");
+    if (!this.#removed) this.#warnKeysRemain("there was no time to remove them");
   }
 
   async #stop(): Promise<void> {
@@ -209,12 +209,12 @@ export class ExternalCluster implements Cluster {
       }
       return this.#removed;
     };
-    if (await pollUntil(removeAll, { clock: nodeClock, intervalMs: 200, timeoutMs: REMOVE_LIMIT_MS }))
+    if (await pollUntil(removeAll, { clock: nodeClock, intervalMs: 200, timeoutMs: REMOVE_TIMEOUT_MS }))
       say(`removed ${removed} keys with the prefix ${keyPrefix}`);
-    else this.#sayThatKeysStay(reason);
+    else this.#warnKeysRemain(reason);
   }
 
-  #sayThatKeysStay(reason: string): void {
+  #warnKeysRemain(reason: string): void {
     const { keyPrefix, say } = this.#options;
     say(`keys with the prefix ${keyPrefix} stay (${reason}); remove them: etcdctl del --prefix ${keyPrefix}`);
   }

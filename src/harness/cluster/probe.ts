@@ -11,10 +11,10 @@ import type { MemberUsage } from "./cluster.ts";
 const STATUS_TIMEOUT_MS = 1000;
 /** It reads the whole store. */
 const HASH_TIMEOUT_MS = 30_000;
-const STRANGER_TIMEOUT_MS = 5000;
+const UNAUTHENTICATED_TIMEOUT_MS = 5000;
 /** What a member says to whoever has not logged in and has to. */
-const WHO_IS_IT = "etcdserver: user name is empty";
-const PROBED = { key: new TextEncoder().encode("faultline/probe"), serializable: false };
+const USER_EMPTY_ERROR = "etcdserver: user name is empty";
+const PROBE_READ = { key: new TextEncoder().encode("faultline/probe"), serializable: false };
 const METRICS_TIMEOUT_MS = 2000;
 const METRICS_MAX_BYTES: number = 16 * 1024 * 1024;
 
@@ -78,7 +78,7 @@ export class MemberProbe {
 
   /** Whether it confirms a read with a quorum in time. Leaves no trace in the store, unlike a write. */
   async servesLinearizable(timeoutMs: number): Promise<boolean> {
-    return await this.#client.kv.range(PROBED, { timeoutMs }).then(
+    return await this.#client.kv.range(PROBE_READ, { timeoutMs }).then(
       () => true,
       () => false,
     );
@@ -86,7 +86,7 @@ export class MemberProbe {
 
   /** Whether it commits a write in time. Deletes a key that does not exist, which leaves the revision as it is. */
   async servesWrites(timeoutMs: number): Promise<boolean> {
-    return await this.#client.kv.deleteRange({ key: PROBED.key }, { timeoutMs }).then(
+    return await this.#client.kv.deleteRange({ key: PROBE_READ.key }, { timeoutMs }).then(
       () => true,
       () => false,
     );
@@ -94,14 +94,14 @@ export class MemberProbe {
 
   /** Whether it answers such a read of somebody who has not logged in; null: it does not say. */
   async servesUnauthenticated(): Promise<boolean | null> {
-    const stranger = this.#connect(undefined);
+    const anonymous = this.#connect(undefined);
     try {
-      await stranger.kv.range(PROBED, { timeoutMs: STRANGER_TIMEOUT_MS });
+      await anonymous.kv.range(PROBE_READ, { timeoutMs: UNAUTHENTICATED_TIMEOUT_MS });
       return true;
     } catch (error) {
-      return (error as Error).message.includes(WHO_IS_IT) ? false : null;
+      return (error as Error).message.includes(USER_EMPTY_ERROR) ? false : null;
     } finally {
-      stranger.close();
+      anonymous.close();
     }
   }
 

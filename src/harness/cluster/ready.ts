@@ -4,20 +4,20 @@ import { pollUntil } from "../../env/poll.ts";
 import { LaunchError, type LaunchedCluster } from "./cluster.ts";
 import { MemberProbe } from "./probe.ts";
 
-const READY_LIMIT_MS = 30_000;
+const READY_TIMEOUT_MS = 30_000;
 
 export interface ReadyOptions {
   readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader" | "onExit">;
   readonly prng: Prng;
   readonly signal: AbortSignal | undefined;
   /** "the end of FILE:" and the last lines of what `name`, a member or what stands between them, has said. */
-  readonly lastWords: (name: string) => string | Promise<string>;
+  readonly logTail: (name: string) => string | Promise<string>;
 }
 
 /** Waits until each member answers through its proxy and all name the same leader. Rejects with LaunchError, or the signal's reason. */
-export async function membersServe({ cluster, prng, signal, lastWords }: ReadyOptions): Promise<void> {
+export async function waitUntilReady({ cluster, prng, signal, logTail }: ReadyOptions): Promise<void> {
   const failure = async (name: string, what: string): Promise<LaunchError> =>
-    new LaunchError(`${name} ${what}; ${await lastWords(name)}`);
+    new LaunchError(`${name} ${what}; ${await logTail(name)}`);
   let ended: { readonly name: string; readonly what: string } | null = null;
   cluster.onExit(({ member, signal, code }) => {
     ended ??= { name: member, what: `ended with ${signal ?? `exit code ${code}`}` };
@@ -28,17 +28,19 @@ export async function membersServe({ cluster, prng, signal, lastWords }: ReadyOp
   }));
   let unready = "";
   const isReady = async (): Promise<boolean> => {
-    const answers = await Promise.all(probes.map(async ({ name, probe }) => ({ name, status: await probe.status() })));
+    const responses = await Promise.all(
+      probes.map(async ({ name, probe }) => ({ name, status: await probe.status() })),
+    );
     if (ended !== null) throw await failure(ended.name, ended.what);
-    unready = (answers.find(({ status }) => status === null || status.leaderId === 0n) ?? answers[0])?.name ?? "";
-    const statuses = answers.map(({ status }) => status);
+    unready = (responses.find(({ status }) => status === null || status.leaderId === 0n) ?? responses[0])?.name ?? "";
+    const statuses = responses.map(({ status }) => status);
     if (!cluster.builds.initial.isReady(statuses)) return false;
     // The cluster's direct probes must also learn which member has which ID before they can name the leader.
     return !statuses.some((status) => status?.leaderId) || (await cluster.leader()) !== null;
   };
   try {
     if (!(await pollStartup(isReady, signal)))
-      throw await failure(unready, `did not serve within ${READY_LIMIT_MS / 1000} s`);
+      throw await failure(unready, `did not serve within ${READY_TIMEOUT_MS / 1000} s`);
   } finally {
     for (const { probe } of probes) probe.close();
   }
@@ -63,7 +65,7 @@ export async function firstResponse<T>(
 
 /** Resolves with null on timeout. Rejects with the signal's reason. */
 async function pollStartup<T>(attempt: () => Promise<T | null>, signal: AbortSignal | undefined): Promise<T | null> {
-  const result = await pollUntil(attempt, { clock: nodeClock, intervalMs: 25, timeoutMs: READY_LIMIT_MS, signal });
+  const result = await pollUntil(attempt, { clock: nodeClock, intervalMs: 25, timeoutMs: READY_TIMEOUT_MS, signal });
   if (result === null) signal?.throwIfAborted();
   return result;
 }

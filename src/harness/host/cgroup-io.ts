@@ -17,8 +17,8 @@ import { join } from "node:path";
 import { deviceOf, wholeDiskOf } from "./device.ts";
 import { processStart } from "./pid.ts";
 
-const FIRST_VERSION = "/sys/fs/cgroup/blkio";
-const SECOND_VERSION = "/sys/fs/cgroup";
+const CGROUP_V1 = "/sys/fs/cgroup/blkio";
+const CGROUP_V2 = "/sys/fs/cgroup";
 const PREFIX = "faultline-";
 
 /** Where groups are, and how one is told what a disk may do. */
@@ -29,16 +29,16 @@ interface Hierarchy {
 }
 
 function hierarchy(): Hierarchy | null {
-  const first = existsSync(join(FIRST_VERSION, "blkio.throttle.write_iops_device"));
-  if (first || existsSync(join(FIRST_VERSION, "cgroup.procs")))
+  const first = existsSync(join(CGROUP_V1, "blkio.throttle.write_iops_device"));
+  if (first || existsSync(join(CGROUP_V1, "cgroup.procs")))
     return {
-      root: FIRST_VERSION,
+      root: CGROUP_V1,
       file: "blkio.throttle.write_iops_device",
       rule: (device, writes) => `${device} ${writes ?? 0}`,
     };
-  const controllers = join(SECOND_VERSION, "cgroup.subtree_control");
+  const controllers = join(CGROUP_V2, "cgroup.subtree_control");
   if (!existsSync(controllers) || !readFileSync(controllers, "utf8").split(/\s/).includes("io")) return null;
-  return { root: SECOND_VERSION, file: "io.max", rule: (device, writes) => `${device} wiops=${writes ?? "max"}` };
+  return { root: CGROUP_V2, file: "io.max", rule: (device, writes) => `${device} wiops=${writes ?? "max"}` };
 }
 
 /** Null when it can be done here. */
@@ -72,7 +72,7 @@ export function throttle(pid: number, folder: string, writesPerSecond: number): 
   }
   return () => {
     writeFileSync(join(group, file), rule(device, null));
-    end(root, group);
+    removeGroup(root, group);
   };
 }
 
@@ -82,12 +82,12 @@ export function sweepThrottles(): void {
   if (root === undefined || process.getuid?.() !== 0) return;
   for (const name of readdirSync(root)) {
     const harness = new RegExp(`^${PREFIX}(\\d+)-\\d+$`).exec(name)?.[1];
-    if (harness !== undefined && processStart(Number(harness)) === null) end(root, join(root, name));
+    if (harness !== undefined && processStart(Number(harness)) === null) removeGroup(root, join(root, name));
   }
 }
 
 /** Whoever is still in a group goes to its root. */
-function end(root: string, group: string): void {
+function removeGroup(root: string, group: string): void {
   for (const pid of readFileSync(join(group, "cgroup.procs"), "utf8").split("\n").filter(Boolean))
     try {
       writeFileSync(join(root, "cgroup.procs"), pid);

@@ -14,7 +14,7 @@ export function wholeDiskOf(device: string, devices = "/sys/dev/block"): string 
 }
 
 /** The file that a loop device keeps its blocks in; null for any other device. */
-export function imageBehind(device: string): string | null {
+export function loopBackingFile(device: string): string | null {
   const file = join("/sys/dev/block", device, "loop", "backing_file");
   return existsSync(file) ? readFileSync(file, "utf8").replace(/\n$/, "") : null;
 }

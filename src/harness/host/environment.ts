@@ -7,7 +7,7 @@ import type { MachineEnvironment } from "../model/samples.ts";
 
 const SYNC_WRITES = 200;
 const SYNC_PROBE = ".sync-probe";
-const SYNC_LIMIT_MS = 1000;
+const SYNC_BUDGET_MS = 1000;
 /** A 99th percentile of fewer is a maximum. */
 const SYNC_SAMPLES_MIN = 100;
 
@@ -40,12 +40,12 @@ export function storageEnvironment(filesystem: string, fsyncP99Ns: number | null
 
 /** Appends small records to a file in `folder`, each synced, as a WAL does. Null when too few fit into the time. */
 export function measureSyncs(folder: string): { readonly p50Ns: number | null; readonly p99Ns: number | null } {
-  return syncQuantiles(timeSyncs(fs, join(folder, SYNC_PROBE), SYNC_WRITES, SYNC_LIMIT_MS));
+  return syncQuantiles(timeSyncs(fs, join(folder, SYNC_PROBE), SYNC_WRITES, SYNC_BUDGET_MS));
 }
 
 /** The same as a program for `node -e` on another machine: prints what `syncQuantiles` reads. */
 export function syncProgram(folder: string): string {
-  const call = [JSON.stringify(`${folder}/${SYNC_PROBE}`), SYNC_WRITES, SYNC_LIMIT_MS].join(", ");
+  const call = [JSON.stringify(`${folder}/${SYNC_PROBE}`), SYNC_WRITES, SYNC_BUDGET_MS].join(", ");
   return `console.log(JSON.stringify((${timeSyncs.toString()})(require("node:fs"), ${call})))`;
 }
 
@@ -64,13 +64,13 @@ function timeSyncs(
   files: Pick<typeof fs, "openSync" | "writeSync" | "fdatasyncSync" | "closeSync" | "rmSync">,
   path: string,
   writes: number,
-  limitMs: number,
+  budgetMs: number,
 ): number[] {
   const file = files.openSync(path, "w");
   const record = Buffer.alloc(512, 1);
   const tookNs: number[] = [];
   try {
-    const untilMs = performance.now() + limitMs;
+    const untilMs = performance.now() + budgetMs;
     while (tookNs.length < writes && performance.now() < untilMs) {
       const startedNs = process.hrtime.bigint();
       files.writeSync(file, record);

@@ -14,7 +14,7 @@ const PORT_END = 32_000;
 const ATTEMPTS_MAX = 500;
 
 /** What keeps a port for its run. */
-interface Hold {
+interface Reservation {
   /**
    * A datagram socket of the same number: other runs of ours ask for it first, so the port stays this run's while nothing listens
    * there, as between `release` and the bind, or while a killed member is away. It ends with the process, which it does not keep.
@@ -30,18 +30,18 @@ interface Hold {
  */
 export class Ports {
   readonly #given = new Set<number>();
-  readonly #held = new Map<number, Hold>();
-  readonly #draw: () => number;
+  readonly #held = new Map<number, Reservation>();
+  readonly #nextCandidate: () => number;
 
   /** `draw`: the next number to try. */
-  constructor(draw: () => number = () => randomInt(PORT_MIN, PORT_END)) {
-    this.#draw = draw;
+  constructor(nextCandidate: () => number = () => randomInt(PORT_MIN, PORT_END)) {
+    this.#nextCandidate = nextCandidate;
   }
 
   /** Throws when hardly any port is free. */
   async reserve(): Promise<number> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      const port = this.#draw();
+      const port = this.#nextCandidate();
       if (this.#given.has(port) || FORBIDDEN.has(port)) continue;
       // Two calls may draw one number while the first still binds it.
       this.#given.add(port);
@@ -76,22 +76,22 @@ export class Ports {
 }
 
 /** Null when the port is taken, or another run has it. */
-async function hold(port: number): Promise<Hold | null> {
+async function hold(port: number): Promise<Reservation | null> {
   const claim = createSocket("udp4").unref();
   claim.bind({ address: "127.0.0.1", port, exclusive: true });
-  if (!(await comesUp(claim))) {
+  if (!(await isListening(claim))) {
     await closed(claim);
     return null;
   }
   // Nobody knows the port yet; who connects all the same is turned away.
   const listener = createServer((socket) => socket.destroy());
   listener.listen({ host: "127.0.0.1", port, exclusive: true });
-  if (await comesUp(listener)) return { claim, listener };
+  if (await isListening(listener)) return { claim, listener };
   await closed(claim);
   return null;
 }
 
-async function comesUp(socket: Server | Socket): Promise<boolean> {
+async function isListening(socket: Server | Socket): Promise<boolean> {
   try {
     await once(socket, "listening");
     return true;

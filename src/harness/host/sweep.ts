@@ -7,7 +7,7 @@ import { sweepThrottles } from "./cgroup-io.ts";
 import { isRunning, type ProcessIdentity } from "./pid.ts";
 import { type RegistryFile, readRegistry, removeRegistry } from "./pid-registry.ts";
 
-const GONE_LIMIT_MS = 5000;
+const EXIT_TIMEOUT_MS = 5000;
 
 /** A night, or a comparison, is a folder of runs among the others. */
 const DEPTH = 2;
@@ -60,7 +60,7 @@ function killGroup({ pid }: ProcessIdentity): void {
 }
 
 async function allGone(identities: readonly ProcessIdentity[]): Promise<boolean> {
-  const polling = { clock: nodeClock, intervalMs: 10, timeoutMs: GONE_LIMIT_MS };
+  const polling = { clock: nodeClock, intervalMs: 10, timeoutMs: EXIT_TIMEOUT_MS };
   return (await pollUntil(() => !identities.some(isRunning), polling)) !== null;
 }
 

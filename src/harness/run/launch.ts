@@ -52,7 +52,7 @@ export async function launchMembers(
   prng: Prng,
   journal: Journal,
 ): Promise<SystemUnderTest> {
-  const { cluster, machine, place } = await runtime.launch(folder, prng.uint32());
+  const { cluster, machine, runsAs: place } = await runtime.launch(folder, prng.uint32());
   for (const { name, pid } of cluster.members)
     if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
   cluster.onStart((member, pid) => journal.record({ atNs: journal.nowNs(), kind: "member-started", member, pid }));

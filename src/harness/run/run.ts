@@ -26,7 +26,7 @@ import { Journal } from "./journal.ts";
 import { type Access, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
 import { type LoadResult, runLoad } from "./load.ts";
 import { partsRequiring } from "./requirements.ts";
-import { findRuntime, isEnvironmental, type Runtime } from "./runtime.ts";
+import { findRuntime, isEnvironmentError, type Runtime } from "./runtime.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
 
 export interface RunOptions {
@@ -254,7 +254,7 @@ class Run {
       if (this.#folder !== "") this.#removeData();
       return new RunError("interrupted before there was anything to report", by);
     }
-    if (isEnvironmental(error)) return new RunError(error.message, "environment");
+    if (isEnvironmentError(error)) return new RunError(error.message, "environment");
     return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "") ? this.#unwritten(error, null) : error;
   }
 }

@@ -59,7 +59,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
       };
       const cluster = await launchInContainers(made);
       const machine = { ...inspectMachine(), ...(await cluster.storage()) };
-      return { cluster, machine, place: `containers (Docker ${engine.version})` };
+      return { cluster, machine, runsAs: `containers (Docker ${engine.version})` };
     },
   };
 }

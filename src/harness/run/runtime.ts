@@ -54,7 +54,7 @@ export interface Launched {
   readonly cluster: LaunchedCluster;
   readonly machine: MachineEnvironment;
   /** For the report: "processes". */
-  readonly place: string;
+  readonly runsAs: string;
 }
 
 /** Sweeps up what earlier runs left, in `reportsDir` and in an engine, and finds what the cluster is made of. */
@@ -67,7 +67,7 @@ export async function findRuntime(options: RuntimeOptions, reportsDir: string): 
 }
 
 /** The machine lacks something, or does not let it be done: the message says what, and no stack is needed. */
-export function isEnvironmental(error: unknown): error is Error {
+export function isEnvironmentError(error: unknown): error is Error {
   return [TargetError, LaunchError, ImageError, LoadError].some((kind) => error instanceof kind);
 }
 
@@ -107,7 +107,7 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
         signal,
       };
       const cluster = await launchCluster(made);
-      return { cluster, machine, place: "processes" };
+      return { cluster, machine, runsAs: "processes" };
     },
   };
 }

@@ -8,7 +8,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
-import { MemberProbes } from "../../../src/harness/cluster/member-probes.ts";
+import { MemberProbes } from "../../../src/harness/cluster/probed-cluster.ts";
 import type { GoEtcd } from "../../../src/harness/cluster/targets/go-etcd.ts";
 import { freePorts, type ServerOptions, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups, type Owner } from "../../support/owner.ts";

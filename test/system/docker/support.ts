@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { EtcdClient } from "../../../src/client/client.ts";
 import type { DockerCluster } from "../../../src/harness/cluster/docker/driver.ts";
 import { connectEngine, type Engine } from "../../../src/harness/cluster/docker/engine/engine.ts";
-import { askEngine } from "../../../src/harness/cluster/docker/engine/ping.ts";
+import { pingEngine } from "../../../src/harness/cluster/docker/engine/ping.ts";
 import { embeddedProxyImage, findMemberImage } from "../../../src/harness/cluster/docker/images/images.ts";
 import { LABEL } from "../../../src/harness/cluster/docker/labels.ts";
 import { type DockerLaunchOptions, launchInContainers } from "../../../src/harness/cluster/docker/launch.ts";
@@ -18,7 +18,7 @@ export const timeout = 180_000;
 
 /** Null: the test has been skipped. */
 export async function engineFor(t: TestContext): Promise<Engine | null> {
-  const answer = await askEngine(process.env);
+  const answer = await pingEngine(process.env);
   if (answer.kind === "engine") return await connectEngine(process.env);
   const reason = `no Docker engine: ${answer.reasons.join("; ")}`;
   assert.ok((process.env["CI"] ?? "") === "", reason);

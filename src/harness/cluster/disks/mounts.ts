@@ -19,31 +19,31 @@ import type { DiskNeeds } from "../disk-faults.ts";
 import { CANARY, cutPower, preparePowerCut } from "./power-cut.ts";
 
 const KEEPER_NAME = "own-disks";
-const READY_LIMIT_MS = 10_000;
-const COMMAND_LIMIT_MS = 60_000;
+const MOUNT_TIMEOUT_MS = 10_000;
+const COMMAND_TIMEOUT_MS = 60_000;
 /** Of a disk that is not meant to get full: etcd's largest store, its copy and a snapshot fit. Only what is written takes room. */
-const ROOMY_MEGABYTES = 32 * 1024;
+const DEFAULT_MEGABYTES = 32 * 1024;
 const READY_FILE = ".mounted";
 
 const isRoot = (): boolean => process.getuid?.() === 0;
 /** Whoever is not root is so in a user namespace, and there may mount what is in memory. */
-const own = (): readonly string[] => (isRoot() ? [] : ["--user", "--map-root-user"]);
-const joined = (): readonly string[] => (isRoot() ? [] : ["--user", "--preserve-credentials"]);
+const unshareUserFlags = (): readonly string[] => (isRoot() ? [] : ["--user", "--map-root-user"]);
+const nsenterUserFlags = (): readonly string[] => (isRoot() ? [] : ["--user", "--preserve-credentials"]);
 
 /** Why they cannot be had here; null when they can. */
-export function whyNoOwnDisks(): string | null {
+export function whyNoMounts(): string | null {
   const mount = ["--mount", "--propagation", "private", "mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", "/tmp"];
-  const tried = spawnSync("unshare", [...own(), ...mount], { stdio: "ignore" });
+  const tried = spawnSync("unshare", [...unshareUserFlags(), ...mount], { stdio: "ignore" });
   const enters = spawnSync("nsenter", ["--version"], { stdio: "ignore" });
   if (tried.status === 0 && enters.status === 0) return null;
   return "members need small file systems of their own for it, and only root, or whoever Linux lets make a user namespace, can mount them: take --runtime docker";
 }
 
-export class OwnDisks {
+export class MountedDisks {
   readonly process: ManagedProcess;
   readonly #folders: readonly string[];
   /** By folder: resolves when the last one who asked for it is done. */
-  readonly #turns = new Map<string, Promise<unknown>>();
+  readonly #queues = new Map<string, Promise<unknown>>();
   /** Folders whose file system did not come back. A member that started there would find no data, and be blamed for it. */
   readonly #lost = new Set<string>();
 
@@ -57,20 +57,20 @@ export class OwnDisks {
     folders: readonly string[],
     needs: DiskNeeds,
     { logFile, registry }: { readonly logFile: string; readonly registry: ProcessRegistry },
-  ): Promise<OwnDisks> {
+  ): Promise<MountedDisks> {
     if (needs.powerLoss === true) await preparePowerCut();
     const script = folders
-      .flatMap((folder) => stepsToMake(resolve(folder), needs))
+      .flatMap((folder) => mountCommands(resolve(folder), needs))
       .map((step) => step.map(shellWord).join(" "));
-    const command = ["unshare", ...own(), "--mount", "--propagation", "private"];
+    const command = ["unshare", ...unshareUserFlags(), "--mount", "--propagation", "private"];
     const keeper = ManagedProcess.start({
       name: KEEPER_NAME,
       command: [...command, "sh", "-c", `${script.join(" && ")} && exec sleep infinity`],
       ...{ logFile, registry },
     });
-    const disks = new OwnDisks(keeper, folders);
+    const disks = new MountedDisks(keeper, folders);
     const isMounted = (): boolean => folders.every((folder) => existsSync(`${disks.#pathOf(folder)}/${READY_FILE}`));
-    const polling = { clock: nodeClock, intervalMs: 5, timeoutMs: READY_LIMIT_MS };
+    const polling = { clock: nodeClock, intervalMs: 5, timeoutMs: MOUNT_TIMEOUT_MS };
     await pollUntil(() => isMounted() || keeper.exit !== null, polling);
     if (isMounted()) return disks;
     await keeper.kill();
@@ -78,8 +78,8 @@ export class OwnDisks {
   }
 
   /** The command in front of one that is to see them. */
-  get enter(): readonly string[] {
-    return ["nsenter", "--target", String(this.process.pid), ...joined(), "--mount", "--wd"];
+  get commandPrefix(): readonly string[] {
+    return ["nsenter", "--target", String(this.process.pid), ...nsenterUserFlags(), "--mount", "--wd"];
   }
 
   /**
@@ -87,18 +87,18 @@ export class OwnDisks {
    * where the folder is for this process, which does not see the mounts. Rejects as `work`, or when the file system is gone.
    */
   use<T>(folder: string, work: (path: string) => Promise<T>): Promise<T> {
-    return this.#inTurn([folder], () => work(this.#pathOf(folder)));
+    return this.#exclusively([folder], () => work(this.#pathOf(folder)));
   }
 
   /** As `MemberDisks.cutPower`, with `kill` as power-cut.ts has it. */
   cutPower(folders: readonly string[], kill: () => Promise<unknown>): Promise<number | null> {
-    return this.#inTurn(folders, async () => {
+    return this.#exclusively(folders, async () => {
       const disks = folders.map((folder) => ({ folder: this.#pathOf(folder), image: imageOf(folder) }));
       const lostBytes = await cutPower(disks, () => {
         for (const folder of folders) this.#lost.add(folder);
         return kill();
       });
-      await Promise.all(folders.map((folder) => this.#mountAgain(folder)));
+      await Promise.all(folders.map((folder) => this.#remount(folder)));
       for (const { folder } of disks)
         if ((await readFile(join(folder, CANARY))).some((byte) => byte !== 0))
           throw new Error("a disk has kept a write that was never synced");
@@ -116,20 +116,20 @@ export class OwnDisks {
   }
 
   /** ext4 replays its journal, as after a boot. */
-  async #mountAgain(folder: string): Promise<void> {
-    await run([...this.enter, "umount", resolve(folder)]);
-    await run([...this.enter, ...mountImage(resolve(folder))]);
+  async #remount(folder: string): Promise<void> {
+    await run([...this.commandPrefix, "umount", resolve(folder)]);
+    await run([...this.commandPrefix, ...mountImage(resolve(folder))]);
     this.#lost.delete(folder);
   }
 
-  #inTurn<T>(folders: readonly string[], work: () => Promise<T>): Promise<T> {
-    const done = Promise.all(folders.map((folder) => this.#turns.get(folder))).then(() => {
+  #exclusively<T>(folders: readonly string[], work: () => Promise<T>): Promise<T> {
+    const done = Promise.all(folders.map((folder) => this.#queues.get(folder))).then(() => {
       const lost = folders.find((folder) => this.#lost.has(folder));
       if (lost !== undefined) throw new Error(`the disk at ${lost} did not come back after its loss of power`);
       return work();
     });
     const over = done.catch(() => undefined);
-    for (const folder of folders) this.#turns.set(folder, over);
+    for (const folder of folders) this.#queues.set(folder, over);
     return done;
   }
 
@@ -140,7 +140,7 @@ export class OwnDisks {
 
 type Command = readonly string[];
 
-function stepsToMake(folder: string, { megabytes = ROOMY_MEGABYTES, powerLoss }: DiskNeeds): readonly Command[] {
+function mountCommands(folder: string, { megabytes = DEFAULT_MEGABYTES, powerLoss }: DiskNeeds): readonly Command[] {
   const ready = ["touch", join(folder, READY_FILE)];
   if (powerLoss !== true)
     return [["mount", "-t", "tmpfs", "-o", `size=${megabytes}m,mode=700`, "tmpfs", folder], ready];
@@ -168,6 +168,6 @@ function imageOf(folder: string): string {
 }
 
 async function run(command: Command): Promise<void> {
-  const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: COMMAND_LIMIT_MS };
+  const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: COMMAND_TIMEOUT_MS };
   if ((await runCommand(command, options)) === null) throw new Error(`${command[0]} is not on this machine`);
 }

@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { getSystemErrorName } from "node:util";
-import { deviceOf, imageBehind } from "../../host/device.ts";
+import { deviceOf, loopBackingFile } from "../../host/device.ts";
 
 /** The numbers below are Linux's on these processors. */
 const PROCESSORS = ["x64", "arm64"];
@@ -71,7 +71,7 @@ export async function cutPower(disks: readonly Mounted[], kill: () => Promise<un
   try {
     const canaries = disks.map(({ folder, image }) => {
       const canary = open(join(folder, CANARY), "r+");
-      if (imageBehind(deviceOf(fstatSync(canary).dev)) === realpathSync(image)) return canary;
+      if (loopBackingFile(deviceOf(fstatSync(canary).dev)) === realpathSync(image)) return canary;
       throw new Error(`${folder} is not on ${image}`);
     });
     // After the cut nothing can be opened.

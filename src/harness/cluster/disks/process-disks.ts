@@ -7,13 +7,13 @@ import { whyUnsupported } from "../disk-faults.ts";
 import { memberDataDir } from "../paths.ts";
 import type { ServerBuild } from "../targets/target.ts";
 import { corruptFile } from "./corrupt-file.ts";
-import { type SharedFiles, ToldDisks, toldName } from "./disk-control.ts";
+import { DiskHooks, hookFileName, type SharedFiles } from "./disk-hooks.ts";
 import { fillUp } from "./fill.ts";
-import { type OwnDisks, whyNoOwnDisks } from "./mounts.ts";
+import { type MountedDisks, whyNoMounts } from "./mounts.ts";
 import { CANARY, whyNoPowerCut } from "./power-cut.ts";
 
 const BALLAST = "ballast";
-const TOLD_FOLDER = "disks";
+const HOOKS_FOLDER = "disks";
 /** What a file system writes for a sync of a log's last record, and for its own records, at the least. */
 const WRITES_PER_SYNC = 2;
 
@@ -21,7 +21,7 @@ export interface ProcessDisksOptions {
   readonly runDir: string;
   readonly target: ServerBuild;
   /** Null: members write to the machine's own disk. */
-  readonly ownDisks: OwnDisks | null;
+  readonly mounts: MountedDisks | null;
   readonly pidOf: (member: string) => number | null;
   readonly kill: (member: string) => Promise<void>;
 }
@@ -30,27 +30,27 @@ export interface ProcessDisksOptions {
  * The disks of members that are processes. Our own server is told by a file to be slow with its disk, or forgetful; what Go etcd writes is held
  * up by the system.
  */
-export class ProcessDisks extends ToldDisks implements MemberDisks {
+export class ProcessDisks extends DiskHooks implements MemberDisks {
   readonly #options: ProcessDisksOptions;
   /** Each with how to end it. */
   readonly #throttles = new Map<string, () => void>();
 
   constructor(options: ProcessDisksOptions) {
-    super(filesIn(join(options.runDir, TOLD_FOLDER)));
+    super(filesIn(join(options.runDir, HOOKS_FOLDER)));
     this.#options = options;
   }
 
   /** Does `work` with the member's data folder while no loss of power takes that away. */
   async use<T>(member: string, work: (folder: string) => Promise<T>): Promise<T> {
     const folder = memberDataDir(this.#options.runDir, member);
-    return await (this.#options.ownDisks?.use(folder, work) ?? work(folder));
+    return await (this.#options.mounts?.use(folder, work) ?? work(folder));
   }
 
   async fill(member: string): Promise<number> {
-    return await this.#own.use(memberDataDir(this.#options.runDir, member), async (folder) => {
+    return await this.#mounts.use(memberDataDir(this.#options.runDir, member), async (folder) => {
       const file = await open(join(folder, BALLAST), "a");
       try {
-        return await fillUp((zeros) => file.write(zeros).then(({ bytesWritten }) => bytesWritten, endOfRoom));
+        return await fillUp((zeros) => file.write(zeros).then(({ bytesWritten }) => bytesWritten, zeroIfFull));
       } finally {
         await file.close();
       }
@@ -58,12 +58,12 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
   }
 
   async unfill(member: string): Promise<void> {
-    await this.use(member, (folder) => removeForGood(folder, (name) => name === BALLAST));
+    await this.use(member, (folder) => removeDurably(folder, (name) => name === BALLAST));
   }
 
   /** Removes all that the member has stored. */
   async empty(member: string): Promise<void> {
-    await this.use(member, (folder) => removeForGood(folder, (name) => name !== CANARY));
+    await this.use(member, (folder) => removeDurably(folder, (name) => name !== CANARY));
   }
 
   async freeBytes(member: string): Promise<number> {
@@ -73,13 +73,13 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
 
   override async slow(member: string, delayMs: number): Promise<void> {
     if (this.#options.target.capabilities.includes("disk-hooks")) await super.slow(member, delayMs);
-    else await this.use(member, async (folder) => this.#holdUp(member, folder, delayMs));
+    else await this.use(member, async (folder) => this.#throttle(member, folder, delayMs));
   }
 
   async cutPower(members: readonly string[]): Promise<number | null> {
     const { runDir, kill } = this.#options;
     const folders = members.map((member) => memberDataDir(runDir, member));
-    return await this.#own.cutPower(folders, () => Promise.all(members.map(kill)));
+    return await this.#mounts.cutPower(folders, () => Promise.all(members.map(kill)));
   }
 
   async corrupt(member: string, corruption: Corruption, prng: Prng): Promise<CorruptionSite> {
@@ -92,7 +92,7 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
     this.#throttles.clear();
   }
 
-  #holdUp(member: string, folder: string, delayMs: number): void {
+  #throttle(member: string, folder: string, delayMs: number): void {
     this.#throttles.get(member)?.();
     this.#throttles.delete(member);
     if (delayMs === 0) return;
@@ -102,10 +102,10 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
     this.#throttles.set(member, throttle(pid, folder, writesPerSecond));
   }
 
-  get #own(): OwnDisks {
-    const { ownDisks } = this.#options;
-    if (ownDisks === null) throw new Error("the members were launched without disks of their own");
-    return ownDisks;
+  get #mounts(): MountedDisks {
+    const { mounts } = this.#options;
+    if (mounts === null) throw new Error("the members were launched without disks of their own");
+    return mounts;
   }
 }
 
@@ -113,23 +113,23 @@ export class ProcessDisks extends ToldDisks implements MemberDisks {
 export function whyNoDiskFault(build: ServerBuild, fault: DiskFaultType): string | null {
   const unsupported = whyUnsupported(build, fault);
   if (unsupported !== null) return unsupported;
-  if (fault === "full") return ofMachine(whyNoOwnDisks);
+  if (fault === "full") return cached(whyNoMounts);
   if (fault === "power-loss")
-    return ofMachine(whyNoPowerCut) ?? (ofMachine(whyNoOwnDisks) && "this root may not mount file systems");
+    return cached(whyNoPowerCut) ?? (cached(whyNoMounts) && "this root may not mount file systems");
   return fault === "slow" && !build.capabilities.includes("disk-hooks") ? whyNoThrottle() : null;
 }
 
-const ANSWERS = new Map<() => string | null, string | null>();
+const HOST_CHECKS = new Map<() => string | null, string | null>();
 
 /** Asks once: asking starts programs and holds this process up, and a nemesis asks in the middle of the load. */
-function ofMachine(ask: () => string | null): string | null {
-  if (!ANSWERS.has(ask)) ANSWERS.set(ask, ask());
-  return ANSWERS.get(ask) ?? null;
+function cached(ask: () => string | null): string | null {
+  if (!HOST_CHECKS.has(ask)) HOST_CHECKS.set(ask, ask());
+  return HOST_CHECKS.get(ask) ?? null;
 }
 
 /** What a member's program reads to know how to be with its disk. */
-export function toldFile(runDir: string, member: string): string {
-  return join(runDir, TOLD_FOLDER, toldName(member));
+export function hookFile(runDir: string, member: string): string {
+  return join(runDir, HOOKS_FOLDER, hookFileName(member));
 }
 
 function filesIn(folder: string): SharedFiles {
@@ -148,14 +148,14 @@ function filesIn(folder: string): SharedFiles {
 }
 
 /** The folder is synced, or a loss of power would bring back what was removed. */
-async function removeForGood(folder: string, goes: (name: string) => boolean): Promise<void> {
-  for (const name of (await readdir(folder)).filter(goes)) await rm(join(folder, name), { recursive: true });
+async function removeDurably(folder: string, shouldRemove: (name: string) => boolean): Promise<void> {
+  for (const name of (await readdir(folder)).filter(shouldRemove)) await rm(join(folder, name), { recursive: true });
   const handle = await open(folder, "r");
   await handle.sync().finally(() => handle.close());
 }
 
 /** Written: nothing more. */
-function endOfRoom(error: NodeJS.ErrnoException): 0 {
+function zeroIfFull(error: NodeJS.ErrnoException): 0 {
   if (error.code === "ENOSPC") return 0;
   throw error;
 }

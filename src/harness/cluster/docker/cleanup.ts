@@ -2,10 +2,10 @@ import { hostname } from "node:os";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isRunning } from "../../host/pid.ts";
-import { type Engine, engineTrouble, isSettled, limited } from "./engine/engine.ts";
+import { type Engine, engineErrorText, isAlreadyDone, withTimeout } from "./engine/engine.ts";
 import { abandoned, LABEL, type Labels } from "./labels.ts";
 
-const REMOVE_LIMIT_MS = 20_000;
+const REMOVE_TIMEOUT_MS = 20_000;
 
 /** How much was removed. */
 export interface Removed {
@@ -31,12 +31,12 @@ export async function removeCluster(engine: Engine, cluster: string): Promise<Re
       const attempts = await Promise.allSettled(names.map((name) => removeOne(engine, kind, name)));
       attempts.forEach((attempt, i) => {
         if (attempt.status === "fulfilled") removed.set(`${kind} ${names[i]}`, kind);
-        else if (!isSettled(attempt.reason)) failure ??= attempt.reason;
+        else if (!isAlreadyDone(attempt.reason)) failure ??= attempt.reason;
       });
     }
     return found.containers.length + found.networks.length + found.volumes.length === 0;
   };
-  if (!(await pollUntil(removeAll, { clock: nodeClock, intervalMs: 50, timeoutMs: REMOVE_LIMIT_MS })))
+  if (!(await pollUntil(removeAll, { clock: nodeClock, intervalMs: 50, timeoutMs: REMOVE_TIMEOUT_MS })))
     throw failure ?? new Error(`the cluster ${cluster} could not be removed completely`);
   const count = (kind: string): number => [...removed.values()].filter((each) => each === kind).length;
   return { containers: count("containers"), networks: count("networks"), volumes: count("volumes") };
@@ -53,7 +53,7 @@ export async function sweepEngine(engine: Engine): Promise<readonly string[]> {
       const counts = `${removed.containers} containers, ${removed.networks} networks, ${removed.volumes} volumes`;
       lines.push(`${run} was killed in the middle: removed ${counts}`);
     } catch (error) {
-      lines.push(`${run} was killed in the middle: ${engineTrouble(error)}`);
+      lines.push(`${run} was killed in the middle: ${engineErrorText(error)}`);
     }
   }
   return lines;
@@ -70,9 +70,9 @@ async function findAll(
 ): Promise<Readonly<Record<"containers" | "networks" | "volumes", readonly Labelled[]>>> {
   const filters = { label: [label] };
   const [containers, networks, volumes] = await Promise.all([
-    dockerode.listContainers({ all: true, filters, ...limited() }),
-    dockerode.listNetworks({ filters, ...limited() }),
-    dockerode.listVolumes({ filters, ...limited() }),
+    dockerode.listContainers({ all: true, filters, ...withTimeout() }),
+    dockerode.listNetworks({ filters, ...withTimeout() }),
+    dockerode.listVolumes({ filters, ...withTimeout() }),
   ]);
   return {
     containers: containers.map(({ Id, Labels }) => ({ name: Id, labels: Labels })),
@@ -82,7 +82,7 @@ async function findAll(
 }
 
 async function removeOne({ dockerode }: Engine, kind: keyof Removed, name: string): Promise<void> {
-  if (kind === "containers") await dockerode.getContainer(name).remove({ force: true, v: true, ...limited() });
-  else if (kind === "networks") await dockerode.getNetwork(name).remove(limited());
-  else await dockerode.getVolume(name).remove(limited());
+  if (kind === "containers") await dockerode.getContainer(name).remove({ force: true, v: true, ...withTimeout() });
+  else if (kind === "networks") await dockerode.getNetwork(name).remove(withTimeout());
+  else await dockerode.getVolume(name).remove(withTimeout());
 }

@@ -2,7 +2,7 @@ import type { Readable } from "node:stream";
 import type { Engine } from "./engine/engine.ts";
 import { LABEL } from "./labels.ts";
 
-export interface DeathWatch {
+export interface DieEventWatch {
   close(): void;
 }
 
@@ -10,12 +10,12 @@ export interface DeathWatch {
  * Listens to the engine for ends of one cluster's containers. `died` gets the container's part (a member, or the proxy) and exit
  * code; `lost` is called once when the engine is heard no more.
  */
-export async function watchDeaths(
+export async function watchDieEvents(
   { dockerode }: Engine,
   cluster: string,
   died: (part: string, exitCode: number) => void,
   lost: () => void,
-): Promise<DeathWatch> {
+): Promise<DieEventWatch> {
   const end = new AbortController();
   const filters = { label: [`${LABEL.cluster}=${cluster}`], type: ["container" as const], event: ["die"] };
   const stream = (await dockerode.getEvents({ filters, abortSignal: end.signal })) as unknown as Readable;
@@ -29,8 +29,8 @@ export async function watchDeaths(
     const lines = (text + part).split("\n");
     text = lines.pop() ?? "";
     for (const line of lines) {
-      const death = readDeath(line);
-      if (death !== null) died(death.part, death.exitCode);
+      const event = parseDieEvent(line);
+      if (event !== null) died(event.part, event.exitCode);
     }
   });
   return {
@@ -42,7 +42,7 @@ export async function watchDeaths(
 }
 
 /** Null for a line that is something else. */
-export function readDeath(line: string): { readonly part: string; readonly exitCode: number } | null {
+export function parseDieEvent(line: string): { readonly part: string; readonly exitCode: number } | null {
   let event: { readonly Action?: unknown; readonly Actor?: { readonly Attributes?: Record<string, unknown> } };
   try {
     event = JSON.parse(line);

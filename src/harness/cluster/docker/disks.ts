@@ -1,11 +1,11 @@
 import type { DiskFaultType, MemberDisks } from "../disk-faults.ts";
 import { whyUnsupported } from "../disk-faults.ts";
-import { ToldDisks } from "../disks/disk-control.ts";
+import { DiskHooks } from "../disks/disk-hooks.ts";
 import type { ServerBuild } from "../targets/target.ts";
-import { type Engine, engineTrouble } from "./engine/engine.ts";
+import { type Engine, engineErrorText } from "./engine/engine.ts";
 
 /** Where the members' containers and the proxy's have the volume by which members are told how their disks are to behave. */
-export const TOLD_DIR = "/told";
+export const HOOKS_DIR = "/told";
 
 /** Programs for the proxy's container, which has all volumes mounted. Each is given `fs`, `path` and `text`, and prints what it has found. */
 const STEPS = {
@@ -25,29 +25,29 @@ console.log(String(bytes));`,
 type Run = (step: keyof typeof STEPS, path: string, text?: string) => Promise<string>;
 
 /** The disks of members that are containers. Those that can get full are file systems in memory, which the proxy's container holds. */
-export class DockerDisks extends ToldDisks implements MemberDisks {
+export class DockerDisks extends DiskHooks implements MemberDisks {
   readonly #run: Run;
 
-  constructor(engine: Engine, holder: string) {
-    const run = runIn(engine, holder);
+  constructor(engine: Engine, proxyContainer: string) {
+    const run = runIn(engine, proxyContainer);
     super({
-      replace: async (name, text) => void (await run("replace", `${TOLD_DIR}/${name}`, text)),
-      empty: async (name) => void (await run("empty", `${TOLD_DIR}/${name}`)),
-      read: (name) => run("read", `${TOLD_DIR}/${name}`),
+      replace: async (name, text) => void (await run("replace", `${HOOKS_DIR}/${name}`, text)),
+      empty: async (name) => void (await run("empty", `${HOOKS_DIR}/${name}`)),
+      read: (name) => run("read", `${HOOKS_DIR}/${name}`),
     });
     this.#run = run;
   }
 
   async fill(member: string): Promise<number> {
-    return Number(await this.#run("fill", heldAt(member)));
+    return Number(await this.#run("fill", proxyMountPoint(member)));
   }
 
   async unfill(member: string): Promise<void> {
-    await this.#run("clear", heldAt(member));
+    await this.#run("clear", proxyMountPoint(member));
   }
 
   async freeBytes(member: string): Promise<number> {
-    return Number(await this.#run("freeBytes", heldAt(member)));
+    return Number(await this.#run("freeBytes", proxyMountPoint(member)));
   }
 
   async cutPower(): Promise<never> {
@@ -59,14 +59,14 @@ export class DockerDisks extends ToldDisks implements MemberDisks {
   }
 }
 
-function runIn({ client, dockerode }: Engine, holder: string): Run {
+function runIn({ client, dockerode }: Engine, proxyContainer: string): Run {
   return async (step, path, text = "") => {
     const program = `const fs = require("node:fs"), [path, text] = ${JSON.stringify([path, text])};\n${STEPS[step]}`;
-    const container = dockerode.getContainer(holder);
+    const container = dockerode.getContainer(proxyContainer);
     const { exitCode, stdout, output } = await client.container
       .exec(container, ["node", "-e", program])
       .catch((error) => {
-        throw new Error(engineTrouble(error));
+        throw new Error(engineErrorText(error));
       });
     if (exitCode !== 0) throw new Error(output.trim().split("\n").at(-1) ?? `exit code ${exitCode}`);
     return stdout;
@@ -74,7 +74,7 @@ function runIn({ client, dockerode }: Engine, holder: string): Run {
 }
 
 /** Where the proxy's container has a member's disk. */
-export function heldAt(member: string): string {
+export function proxyMountPoint(member: string): string {
   return `/held/${member}`;
 }
 

@@ -12,21 +12,21 @@ import type { StorageEnvironment } from "../../host/environment.ts";
 import type { Ports } from "../../host/ports.ts";
 import type { Cluster, ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
-import { MemberProbes } from "../member-probes.ts";
 import { memberDataDir, memberLogFile } from "../paths.ts";
+import { MemberProbes } from "../probed-cluster.ts";
 import { PROXY_NAME } from "../process/driver.ts";
 import { TERMINATE_LIMIT_MS } from "../process/supervisor.ts";
 import type { ProxyControl } from "../proxies.ts";
 import { Seats } from "../roster.ts";
 import { removeCluster } from "./cleanup.ts";
-import { type DeathWatch, watchDeaths } from "./die-events.ts";
+import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
 import { DockerDisks, whyNoDiskFault } from "./disks.ts";
-import { type Engine, type EngineContainer, engineTrouble, limited } from "./engine/engine.ts";
+import { type Engine, type EngineContainer, engineErrorText, withTimeout } from "./engine/engine.ts";
 import type { ClusterImages, MemberImage } from "./images/model.ts";
 import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { inspectStorage } from "./storage.ts";
-import { DATA_DIR, type MemberPlace, memberAliases, peerUrl, type Topology } from "./topology.ts";
+import { DATA_DIR, type MemberNode, memberAliases, peerUrl, type Topology } from "./topology.ts";
 
 /** As which the engine is told to have ended, when it does not answer any more. */
 const ENGINE_NAME = "docker engine";
@@ -72,7 +72,7 @@ export interface MemberLife {
 }
 
 interface Member {
-  readonly place: MemberPlace;
+  readonly place: MemberNode;
   readonly container: MemberContainer;
 }
 
@@ -88,7 +88,7 @@ export class DockerCluster implements LaunchedCluster {
   /** Set by whoever launches it, once the proxy has said it. */
   proxyVersion = "";
   readonly #options: DockerClusterOptions;
-  readonly #seats: Seats<MemberPlace>;
+  readonly #seats: Seats<MemberNode>;
   readonly #members: readonly Member[];
   readonly #proxyLog: LogFile;
   readonly #direct: MemberProbes;
@@ -97,7 +97,7 @@ export class DockerCluster implements LaunchedCluster {
   readonly #lives = new Map<string, MemberLife>();
   readonly #exitListeners: ((exit: MemberExit) => void)[] = [];
   readonly #startListeners: ((member: string, pid: number) => void)[] = [];
-  #deaths: DeathWatch | null = null;
+  #deaths: DieEventWatch | null = null;
   #stopping: Promise<void> | null = null;
   /** From now on no end of anything is a crash. */
   #ending = false;
@@ -135,7 +135,7 @@ export class DockerCluster implements LaunchedCluster {
         this.#emitExit({ member: part, ...exitOf(exitCode), planned: this.#ending, crashed: !this.#ending });
       }
     };
-    this.#deaths = await watchDeaths(engine, topology.id, died, () => {
+    this.#deaths = await watchDieEvents(engine, topology.id, died, () => {
       if (!this.#ending)
         this.#emitExit({ member: ENGINE_NAME, code: null, signal: null, planned: false, crashed: true });
     });
@@ -174,7 +174,7 @@ export class DockerCluster implements LaunchedCluster {
   /** What the members' data lies on, measured in the first one. */
   async storage(): Promise<StorageEnvironment> {
     const { engine, topology } = this.#options;
-    return await inspectStorage(engine, (topology.members[0] as MemberPlace).object, DATA_DIR);
+    return await inspectStorage(engine, (topology.members[0] as MemberNode).objectName, DATA_DIR);
   }
 
   leader(): ReturnType<Cluster["leader"]> {
@@ -218,17 +218,17 @@ export class DockerCluster implements LaunchedCluster {
   }
 
   allowCrash(member: string, may: boolean): void {
-    this.#member(member).container.mayEnd = may;
+    this.#member(member).container.crashAllowed = may;
   }
 
   expectRemoval(spare: string): void {
-    this.#member(spare).container.mayLeave = true;
+    this.#member(spare).container.removalExpected = true;
   }
 
   async removeSpare(spare: string): Promise<void> {
     this.#seats.vacate(spare);
     await this.terminate(spare);
-    this.#member(spare).container.mayLeave = false;
+    this.#member(spare).container.removalExpected = false;
   }
 
   async kill(member: string): Promise<void> {
@@ -276,22 +276,22 @@ export class DockerCluster implements LaunchedCluster {
   }
 
   async isPaused(member: string): Promise<boolean> {
-    const { State } = await this.#container(this.#member(member).place.object).inspect(limited());
+    const { State } = await this.#container(this.#member(member).place.objectName).inspect(withTimeout());
     return State.Paused;
   }
 
   /** Takes its network from a member, as when its cable is pulled: from peers, clients and probes alike. */
   async disconnect(member: string): Promise<void> {
-    const { object } = this.#member(member).place;
-    const request = { Container: object, Force: true, ...limited() };
+    const { objectName: object } = this.#member(member).place;
+    const request = { Container: object, Force: true, ...withTimeout() };
     await this.#options.engine.dockerode.getNetwork(object).disconnect(request);
   }
 
   async reconnect(member: string): Promise<void> {
     const { place } = this.#member(member);
-    const { object } = place;
+    const { objectName: object } = place;
     // Neither its name nor its published ports outlive a disconnection; the ports come back by themselves.
-    const request = { Container: object, EndpointConfig: { Aliases: [...memberAliases(place)] }, ...limited() };
+    const request = { Container: object, EndpointConfig: { Aliases: [...memberAliases(place)] }, ...withTimeout() };
     await this.#options.engine.dockerode.getNetwork(object).connect(request);
   }
 
@@ -329,7 +329,7 @@ export class DockerCluster implements LaunchedCluster {
     await Promise.race([healed, delay(HEAL_LIMIT_MS, undefined, { ref: false })]);
     await Promise.allSettled(this.#members.map(({ container }) => container.stop(MEMBER_GRACE_MS)));
     const proxy = engine.dockerode.getContainer(topology.proxyContainer);
-    await proxy.stop({ t: Math.ceil(PROXY_GRACE_MS / 1000), ...limited() }).catch(() => undefined);
+    await proxy.stop({ t: Math.ceil(PROXY_GRACE_MS / 1000), ...withTimeout() }).catch(() => undefined);
     await Promise.all([...this.#members.map(({ place }) => place.name), PROXY_NAME].map((name) => this.logOf(name)));
     // A spare that never joined has no container.
     const stored = topology.members.filter(({ name }) => this.#seats.isTaken(name) || this.#lives.get(name)?.disks);
@@ -348,7 +348,7 @@ export class DockerCluster implements LaunchedCluster {
     try {
       await removeCluster(engine, topology.id);
     } catch (error) {
-      say(`containers of this run are left in the engine, the next start tries again: ${engineTrouble(error)}`);
+      say(`containers of this run are left in the engine, the next start tries again: ${engineErrorText(error)}`);
     }
   }
 
@@ -358,7 +358,7 @@ export class DockerCluster implements LaunchedCluster {
     await this.#options.ports.close();
   }
 
-  async #saveData({ name, object }: MemberPlace): Promise<void> {
+  async #saveData({ name, objectName: object }: MemberNode): Promise<void> {
     const { engine, runDir, say } = this.#options;
     const file = `${memberDataDir(runDir, name)}.tar`;
     try {
@@ -366,12 +366,12 @@ export class DockerCluster implements LaunchedCluster {
       const archive = await engine.dockerode.getContainer(object).getArchive({ path: DATA_DIR });
       await pipeline(archive as Readable, createWriteStream(file));
     } catch (error) {
-      say(`the data of ${name} could not be kept: ${engineTrouble(error)}`);
+      say(`the data of ${name} could not be kept: ${engineErrorText(error)}`);
     }
   }
 
-  #memberContainer(place: MemberPlace): MemberContainer {
-    const { name, object } = place;
+  #memberContainer(place: MemberNode): MemberContainer {
+    const { name, objectName: object } = place;
     return new MemberContainer({
       member: name,
       container: this.#container(object),
@@ -394,7 +394,7 @@ export class DockerCluster implements LaunchedCluster {
     return new LogFile(memberLogFile(runDir, name), this.#container(container), engine.dockerode.modem);
   }
 
-  #endpointsOf({ name }: MemberPlace): Omit<SpareMember, "peerUrl"> {
+  #endpointsOf({ name }: MemberNode): Omit<SpareMember, "peerUrl"> {
     const { client, direct } = this.#options.published;
     const [proxied, past] = [client.get(name) as number, direct.get(name) as number];
     return { name, clientEndpoint: this.#url(proxied), directClientEndpoint: this.#url(past) };

@@ -9,23 +9,23 @@ import { Ports } from "../../host/ports.ts";
 import type { LogLevel, Resources } from "../../model/plan.ts";
 import { LaunchError } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
-import { TOLD_VARIABLE, toldName } from "../disks/disk-control.ts";
-import { requireLogins } from "../enable-auth.ts";
+import { DISK_HOOKS_VARIABLE, hookFileName } from "../disks/disk-hooks.ts";
+import { enableAuth } from "../enable-auth.ts";
 import { PROXY_NAME } from "../process/driver.ts";
 import type { ProxyControl } from "../proxies.ts";
-import { firstResponse, membersServe } from "../ready.ts";
+import { firstResponse, waitUntilReady } from "../ready.ts";
 import { formatFlags } from "../targets/command-line.ts";
 import type { MemberFlags } from "../targets/target.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
-import { heldAt, TOLD_DIR } from "./disks.ts";
+import { HOOKS_DIR, proxyMountPoint } from "./disks.ts";
 import { DockerCluster, type MemberLife, type PublishedPorts } from "./driver.ts";
-import { type Engine, engineTrouble, isLocal, limited } from "./engine/engine.ts";
+import { type Engine, engineErrorText, isLocal, withTimeout } from "./engine/engine.ts";
 import type { ClusterImages } from "./images/model.ts";
 import { labelsOf, type Owner } from "./labels.ts";
 import {
   CLIENT_PORT,
   DATA_DIR,
-  type MemberPlace,
+  type MemberNode,
   memberAliases,
   PROXY_API_PORT,
   peerUrl,
@@ -56,7 +56,7 @@ export interface DockerLaunchOptions {
   readonly connect: (url: string) => ProxyControl;
   readonly seed: number;
   readonly keepData: boolean;
-  /** For `requireLogins`. */
+  /** For `enableAuth`. */
   readonly logins?: Logins | undefined;
   readonly say: (text: string) => void;
   /** Ends the launch; afterwards the cluster is ended by `stop` alone. */
@@ -84,13 +84,13 @@ export async function launchInContainers(options: DockerLaunchOptions): Promise<
     await cluster.listen();
     await launch.firstOf(launch.start());
     await launch.firstOf(launch.connectProxy());
-    await membersServe({ cluster, prng, signal, lastWords: (name) => launch.lastWords(name) });
-    if (options.logins !== undefined) await requireLogins(cluster, options.logins, prng);
+    await waitUntilReady({ cluster, prng, signal, logTail: (name) => launch.lastWords(name) });
+    if (options.logins !== undefined) await enableAuth(cluster, options.logins, prng);
     return cluster;
   } catch (error) {
     await cluster.discard(launch.settled);
     if (signal.aborted || error instanceof LaunchError) throw error;
-    throw new LaunchError(`the cluster could not be made in ${engine.url}: ${engineTrouble(error)}`);
+    throw new LaunchError(`the cluster could not be made in ${engine.url}: ${engineErrorText(error)}`);
   }
 }
 
@@ -142,7 +142,10 @@ class Launch {
     const { members } = this.#topology;
     const { dataMegabytes } = this.#options.resources;
     const made = [
-      ...members.flatMap((member) => [this.#network(member), this.#volume(member.object, member.name, dataMegabytes)]),
+      ...members.flatMap((member) => [
+        this.#network(member),
+        this.#volume(member.objectName, member.name, dataMegabytes),
+      ]),
       ...this.#shared.map(([volume]) => this.#volume(volume, PROXY_NAME, TOLD_MEGABYTES)),
     ];
     await Promise.all(made.map((each) => this.#begin(each)));
@@ -166,8 +169,10 @@ class Launch {
       );
     });
     this.#cluster.proxyVersion = `${images.proxy.name} ${version}, in a container`;
-    const { NetworkSettings } = await engine.dockerode.getContainer(this.#topology.proxyContainer).inspect(limited());
-    const addressIn = ({ object }: MemberPlace): string => {
+    const { NetworkSettings } = await engine.dockerode
+      .getContainer(this.#topology.proxyContainer)
+      .inspect(withTimeout());
+    const addressIn = ({ objectName: object }: MemberNode): string => {
       const address = NetworkSettings.Networks[object]?.IPAddress ?? "";
       assert(address !== "", "the proxy has an address in every member's network", { object });
       return address;
@@ -207,15 +212,15 @@ class Launch {
     return await made;
   }
 
-  async #network({ name, object }: MemberPlace): Promise<void> {
+  async #network({ name, objectName: object }: MemberNode): Promise<void> {
     const { dockerode } = this.#options.engine;
     const Labels = labelsOf(this.#owner, name);
-    await dockerode.createNetwork({ Name: object, CheckDuplicate: true, Driver: "bridge", Labels, ...limited() });
+    await dockerode.createNetwork({ Name: object, CheckDuplicate: true, Driver: "bridge", Labels, ...withTimeout() });
   }
 
   /** Volumes that all containers have, with their paths. Members are told by one of its own, since their disks may be full. */
   get #shared(): readonly (readonly [string, string])[] {
-    return this.#options.told === true ? [[`${this.#topology.proxyContainer}-told`, TOLD_DIR]] : [];
+    return this.#options.told === true ? [[`${this.#topology.proxyContainer}-told`, HOOKS_DIR]] : [];
   }
 
   /** In memory where it has a size. */
@@ -224,11 +229,11 @@ class Launch {
     const Labels = labelsOf(this.#owner, name);
     const o = `size=${megabytes}m,uid=${IMAGE_USER},gid=${IMAGE_USER},mode=0700`;
     const inMemory = megabytes === null ? {} : { DriverOpts: { type: "tmpfs", device: "tmpfs", o } };
-    await dockerode.createVolume({ Name: object, Labels, Driver: "local", ...inMemory, ...limited() });
+    await dockerode.createVolume({ Name: object, Labels, Driver: "local", ...inMemory, ...withTimeout() });
   }
 
-  #memberSpec(member: MemberPlace, { image, disks, peerUrls }: MemberLife): ContainerSpec {
-    const { name, object } = member;
+  #memberSpec(member: MemberNode, { image, disks, peerUrls }: MemberLife): ContainerSpec {
+    const { name, objectName: object } = member;
     const { resources, engine, logLevel, flags: more, told } = this.#options;
     const client = this.#published.client.get(name) as number;
     const direct = this.#published.direct.get(name) as number;
@@ -255,7 +260,7 @@ class Launch {
       networks: [{ name: object, aliases: memberAliases(member) }],
       ports: new Map([[CLIENT_PORT, direct]]),
       volumes: new Map([[object, DATA_DIR], ...this.#shared]),
-      environment: told === true ? { [TOLD_VARIABLE]: `${TOLD_DIR}/${toldName(name)}` } : {},
+      environment: told === true ? { [DISK_HOOKS_VARIABLE]: `${HOOKS_DIR}/${hookFileName(name)}` } : {},
       limits: resources,
       created: () => this.#release([direct]),
     };
@@ -274,9 +279,12 @@ class Launch {
       image: images.proxy.image,
       command: images.proxy.command(PROXY_API_PORT, seed),
       labels: labelsOf(this.#owner, PROXY_NAME),
-      networks: members.map((member) => ({ name: member.object, aliases: proxyAliases(member, this.#topology) })),
+      networks: members.map((member) => ({ name: member.objectName, aliases: proxyAliases(member, this.#topology) })),
       ports,
-      volumes: new Map([...held.map(({ name, object }) => [object, heldAt(name)] as const), ...this.#shared]),
+      volumes: new Map([
+        ...held.map(({ name, objectName: object }) => [object, proxyMountPoint(name)] as const),
+        ...this.#shared,
+      ]),
       limits: { cpus: null, memoryMegabytes: null },
       created: () => this.#release([...ports.values()]),
     };

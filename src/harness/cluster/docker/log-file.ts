@@ -19,7 +19,7 @@ export class LogFile {
   readonly #container: EngineContainer;
   readonly #modem: Dockerode["modem"];
   /** The stamp of what was written last, and how many pieces that have it were: those of a long line have all the same. */
-  #newest = "";
+  #lastStamp = "";
   #written = 0;
   #following: Promise<void> = Promise.resolve();
 
@@ -43,14 +43,14 @@ export class LogFile {
 
   async #copy(): Promise<void> {
     // What was there before a restart comes again.
-    const had = { stamp: this.#newest, pieces: this.#written };
-    const since = Math.floor(Date.parse(this.#newest) / 1000) || 0;
+    const copied = { stamp: this.#lastStamp, pieces: this.#written };
+    const since = Math.floor(Date.parse(this.#lastStamp) / 1000) || 0;
     const options = { follow: true, stdout: true, stderr: true, timestamps: true, since } as const;
     const stream = (await this.#container.logs(options)) as unknown as Readable;
     const output = new Writable({
       write: (chunk: Buffer, _, done) => {
         try {
-          this.#append(chunk, had);
+          this.#append(chunk, copied);
         } catch {
           // A full disk: what the run itself cannot write is told elsewhere.
         }
@@ -62,11 +62,11 @@ export class LogFile {
   }
 
   /** `piece`: a line with its end, or up to 16 KiB of a longer one, cut between any two bytes. */
-  #append(piece: Buffer, had: { readonly stamp: string; pieces: number }): void {
+  #append(piece: Buffer, copied: { readonly stamp: string; pieces: number }): void {
     const stamp = STAMP.exec(piece.toString("latin1", 0, STAMP_BYTES))?.[1];
-    if (stamp === undefined || stamp < had.stamp || (stamp === had.stamp && had.pieces-- > 0)) return;
-    this.#written = stamp === this.#newest ? this.#written + 1 : 1;
-    this.#newest = stamp;
+    if (stamp === undefined || stamp < copied.stamp || (stamp === copied.stamp && copied.pieces-- > 0)) return;
+    this.#written = stamp === this.#lastStamp ? this.#written + 1 : 1;
+    this.#lastStamp = stamp;
     appendFileSync(this.path, piece.subarray(STAMP_BYTES));
   }
 }

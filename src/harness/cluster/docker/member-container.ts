@@ -3,11 +3,11 @@ import type { ProcessExit } from "../../host/managed-process.ts";
 import type { MemberExit } from "../cluster.ts";
 import { isCrash, RESTART_DELAY_MS } from "../process/supervisor.ts";
 import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
-import { type EngineContainer, isSettled, limited } from "./engine/engine.ts";
+import { type EngineContainer, isAlreadyDone, withTimeout } from "./engine/engine.ts";
 import type { LogFile } from "./log-file.ts";
 
-const END_LIMIT_MS = 10_000;
-const LAST_WORDS_LIMIT_MS = 1000;
+const DIE_EVENT_TIMEOUT_MS = 10_000;
+const LOG_FLUSH_TIMEOUT_MS = 1000;
 const SIGNAL_NAMES: Readonly<Record<number, NodeJS.Signals>> = {
   1: "SIGHUP",
   2: "SIGINT",
@@ -49,13 +49,13 @@ export class MemberContainer {
   #up = false;
   #paused = false;
   /** The exit that comes next was asked for. */
-  #asked = false;
+  #exitRequested = false;
   #stopped = false;
   #crashed = false;
   /** Something is done to it by which it may well end. */
-  mayEnd = false;
+  crashAllowed = false;
   /** As Supervisor has it. */
-  mayLeave = false;
+  removalExpected = false;
   #restart: Timer | null = null;
   /** Its next start: a container that is there already is only started. */
   #next: (() => Promise<unknown>) | null = null;
@@ -90,7 +90,7 @@ export class MemberContainer {
     this.#cancelRestart();
     await this.#enqueue(async () => {
       if (this.#up || this.#stopped) return;
-      await this.#begin(this.#next ?? (() => this.#options.container.start(limited())));
+      await this.#begin(this.#next ?? (() => this.#options.container.start(withTimeout())));
       this.#next = null;
     });
   }
@@ -100,12 +100,12 @@ export class MemberContainer {
     await this.#enqueue(async () => {
       if (this.#up) throw new Error(`${this.#options.member} runs`);
       // Its data lies in a volume that has a name and stays.
-      const remove = (): Promise<unknown> => this.#options.container.remove({ force: true, ...limited() });
+      const remove = (): Promise<unknown> => this.#options.container.remove({ force: true, ...withTimeout() });
       await this.#options.log.ended;
-      await settled(remove());
+      await ignoreAlreadyDone(remove());
       this.#next = async () => {
         // One that was made and could not be started is in the way.
-        await settled(remove());
+        await ignoreAlreadyDone(remove());
         await make();
       };
     });
@@ -114,14 +114,14 @@ export class MemberContainer {
   /** SIGKILL; it stays down until `start`. */
   async kill(): Promise<void> {
     this.#cancelRestart();
-    await this.#enqueue(() => this.#end(() => this.#options.container.kill({ signal: "SIGKILL", ...limited() })));
+    await this.#enqueue(() => this.#end(() => this.#options.container.kill({ signal: "SIGKILL", ...withTimeout() })));
   }
 
   /** SIGTERM, then SIGKILL; it stays down until `start`. */
   async terminate(graceMs: number): Promise<void> {
     this.#cancelRestart();
     const t = Math.ceil(graceMs / 1000);
-    await this.#enqueue(() => this.#end(() => this.#options.container.stop({ t, ...limited() })));
+    await this.#enqueue(() => this.#end(() => this.#options.container.stop({ t, ...withTimeout() })));
   }
 
   /** The same, for good. */
@@ -134,13 +134,13 @@ export class MemberContainer {
   async pause(): Promise<void> {
     await this.#enqueue(async () => {
       if (!this.#up || this.#paused) return;
-      await settled(this.#options.container.pause(limited()));
+      await ignoreAlreadyDone(this.#options.container.pause(withTimeout()));
       this.#paused = true;
     });
   }
 
   async resume(): Promise<void> {
-    await this.#enqueue(() => this.#thaw());
+    await this.#enqueue(() => this.#unpause());
   }
 
   /** From now on nothing is brought back. */
@@ -161,7 +161,7 @@ export class MemberContainer {
     log.follow();
     const exit = exitOf(exitCode);
     // As Supervisor has it.
-    const planned = this.#stopped || (isCrash(exit) ? this.mayEnd : this.#asked || this.mayLeave);
+    const planned = this.#stopped || (isCrash(exit) ? this.crashAllowed : this.#exitRequested || this.removalExpected);
     if (planned) this.#ended(exit, true, false);
     // What is asked of it meanwhile has to wait, or it would be taken back.
     else void this.#enqueue(async () => this.#ended(exit, false, await this.#hasCrashedWith(exit)));
@@ -169,7 +169,7 @@ export class MemberContainer {
 
   async #hasCrashedWith(exit: ProcessExit): Promise<boolean> {
     // Whoever hears of a crash looks for its reason in the log, which comes from the engine a moment later.
-    await this.#lastWords();
+    await this.#logFlushed();
     const reason = this.#reasons.ended(this.log.path, isCrash(exit));
     // A member that took more memory than its container may have was killed, too, but nobody else did it.
     return exit.signal === "SIGKILL" ? await this.#ranOutOfMemory() : isCrash(exit) && !foundNoCluster(reason);
@@ -177,7 +177,7 @@ export class MemberContainer {
 
   async #ranOutOfMemory(): Promise<boolean> {
     try {
-      return (await this.#options.container.inspect(limited())).State.OOMKilled;
+      return (await this.#options.container.inspect(withTimeout())).State.OOMKilled;
     } catch {
       // Removed by whoever killed it, or the engine is gone.
       return false;
@@ -196,10 +196,10 @@ export class MemberContainer {
   }
 
   /** Resolves when they are in the log, or too late. */
-  #lastWords(): Promise<void> {
+  #logFlushed(): Promise<void> {
     const { clock, log } = this.#options;
     return new Promise((resolve) => {
-      const late = clock.after(LAST_WORDS_LIMIT_MS, resolve);
+      const late = clock.after(LOG_FLUSH_TIMEOUT_MS, resolve);
       void log.ended.then(() => {
         late.cancel();
         resolve();
@@ -209,7 +209,7 @@ export class MemberContainer {
 
   async #begin(start: () => Promise<unknown>): Promise<void> {
     const { container, log, started } = this.#options;
-    this.#asked = false;
+    this.#exitRequested = false;
     this.#crashed = false;
     this.#up = true;
     try {
@@ -219,7 +219,7 @@ export class MemberContainer {
       throw error;
     }
     log.follow();
-    const { State } = await container.inspect(limited());
+    const { State } = await container.inspect(withTimeout());
     // It may have ended in the meantime.
     if (!this.#up || !State.Running) return;
     this.#pid = State.Pid;
@@ -229,25 +229,25 @@ export class MemberContainer {
   async #end(end: () => Promise<unknown>): Promise<void> {
     this.#cancelRestart();
     if (!this.#up) return;
-    this.#asked = true;
-    await this.#thaw();
+    this.#exitRequested = true;
+    await this.#unpause();
     const dead = new Promise<"dead">((resolve) => {
       this.#onDeath = () => resolve("dead");
     });
-    await settled(end());
+    await ignoreAlreadyDone(end());
     if (!this.#up) return;
     let timer: Timer | null = null;
     const late = new Promise<"late">((resolve) => {
-      timer = this.#options.clock.after(END_LIMIT_MS, () => resolve("late"));
+      timer = this.#options.clock.after(DIE_EVENT_TIMEOUT_MS, () => resolve("late"));
     });
-    const heard = await Promise.race([dead, late]);
+    const outcome = await Promise.race([dead, late]);
     (timer as Timer | null)?.cancel();
-    if (heard === "late") throw new Error(`the engine does not say that ${this.#options.member} has ended`);
+    if (outcome === "late") throw new Error(`the engine does not say that ${this.#options.member} has ended`);
   }
 
-  async #thaw(): Promise<void> {
+  async #unpause(): Promise<void> {
     if (!this.#paused) return;
-    await settled(this.#options.container.unpause(limited()));
+    await ignoreAlreadyDone(this.#options.container.unpause(withTimeout()));
     this.#paused = false;
   }
 
@@ -263,10 +263,10 @@ export class MemberContainer {
   }
 }
 
-async function settled(request: Promise<unknown>): Promise<void> {
+async function ignoreAlreadyDone(request: Promise<unknown>): Promise<void> {
   try {
     await request;
   } catch (error) {
-    if (!isSettled(error)) throw error;
+    if (!isAlreadyDone(error)) throw error;
   }
 }

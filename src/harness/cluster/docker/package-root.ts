@@ -3,11 +3,11 @@ import { dirname, join } from "node:path";
 import { ImageError } from "./images/model.ts";
 
 /** The folder that holds src/, as it was compiled: dist/ in a package. */
-export const BUILT: string = join(import.meta.dirname, "..", "..", "..", "..");
+export const DIST_DIR: string = join(import.meta.dirname, "..", "..", "..", "..");
 
 /** The nearest folder above that holds this package's docker/: a clone, or the installed package. Throws ImageError. */
 export function packageRoot(): string {
-  for (let folder = BUILT; ; folder = dirname(folder)) {
+  for (let folder = DIST_DIR; ; folder = dirname(folder)) {
     if (existsSync(join(folder, "docker", "Dockerfile"))) return folder;
     if (folder === dirname(folder)) throw new ImageError("docker/Dockerfile is missing: install this package again");
   }

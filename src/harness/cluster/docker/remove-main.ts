@@ -3,10 +3,10 @@
 import { removeCluster } from "./cleanup.ts";
 import { connectEngine } from "./engine/engine.ts";
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 // What is left is swept up by the next start.
-setTimeout(() => process.kill(process.pid, "SIGKILL"), LIMIT_MS).unref();
+setTimeout(() => process.kill(process.pid, "SIGKILL"), TIMEOUT_MS).unref();
 const [, , cluster = ""] = process.argv;
 if (/^[0-9a-f]{12}$/.test(cluster))
   try {

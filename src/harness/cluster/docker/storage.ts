@@ -6,9 +6,9 @@ import {
   syncProgram,
   syncQuantiles,
 } from "../../host/environment.ts";
-import { type Engine, engineTrouble } from "./engine/engine.ts";
+import { type Engine, engineErrorText } from "./engine/engine.ts";
 
-const MEASURE_LIMIT_MS = 10_000;
+const MEASURE_TIMEOUT_MS = 10_000;
 
 /**
  * What a container's `folder` lies on, asked inside of it: the engine's disk need not be the one that the reports are on. Needs
@@ -23,10 +23,10 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
     return stdout;
   };
   let filesystem = "unknown";
-  let limit: NodeJS.Timeout | undefined;
+  let timer: NodeJS.Timeout | undefined;
   try {
     const late = new Promise<never>((_, reject) => {
-      limit = setTimeout(() => reject(new Error("it took too long")), MEASURE_LIMIT_MS);
+      timer = setTimeout(() => reject(new Error("it took too long")), MEASURE_TIMEOUT_MS);
     });
     const measured = (async () => {
       filesystem = longestMount(folder, linuxMounts(await run(["cat", "/proc/self/mounts"]))) ?? "unknown";
@@ -38,9 +38,9 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
     const { warnings, ...storage } = storageEnvironment(filesystem, null);
     return {
       ...storage,
-      warnings: [...warnings, `syncs could not be measured in ${container}: ${engineTrouble(error)}`],
+      warnings: [...warnings, `syncs could not be measured in ${container}: ${engineErrorText(error)}`],
     };
   } finally {
-    clearTimeout(limit);
+    clearTimeout(timer);
   }
 }

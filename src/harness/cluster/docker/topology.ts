@@ -10,13 +10,13 @@ export interface Topology {
   /** Of the cluster, unlike any other on the engine. */
   readonly id: string;
   readonly proxyContainer: string;
-  readonly members: readonly MemberPlace[];
+  readonly members: readonly MemberNode[];
 }
 
-export interface MemberPlace {
+export interface MemberNode {
   readonly name: string;
   /** One name for its container, its network and its volume: they are of different kinds. */
-  readonly object: string;
+  readonly objectName: string;
   /** By which the proxy finds it in its network. */
   readonly alias: string;
   /** Where its peers find it, as they believe; in their networks the name is the proxy's. */
@@ -35,11 +35,11 @@ const PEER_PORT_BASE = 2380;
 const PROXIED_CLIENT_PORT_BASE = 12_379;
 
 export function topologyOf(id: string, count: number): Topology {
-  const members = Array.from({ length: count }, (_, index): MemberPlace => {
+  const members = Array.from({ length: count }, (_, index): MemberNode => {
     const name = `n${index + 1}`;
     return {
       name,
-      object: `faultline-${id}-${name}`,
+      objectName: `faultline-${id}-${name}`,
       alias: `${name}.member.test`,
       peerName: `${name}.peer.test`,
       peerPort: PEER_PORT_BASE + index + 1,
@@ -49,22 +49,22 @@ export function topologyOf(id: string, count: number): Topology {
   return { id, proxyContainer: `faultline-${id}-toxiproxy`, members };
 }
 
-export function peerUrl({ peerName, peerPort }: MemberPlace): string {
+export function peerUrl({ peerName, peerPort }: MemberNode): string {
   return `http://${peerName}:${peerPort}`;
 }
 
 /** What a member is called in its own network. etcd 3.4 looks its own peer name up when it joins, and would wait 30 s for it. */
-export function memberAliases({ alias, peerName }: MemberPlace): readonly string[] {
+export function memberAliases({ alias, peerName }: MemberNode): readonly string[] {
   return [alias, peerName];
 }
 
 /** What the proxy is called in a member's network. */
-export function proxyAliases(member: MemberPlace, { members }: Topology): readonly string[] {
+export function proxyAliases(member: MemberNode, { members }: Topology): readonly string[] {
   return members.filter((other) => other !== member).map(({ peerName }) => peerName);
 }
 
 /** All proxies: for N members N for clients and N(N-1) between them. `addressIn`: the proxy's own in a member's network. */
-export function proxySpecs({ members }: Topology, addressIn: (member: MemberPlace) => string): readonly ProxySpec[] {
+export function proxySpecs({ members }: Topology, addressIn: (member: MemberNode) => string): readonly ProxySpec[] {
   return members.flatMap((member) => [
     {
       name: clientProxy(member.name),

@@ -11,11 +11,11 @@ import type { LogLevel } from "../../model/plan.ts";
 import type { Cluster, ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
 import type { DiskNeeds } from "../disk-faults.ts";
-import { TOLD_VARIABLE } from "../disks/disk-control.ts";
-import type { OwnDisks } from "../disks/mounts.ts";
-import { ProcessDisks, toldFile, whyNoDiskFault } from "../disks/process-disks.ts";
-import { MemberProbes } from "../member-probes.ts";
+import { DISK_HOOKS_VARIABLE } from "../disks/disk-hooks.ts";
+import type { MountedDisks } from "../disks/mounts.ts";
+import { hookFile, ProcessDisks, whyNoDiskFault } from "../disks/process-disks.ts";
 import { memberDataDir, memberLogFile } from "../paths.ts";
+import { MemberProbes } from "../probed-cluster.ts";
 import { localUrl, type MemberAddresses, type ProxyControl } from "../proxies.ts";
 import { Seats } from "../roster.ts";
 import { formatFlags, memberEnvironment } from "../targets/command-line.ts";
@@ -40,7 +40,7 @@ export interface ProcessClusterOptions {
   /** Absent: nobody will have to log in. */
   readonly logins?: Logins | undefined;
   /** What they write to. Null: the machine's own. */
-  readonly ownDisks: OwnDisks | null;
+  readonly ownDisks: MountedDisks | null;
   readonly addresses: readonly MemberAddresses[];
   /** So many of those, the last ones, do not start with the others. Default: none. */
   readonly spares?: number;
@@ -93,7 +93,7 @@ export class ProcessCluster implements LaunchedCluster {
       whyNoDiskFault: (trouble) => whyNoDiskFault(options.target, trouble),
     };
     const pidOf = (member: string): number | null => this.#member(member).supervisor.process?.pid ?? null;
-    this.disks = new ProcessDisks({ ...options, pidOf, kill: (member) => this.kill(member) });
+    this.disks = new ProcessDisks({ ...options, mounts: options.ownDisks, pidOf, kill: (member) => this.kill(member) });
     this.#members = options.addresses.map((addresses) => ({
       addresses,
       supervisor: this.#supervise(addresses),
@@ -172,17 +172,17 @@ export class ProcessCluster implements LaunchedCluster {
   }
 
   allowCrash(member: string, may: boolean): void {
-    this.#member(member).supervisor.mayEnd = may;
+    this.#member(member).supervisor.crashAllowed = may;
   }
 
   expectRemoval(spare: string): void {
-    this.#member(spare).supervisor.mayLeave = true;
+    this.#member(spare).supervisor.removalExpected = true;
   }
 
   async removeSpare(spare: string): Promise<void> {
     this.#seats.vacate(spare);
     await this.terminate(spare);
-    this.#member(spare).supervisor.mayLeave = false;
+    this.#member(spare).supervisor.removalExpected = false;
   }
 
   async kill(member: string): Promise<void> {
@@ -296,10 +296,10 @@ export class ProcessCluster implements LaunchedCluster {
       target.peerDialing === "socks5" ? dialerEnvironment(memberEnvironment(), member.socksPort) : memberEnvironment();
     return ManagedProcess.start({
       name,
-      command: [...(ownDisks?.enter ?? []), ...program.command, ...args],
+      command: [...(ownDisks?.commandPrefix ?? []), ...program.command, ...args],
       environment: {
         ...environment,
-        ...(disks?.injectable === true ? { [TOLD_VARIABLE]: toldFile(runDir, name) } : {}),
+        ...(disks?.injectable === true ? { [DISK_HOOKS_VARIABLE]: hookFile(runDir, name) } : {}),
       },
       logFile: memberLogFile(runDir, name),
       registry,

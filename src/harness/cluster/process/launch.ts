@@ -7,12 +7,12 @@ import type { LogLevel } from "../../model/plan.ts";
 import { LaunchError, type LaunchedCluster } from "../cluster.ts";
 import type { Logins } from "../credentials.ts";
 import type { DiskNeeds } from "../disk-faults.ts";
-import { OwnDisks } from "../disks/mounts.ts";
-import { requireLogins } from "../enable-auth.ts";
+import { MountedDisks } from "../disks/mounts.ts";
+import { enableAuth } from "../enable-auth.ts";
 import { memberDataDir, memberLogFile } from "../paths.ts";
 import { createProxies, localUrl, type MemberAddresses, type ProxyProgram, reserveAddresses } from "../proxies.ts";
-import { firstResponse, membersServe } from "../ready.ts";
-import { dialerAnswers, startDialer } from "../targets/dialer.ts";
+import { firstResponse, waitUntilReady } from "../ready.ts";
+import { pingDialer, startDialer } from "../targets/dialer.ts";
 import type { MemberFlags, Program } from "../targets/target.ts";
 import { PROXY_NAME, ProcessCluster } from "./driver.ts";
 
@@ -36,7 +36,7 @@ export interface LaunchOptions {
   /** Of each member, beyond those that it needs. */
   readonly flags?: MemberFlags;
   readonly disks?: DiskNeeds;
-  /** For `requireLogins`. */
+  /** For `enableAuth`. */
   readonly logins?: Logins | undefined;
   /** A later sweep leaves the data alone. */
   readonly keepData: boolean;
@@ -74,7 +74,7 @@ export async function launchCluster(options: LaunchOptions): Promise<LaunchedClu
       for (const { socksPort } of addresses) await ports.release(socksPort);
       const dialer = startDialer(addresses, (name) => memberLogFile(runDir, name), registry);
       between.push(dialer);
-      await answer(dialer, "the peer dialer", () => dialerAnswers(addresses), options.signal);
+      await answer(dialer, "the peer dialer", () => pingDialer(addresses), options.signal);
     }
     const ownDisks = await mountDisks(options, addresses, registry);
     if (ownDisks !== null) between.push(ownDisks.process);
@@ -83,8 +83,8 @@ export async function launchCluster(options: LaunchOptions): Promise<LaunchedClu
     cluster = new ProcessCluster({ ...options, ...shared });
     await cluster.startMembers();
     const lastWords = (name: string): string => describeLogTail(memberLogFile(runDir, name));
-    await membersServe({ cluster, prng, signal: options.signal, lastWords });
-    if (options.logins !== undefined) await requireLogins(cluster, options.logins, prng);
+    await waitUntilReady({ cluster, prng, signal: options.signal, logTail: lastWords });
+    if (options.logins !== undefined) await enableAuth(cluster, options.logins, prng);
     return cluster;
   } catch (error) {
     if (cluster !== null) await cluster.stop();
@@ -101,10 +101,10 @@ async function mountDisks(
   { disks, runDir }: LaunchOptions,
   addresses: readonly MemberAddresses[],
   registry: ProcessRegistry,
-): Promise<OwnDisks | null> {
+): Promise<MountedDisks | null> {
   if (disks?.megabytes === undefined && disks?.powerLoss !== true) return null;
   const folders = addresses.map(({ name }) => memberDataDir(runDir, name));
-  return await OwnDisks.mount(folders, disks, { logFile: memberLogFile(runDir, "own-disks"), registry });
+  return await MountedDisks.mount(folders, disks, { logFile: memberLogFile(runDir, "own-disks"), registry });
 }
 
 function startProxy({ proxy, runDir, seed }: LaunchOptions, registry: ProcessRegistry, port: number): ManagedProcess {

@@ -17,7 +17,7 @@ export const RESTART_DELAY_MS = 1000;
 export const TERMINATE_LIMIT_MS = 15_000;
 
 /** Signals by which a program ends itself; any other comes from outside (SIGKILL also from a kernel out of memory). */
-const OWN_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
+const CRASH_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
   "SIGABRT",
   "SIGSEGV",
   "SIGBUS",
@@ -27,11 +27,11 @@ const OWN_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
   "SIGSYS",
 ]);
 /** A server that is told to stop may end in order: by 0 or as a shell counts SIGTERM and SIGINT. By itself it never does. */
-const TOLD_CODES: ReadonlySet<number> = new Set([0, 128 + 2, 128 + 15]);
+const GRACEFUL_CODES: ReadonlySet<number> = new Set([0, 128 + 2, 128 + 15]);
 
 export function isCrash({ code, signal }: ProcessExit): boolean {
-  if (signal !== null) return OWN_SIGNALS.has(signal);
-  return code === null || !TOLD_CODES.has(code);
+  if (signal !== null) return CRASH_SIGNALS.has(signal);
+  return code === null || !GRACEFUL_CODES.has(code);
 }
 
 /**
@@ -44,13 +44,13 @@ export class Supervisor {
   #process: ManagedProcess | null = null;
   #restart: Timer | null = null;
   /** The exit that comes next was asked for. */
-  #asked = false;
+  #exitRequested = false;
   #stopped = false;
   #crashed = false;
   /** Something is done to it by which it may well end. */
-  mayEnd = false;
+  crashAllowed = false;
   /** The cluster is removing it, and it ends in order when it hears of that. */
-  mayLeave = false;
+  removalExpected = false;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -72,7 +72,7 @@ export class Supervisor {
     if (this.#process !== null || this.#stopped) return;
     const process = this.#options.start();
     this.#process = process;
-    this.#asked = false;
+    this.#exitRequested = false;
     this.#crashed = false;
     this.#options.started(process.pid);
     void process.exited.then((exit) => this.#ended(exit, process.logFile));
@@ -81,14 +81,14 @@ export class Supervisor {
   /** SIGKILL; it stays down until `start`. */
   async kill(): Promise<void> {
     this.#cancelRestart();
-    this.#asked = true;
+    this.#exitRequested = true;
     await this.#process?.kill();
   }
 
   /** SIGTERM, then SIGKILL; it stays down until `start`. */
   async terminate(graceMs: number): Promise<void> {
     this.#cancelRestart();
-    this.#asked = true;
+    this.#exitRequested = true;
     await this.#process?.stop(graceMs);
   }
 
@@ -108,12 +108,14 @@ export class Supervisor {
     const { member, clock, exited } = this.#options;
     this.#process = null;
     // One that was told to end and ended otherwise did so by itself; after the run nobody asks.
-    const planned = (this.#asked && this.#stopped) || (isCrash(exit) ? this.mayEnd : this.#asked || this.mayLeave);
+    const planned =
+      (this.#exitRequested && this.#stopped) ||
+      (isCrash(exit) ? this.crashAllowed : this.#exitRequested || this.removalExpected);
     const reason = this.#reasons.ended(logFile, isCrash(exit));
     const crashed = !planned && isCrash(exit) && !foundNoCluster(reason);
     this.#crashed = crashed;
     exited({ member, ...exit, planned, crashed });
-    if (planned || crashed || this.#asked) return;
+    if (planned || crashed || this.#exitRequested) return;
     this.#restart = clock.after(RESTART_DELAY_MS, () => {
       this.#restart = null;
       try {

@@ -61,7 +61,7 @@ export function startDialer(
 }
 
 /** Rejects when somebody's SOCKS5 server does not accept connections. */
-export async function dialerAnswers(members: readonly MemberAddresses[]): Promise<void> {
+export async function pingDialer(members: readonly MemberAddresses[]): Promise<void> {
   await Promise.all(members.map(({ socksPort }) => accepts(socksPort)));
 }
 

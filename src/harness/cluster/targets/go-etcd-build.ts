@@ -8,7 +8,7 @@ import { TargetError } from "./target.ts";
 const MODULE = "go.etcd.io/etcd/server/v3";
 /** Older releases are no Go module of their own. */
 const BUILDABLE = /^3\.([5-9]|\d\d+)\./;
-const BUILD_LIMIT_MS = 20 * 60_000;
+const BUILD_TIMEOUT_MS = 20 * 60_000;
 const BUILD_PREFIX = ".building-";
 /** A build that lies there longer belongs to nobody any more. */
 const ABANDONED_MS = 60 * 60_000;
@@ -51,7 +51,7 @@ export async function buildEtcd(version: string, folder: string, options: BuildO
   const work = mkdtempSync(join(cache, `${BUILD_PREFIX}${version}-`));
   const environment = { ...options.environment, CGO_ENABLED: "0", GO111MODULE: "on", GOWORK: "off" };
   const go = async (...args: readonly string[]): Promise<void> => {
-    const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_LIMIT_MS };
+    const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_TIMEOUT_MS };
     if ((await runCommand(["go", ...args], command)) === null)
       throw new TargetError(
         `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`,

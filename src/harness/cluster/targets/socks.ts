@@ -1,7 +1,7 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { type Parsed, parseGreeting, parseRequest, REPLY, replyTo } from "./socks-messages.ts";
 
-const HANDSHAKE_LIMIT_MS = 5000;
+const HANDSHAKE_TIMEOUT_MS = 5000;
 /** More than the longest greeting and the longest request together. */
 const HANDSHAKE_MAX_BYTES = 1024;
 
@@ -16,7 +16,7 @@ export function createSocksServer(portFor: (destination: string) => number | nul
 
 function greet(client: Socket, portFor: (destination: string) => number | null): void {
   // Also the end of one who went away in the middle.
-  client.setTimeout(HANDSHAKE_LIMIT_MS, () => client.destroy());
+  client.setTimeout(HANDSHAKE_TIMEOUT_MS, () => client.destroy());
   client.on("error", () => client.destroy());
   readMessage(client, parseGreeting, ({ offersNoPassword }) => {
     if (!offersNoPassword) return refuse(client, REPLY.noMethod);

@@ -6,7 +6,7 @@ import type { LaunchedTarget } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { Progress } from "../../run/hooks.ts";
-import { isEnvironmental } from "../../run/runtime.ts";
+import { isEnvironmentError } from "../../run/runtime.ts";
 import { resultOf, Series } from "../series.ts";
 import { Bench, type Loaded, measuredIn } from "./bench.ts";
 import { type Calibration, calibrationOf, type Round } from "./calibration.ts";
@@ -43,7 +43,7 @@ export async function calibrate(options: CalibrateOptions): Promise<Calibration>
   } catch (error) {
     if (interruption.by === null || rounds.length < 2) {
       if (interruption.by !== null) rmSync(folder, { recursive: true, force: true });
-      throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
+      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
     }
   }
   return calibrationOf(rounds, seed);

@@ -11,7 +11,7 @@ import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
-import { isEnvironmental } from "../../run/runtime.ts";
+import { isEnvironmentError } from "../../run/runtime.ts";
 import { resultOf, Series } from "../series.ts";
 import { Bench, measuredIn } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
@@ -93,7 +93,7 @@ class Comparing {
       return this.#end(builds, rate);
     } catch (error) {
       if (this.#run !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
-      throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
+      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
     }
   }
 

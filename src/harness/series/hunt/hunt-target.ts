@@ -9,7 +9,7 @@ import type { KnownIssue } from "../../cluster/targets/target.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
-import { isEnvironmental } from "../../run/runtime.ts";
+import { isEnvironmentError } from "../../run/runtime.ts";
 import { Series, type SeriesContext } from "../series.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
@@ -72,7 +72,7 @@ async function avoidedOn(target: LaunchedTarget, registry: Registry, context: Se
   const options = { environment, say: (text: string) => progress.say(text), signal: interruption.signal };
   const program = await findProgram(target, registry.targets, options).catch((error: unknown) => {
     if (interruption.by !== null) throw new RunError("interrupted before the first run", interruption.by);
-    throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
+    throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
   });
   const builds = {
     initial: program,

@@ -142,7 +142,7 @@ test("a newcomer that found no cluster is brought back, unless it is killed mean
 
 test("a member that may end by itself, for what is done to it, has not crashed, and stays down", async (t) => {
   const engine = await launched(t);
-  engine.member.mayEnd = true;
+  engine.member.crashAllowed = true;
   engine.dies(69);
   await turn();
   assert.deepEqual(engine.told, ["started 101", "ended 69 as asked"]);

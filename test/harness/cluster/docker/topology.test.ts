@@ -1,7 +1,7 @@
 /** The star of networks, and whose something in an engine is: without an engine. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readDeath } from "../../../../src/harness/cluster/docker/die-events.ts";
+import { parseDieEvent } from "../../../../src/harness/cluster/docker/die-events.ts";
 import { abandoned, LABEL, labelsOf, type Owner, ownerOf } from "../../../../src/harness/cluster/docker/labels.ts";
 import { exitOf } from "../../../../src/harness/cluster/docker/member-container.ts";
 import { peerUrl, proxyAliases, proxySpecs, topologyOf } from "../../../../src/harness/cluster/docker/topology.ts";
@@ -36,7 +36,7 @@ test("what a member dials for a peer arrives at the proxy of exactly that pair",
 test("two clusters have no name in common", () => {
   const names = (id: string): string[] => {
     const { proxyContainer, members } = topologyOf(id, 7);
-    return [proxyContainer, ...members.map(({ object }) => object)];
+    return [proxyContainer, ...members.map(({ objectName: object }) => object)];
   };
   const all = [...names("0123456789ab"), ...names("ba9876543210")];
   assert.equal(new Set(all).size, all.length);
@@ -90,10 +90,10 @@ test("a container's exit code says what ended its process", () => {
 
 test("of the engine's events only the end of a container of ours is one", () => {
   const event = (Action: string, Attributes: object): string => JSON.stringify({ Action, Actor: { Attributes } });
-  assert.deepEqual(readDeath(event("die", { [LABEL.part]: "n2", exitCode: "137" })), { part: "n2", exitCode: 137 });
-  assert.equal(readDeath(event("start", { [LABEL.part]: "n2" })), null);
-  assert.equal(readDeath(event("die", { exitCode: "1" })), null);
-  assert.equal(readDeath(event("die", { [LABEL.part]: "n2", exitCode: "x" })), null);
-  assert.equal(readDeath("{}"), null);
-  assert.equal(readDeath("not json"), null);
+  assert.deepEqual(parseDieEvent(event("die", { [LABEL.part]: "n2", exitCode: "137" })), { part: "n2", exitCode: 137 });
+  assert.equal(parseDieEvent(event("start", { [LABEL.part]: "n2" })), null);
+  assert.equal(parseDieEvent(event("die", { exitCode: "1" })), null);
+  assert.equal(parseDieEvent(event("die", { [LABEL.part]: "n2", exitCode: "x" })), null);
+  assert.equal(parseDieEvent("{}"), null);
+  assert.equal(parseDieEvent("not json"), null);
 });

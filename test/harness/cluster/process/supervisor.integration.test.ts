@@ -77,7 +77,7 @@ test("a newcomer that found no cluster is started again; a crash after that is o
 test("one that is being removed may end in order, and stays down; its crash is still one", { timeout }, async (t) => {
   for (const code of [0, 4]) {
     const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", `process.exit(${code})`]);
-    supervisor.mayLeave = true;
+    supervisor.removalExpected = true;
     supervisor.start();
     await eventually(() => exits.length === 1);
     assert.deepEqual(exits, [{ member: "n1", code, signal: null, planned: code === 0, crashed: code !== 0 }]);
@@ -87,7 +87,7 @@ test("one that is being removed may end in order, and stays down; its crash is s
 
 test("one that may end by itself, for what is done to it, has not crashed, and stays down", { timeout }, async (t) => {
   const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", "process.exit(4)"]);
-  supervisor.mayEnd = true;
+  supervisor.crashAllowed = true;
   supervisor.start();
   await eventually(() => exits.length === 1);
   assert.deepEqual(exits, [{ member: "n1", code: 4, signal: null, planned: true, crashed: false }]);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
-import { whyNoOwnDisks } from "../../../../src/harness/cluster/disks/mounts.ts";
+import { whyNoMounts } from "../../../../src/harness/cluster/disks/mounts.ts";
 import { whyNoDiskFault } from "../../../../src/harness/cluster/disks/process-disks.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
@@ -20,7 +20,7 @@ const timeout = 90_000;
 /** A generous request timeout, so that a slow host does not fail the test. */
 const LONG_TIMEOUT = { timeoutMs: timeout };
 const folder = mkdtempSync(join(tmpdir(), "faultline-"));
-const whyNotFull = whyNoOwnDisks();
+const whyNotFull = whyNoMounts();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 let cluster: LaunchedCluster;
 

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DockerConfigError, dockerFolder, homeFolder, readDockerConfig, readJson, variable } from "./config.ts";
 
-export interface EnginePlace {
+export interface EngineEndpoint {
   /** As in DOCKER_HOST. */
   readonly host: string;
   /** What says so, for people. */
@@ -26,7 +26,7 @@ const DEFAULT_CONTEXT = "default";
  * One where one is named; else the system's socket, and those of engines without root and of Docker Desktop where they exist. Throws
  * DockerConfigError.
  */
-export function enginePlaces(environment: NodeJS.ProcessEnv): readonly EnginePlace[] {
+export function engineEndpoints(environment: NodeJS.ProcessEnv): readonly EngineEndpoint[] {
   const host = variable(environment, "DOCKER_HOST");
   if (host !== null) {
     const certificates = variable(environment, "DOCKER_CERT_PATH") ?? dockerFolder(environment);
@@ -35,7 +35,7 @@ export function enginePlaces(environment: NodeJS.ProcessEnv): readonly EnginePla
   const named = variable(environment, "DOCKER_CONTEXT");
   const context = named ?? readDockerConfig(environment).currentContext ?? "";
   if (context !== "" && context !== DEFAULT_CONTEXT)
-    return [placeOf(context, named === null ? `docker context use ${context}` : "DOCKER_CONTEXT", environment)];
+    return [contextEndpoint(context, named === null ? `docker context use ${context}` : "DOCKER_CONTEXT", environment)];
   const runtime = variable(environment, "XDG_RUNTIME_DIR");
   const others = [
     ...(runtime === null ? [] : [join(runtime, "docker.sock")]),
@@ -52,7 +52,7 @@ function tlsOf(environment: NodeJS.ProcessEnv): Tls {
 }
 
 /** A context's files lie in folders that are named by the hash of its name. */
-function placeOf(context: string, setting: string, environment: NodeJS.ProcessEnv): EnginePlace {
+function contextEndpoint(context: string, setting: string, environment: NodeJS.ProcessEnv): EngineEndpoint {
   const contexts = join(dockerFolder(environment), "contexts");
   const id = createHash("sha256").update(context).digest("hex");
   const path = join(contexts, "meta", id, "meta.json");

@@ -13,7 +13,7 @@ export interface RegistryCredentials {
 
 /** Under which credentials for the images of Docker Hub are kept. */
 const HUB = "https://index.docker.io/v1/";
-const HELPER_LIMIT_MS = 30_000;
+const HELPER_TIMEOUT_MS = 30_000;
 const HELPER_OUTPUT_MAX_BYTES = 256 * 1024;
 /** A helper's name for a token in place of a password. */
 const TOKEN_USER = "<token>";
@@ -30,7 +30,7 @@ export async function credentialsFor(
   const config = readDockerConfig(environment);
   const helper = config.credHelpers?.[registry] ?? config.credsStore ?? "";
   const found =
-    helper === "" ? stored(registry, config) : await ask(`docker-credential-${helper}`, registry, environment);
+    helper === "" ? stored(registry, config) : await runHelper(`docker-credential-${helper}`, registry, environment);
   return found === null ? null : { ...found, serveraddress: registry };
 }
 
@@ -58,9 +58,9 @@ function fromEntry({ auth = "", username, password, identitytoken, registrytoken
 }
 
 /** Docker's protocol for credential helpers: the address on their input, JSON on their output. */
-async function ask(program: string, registry: string, environment: NodeJS.ProcessEnv): Promise<Found | null> {
+async function runHelper(program: string, registry: string, environment: NodeJS.ProcessEnv): Promise<Found | null> {
   const output = await new Promise<string | null>((resolve, reject) => {
-    const limits = { timeout: HELPER_LIMIT_MS, maxBuffer: HELPER_OUTPUT_MAX_BYTES };
+    const limits = { timeout: HELPER_TIMEOUT_MS, maxBuffer: HELPER_OUTPUT_MAX_BYTES };
     const child = execFile(program, ["get"], { env: environment, ...limits }, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);
       else if (/credentials not found/.test(stdout)) resolve(null);

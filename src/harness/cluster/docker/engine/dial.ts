@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
 import { trustOnly } from "../../../../env/node/pem.ts";
-import type { EnginePlace, Tls } from "./context.ts";
+import type { EngineEndpoint, Tls } from "./context.ts";
 
 const SYSTEM_SOCKET = "/var/run/docker.sock";
 const PLAIN_PORT = 2375;
@@ -14,7 +14,7 @@ const TLS_PORT = 2376;
 /** ssh's own limit for the connection, in seconds. */
 const SSH_CONNECT_SECONDS = 10;
 /** Characters of what ssh says about itself. */
-const WORDS_KEPT = 1000;
+const STDERR_MAX_CHARACTERS = 1000;
 
 export type EngineAddress =
   | { readonly kind: "socket"; readonly path: string }
@@ -28,7 +28,7 @@ export type EngineAddress =
     };
 
 /** Reads a host as Docker's client does: a port, a scheme and a socket's path may be missing. Throws an error that says what is wrong. */
-export function addressOf({ host, tls }: EnginePlace): EngineAddress {
+export function addressOf({ host, tls }: EngineEndpoint): EngineAddress {
   if (host.startsWith("unix://")) return { kind: "socket", path: host.slice("unix://".length) || SYSTEM_SOCKET };
   const [, scheme, rest = ""] = /^(?:([a-z]+):\/\/)?(.*)$/s.exec(host) ?? [];
   // As a scheme that URL does not know: it hides the usual ports of those that it does.
@@ -48,14 +48,14 @@ export function addressOf({ host, tls }: EnginePlace): EngineAddress {
 }
 
 /** A connection that nobody has used; errors come as the stream's. Throws as `addressOf`. */
-export function dialEngine(place: EnginePlace): Duplex {
-  const address = addressOf(place);
+export function dialEngine(endpoint: EngineEndpoint): Duplex {
+  const address = addressOf(endpoint);
   if (address.kind === "socket") return connect({ path: address.path });
   if (address.kind === "ssh") return dialSsh(address);
   const { host, port, tls } = address;
   if (tls === "none") return connect({ host, port, noDelay: true });
   const read = (name: string): Buffer | undefined => {
-    const path = join(place.certificates, name);
+    const path = join(endpoint.certificates, name);
     return existsSync(path) ? readFileSync(path) : undefined;
   };
   const ca = tls === "verified" ? read("ca.pem") : undefined;
@@ -80,16 +80,16 @@ function dialSsh({ host, port, user, path }: EngineAddress & { readonly kind: "s
   child.stdout.on("data", (bytes: Buffer) => {
     if (!stream.push(bytes)) child.stdout.pause();
   });
-  let words = "";
+  let stderr = "";
   child.stderr.on("data", (text: Buffer) => {
-    words = (words + text.toString()).slice(-WORDS_KEPT);
+    stderr = (stderr + text.toString()).slice(-STDERR_MAX_CHARACTERS);
   });
   child.once("error", (error: NodeJS.ErrnoException) =>
     stream.destroy(error.code === "ENOENT" ? new Error("needs ssh, which is not on the PATH") : error),
   );
   child.once("close", (code) => {
     if (code === 0) stream.push(null);
-    else stream.destroy(new Error(words.trim().split("\n").at(-1) || `ssh ended with exit code ${code}`));
+    else stream.destroy(new Error(stderr.trim().split("\n").at(-1) || `ssh ended with exit code ${code}`));
   });
   stream.once("close", () => child.kill());
   return stream;

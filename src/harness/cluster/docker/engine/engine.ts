@@ -3,9 +3,9 @@ import { createServer, isIP } from "node:net";
 import type Dockerode from "dockerode";
 import { LaunchError } from "../../cluster.ts";
 import { variable } from "./config.ts";
-import type { EnginePlace } from "./context.ts";
+import type { EngineEndpoint } from "./context.ts";
 import { addressOf } from "./dial.ts";
-import { askEngine } from "./ping.ts";
+import { pingEngine } from "./ping.ts";
 import { relayEngine } from "./relay.ts";
 import { loadTestcontainers, type RuntimeClient, type Testcontainers } from "./testcontainers.ts";
 
@@ -26,11 +26,11 @@ export interface Engine {
 }
 
 /** For one request; only what runs as long as the cluster has none. */
-const REQUEST_LIMIT_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 
 /** A limit for a request, as dockerode takes it. */
-export function limited(limitMs: number = REQUEST_LIMIT_MS): { readonly abortSignal: AbortSignal } {
-  return { abortSignal: AbortSignal.timeout(limitMs) };
+export function withTimeout(timeoutMs: number = REQUEST_TIMEOUT_MS): { readonly abortSignal: AbortSignal } {
+  return { abortSignal: AbortSignal.timeout(timeoutMs) };
 }
 
 /** testcontainers keeps to the first engine that it has found for as long as the process lasts. */
@@ -41,15 +41,15 @@ let connected: { readonly host: string; readonly engine: Promise<Engine> } | nul
  * when this process has another one already.
  */
 export async function connectEngine(environment: NodeJS.ProcessEnv): Promise<Engine> {
-  const answer = await askEngine(environment);
+  const answer = await pingEngine(environment);
   if (answer.kind === "none")
     throw new LaunchError(
       `no Docker engine: ${answer.reasons.join("; ")}; start one, point DOCKER_HOST at one, or take --runtime process`,
     );
-  const { place, version } = answer;
-  connected ??= { host: place.host, engine: open(place, version, environment) };
-  if (connected.host !== place.host)
-    throw new LaunchError(`this process works with the Docker engine at ${connected.host}, not with ${place.host}`);
+  const { endpoint, version } = answer;
+  connected ??= { host: endpoint.host, engine: open(endpoint, version, environment) };
+  if (connected.host !== endpoint.host)
+    throw new LaunchError(`this process works with the Docker engine at ${connected.host}, not with ${endpoint.host}`);
   try {
     return await connected.engine;
   } catch (error) {
@@ -58,11 +58,11 @@ export async function connectEngine(environment: NodeJS.ProcessEnv): Promise<Eng
   }
 }
 
-async function open(place: EnginePlace, version: string, environment: NodeJS.ProcessEnv): Promise<Engine> {
+async function open(endpoint: EngineEndpoint, version: string, environment: NodeJS.ProcessEnv): Promise<Engine> {
   const testcontainers = await loadTestcontainers();
   try {
-    const at = addressOf(place);
-    const socket = at.kind === "socket" ? at.path : await relayEngine(place);
+    const at = addressOf(endpoint);
+    const socket = at.kind === "socket" ? at.path : await relayEngine(endpoint);
     const named = variable(environment, "TESTCONTAINERS_HOST_OVERRIDE") ?? (at.kind === "socket" ? null : at.host);
     const host = named === null ? null : await publishedAddress(named);
     const client = await runtimeClient(testcontainers, socket, host);
@@ -70,17 +70,17 @@ async function open(place: EnginePlace, version: string, environment: NodeJS.Pro
       testcontainers,
       client,
       dockerode: client.container.dockerode,
-      url: place.host,
+      url: endpoint.host,
       version,
       address: host ?? (await publishedAddress(client.info.containerRuntime.host)),
-      environment: { ...environment, ...socketAlone(socket) },
+      environment: { ...environment, ...socketOnlyEnvironment(socket) },
     };
   } catch (error) {
-    throw new LaunchError(`the Docker engine at ${place.host} cannot be used: ${(error as Error).message}`);
+    throw new LaunchError(`the Docker engine at ${endpoint.host} cannot be used: ${(error as Error).message}`);
   }
 }
 
-function socketAlone(path: string): NodeJS.ProcessEnv {
+function socketOnlyEnvironment(path: string): NodeJS.ProcessEnv {
   return { DOCKER_HOST: `unix://${path}`, DOCKER_TLS_VERIFY: undefined, DOCKER_TLS: undefined };
 }
 
@@ -93,10 +93,10 @@ async function runtimeClient(
   socket: string,
   host: string | null,
 ): Promise<RuntimeClient> {
-  const seen: NodeJS.ProcessEnv = { ...socketAlone(socket), HOME: import.meta.dirname };
-  if (host !== null) seen["TESTCONTAINERS_HOST_OVERRIDE"] = host;
-  const before = Object.keys(seen).map((name) => [name, process.env[name]] as const);
-  setEnvironment(Object.entries(seen));
+  const overrides: NodeJS.ProcessEnv = { ...socketOnlyEnvironment(socket), HOME: import.meta.dirname };
+  if (host !== null) overrides["TESTCONTAINERS_HOST_OVERRIDE"] = host;
+  const before = Object.keys(overrides).map((name) => [name, process.env[name]] as const);
+  setEnvironment(Object.entries(overrides));
   try {
     const client = await testcontainers.getContainerRuntimeClient();
     const { socketPath } = client.container.dockerode.modem as { readonly socketPath?: unknown };
@@ -120,7 +120,7 @@ function setEnvironment(variables: readonly (readonly [name: string, value: stri
 export async function publishedAddress(host: string): Promise<string> {
   if (host === "localhost") return "127.0.0.1";
   const address = isIP(host) === 0 ? await lookUp(host) : host;
-  return (await isOwn(address)) ? "127.0.0.1" : address;
+  return (await isLocalAddress(address)) ? "127.0.0.1" : address;
 }
 
 /** ssh has names of its own for machines. */
@@ -133,7 +133,7 @@ async function lookUp(host: string): Promise<string> {
 }
 
 /** Only an address of this machine can be listened on. A list of its interfaces leaves out a bridge without containers. */
-function isOwn(address: string): Promise<boolean> {
+function isLocalAddress(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => resolve(false));
@@ -146,16 +146,16 @@ export function isLocal({ address }: Engine): boolean {
 }
 
 /** One line for a person; what the engine says is in it. */
-export function engineTrouble(error: unknown): string {
+export function engineErrorText(error: unknown): string {
   const { json, message } = error as Error & { readonly json?: { readonly message?: string } };
-  const said = (json?.message ?? message).trim();
-  const advice = /non-overlapping/.test(said)
+  const text = (json?.message ?? message).trim();
+  const advice = /non-overlapping/.test(text)
     ? "; each member takes a network of the engine's address pools: remove unused ones (docker network prune)"
     : "";
-  return `${said}${advice}`;
+  return `${text}${advice}`;
 }
 
 /** The engine's answer to a request about something that is not there, or is as it should be already. */
-export function isSettled(error: unknown): boolean {
+export function isAlreadyDone(error: unknown): boolean {
   return [304, 404, 409].includes((error as { readonly statusCode?: number }).statusCode ?? 0);
 }

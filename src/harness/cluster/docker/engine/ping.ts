@@ -1,47 +1,52 @@
 import { type IncomingMessage, request } from "node:http";
 import { DockerConfigError } from "./config.ts";
-import { type EnginePlace, enginePlaces } from "./context.ts";
+import { type EngineEndpoint, engineEndpoints } from "./context.ts";
 import { addressOf, dialEngine } from "./dial.ts";
 
 /** A busy engine takes its second, and one at the other end of the world, too. */
-const ANSWER_LIMIT_MS = 5000;
+const PING_TIMEOUT_MS = 5000;
 /** A shell on the other machine and Docker's client there come first. */
-const SSH_ANSWER_LIMIT_MS = 15_000;
-const ANSWER_MAX_CHARACTERS = 256 * 1024;
+const SSH_PING_TIMEOUT_MS = 15_000;
+const RESPONSE_MAX_CHARACTERS = 256 * 1024;
 
-export type EngineAnswer =
-  | { readonly kind: "engine"; readonly place: EnginePlace; readonly version: string; readonly apiVersion: string }
+export type PingResult =
+  | {
+      readonly kind: "engine";
+      readonly endpoint: EngineEndpoint;
+      readonly version: string;
+      readonly apiVersion: string;
+    }
   /** A reason for each host that was asked, or for what cannot be followed. */
   | { readonly kind: "none"; readonly reasons: readonly string[] };
 
 /** Asks Docker's engine for its version, over its HTTP API, each host for at most 5 s (ssh: 15 s). The first that answers counts. */
-export async function askEngine(environment: NodeJS.ProcessEnv): Promise<EngineAnswer> {
-  let places: readonly EnginePlace[];
+export async function pingEngine(environment: NodeJS.ProcessEnv): Promise<PingResult> {
+  let endpoints: readonly EngineEndpoint[];
   try {
-    places = enginePlaces(environment);
+    endpoints = engineEndpoints(environment);
   } catch (error) {
     if (error instanceof DockerConfigError) return { kind: "none", reasons: [error.message] };
     throw error;
   }
   const reasons: string[] = [];
-  for (const place of places) {
-    const limitMs = place.host.startsWith("ssh:") ? SSH_ANSWER_LIMIT_MS : ANSWER_LIMIT_MS;
-    const signal = AbortSignal.timeout(limitMs);
+  for (const endpoint of endpoints) {
+    const timeoutMs = endpoint.host.startsWith("ssh:") ? SSH_PING_TIMEOUT_MS : PING_TIMEOUT_MS;
+    const signal = AbortSignal.timeout(timeoutMs);
     try {
-      return { kind: "engine", place, ...readVersion(await askVersion(place, signal)) };
+      return { kind: "engine", endpoint, ...readVersion(await fetchVersion(endpoint, signal)) };
     } catch (error) {
-      const why = signal.aborted ? `does not answer within ${limitMs / 1000} s` : reason(error);
-      reasons.push(`${place.host} (${place.setting}) ${why}`);
+      const why = signal.aborted ? `does not answer within ${timeoutMs / 1000} s` : reason(error);
+      reasons.push(`${endpoint.host} (${endpoint.setting}) ${why}`);
     }
   }
   return { kind: "none", reasons };
 }
 
-async function askVersion(place: EnginePlace, signal: AbortSignal): Promise<string> {
+async function fetchVersion(endpoint: EngineEndpoint, signal: AbortSignal): Promise<string> {
   // What cannot be dialled is said before the request owns the connection.
-  addressOf(place);
+  addressOf(endpoint);
   const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
-    const createConnection = (): ReturnType<typeof dialEngine> => dialEngine(place);
+    const createConnection = (): ReturnType<typeof dialEngine> => dialEngine(endpoint);
     const headers = { host: "docker", connection: "close" };
     const outgoing = request({ createConnection, path: "/version", headers, signal }, resolve);
     outgoing.on("error", reject);
@@ -51,7 +56,7 @@ async function askVersion(place: EnginePlace, signal: AbortSignal): Promise<stri
   incoming.setEncoding("utf8");
   for await (const part of incoming) {
     text += part as string;
-    if (text.length > ANSWER_MAX_CHARACTERS) throw new Error("answers without end");
+    if (text.length > RESPONSE_MAX_CHARACTERS) throw new Error("answers without end");
   }
   // To one who speaks to it without TLS an engine says so in words.
   if (incoming.statusCode !== 200)

@@ -55,14 +55,14 @@ export async function loadTestcontainers(): Promise<Testcontainers> {
   try {
     return (await import(PACKAGE)) as Testcontainers;
   } catch (error) {
-    const absent = whatIsMissing();
+    const absent = whyNoTestcontainers();
     if (absent === null) throw error;
     throw new LaunchError(`${absent}, or take --runtime process`);
   }
 }
 
 /** And how to get it, in the version that this package works with; null where it is installed. */
-export function whatIsMissing(): string | null {
+export function whyNoTestcontainers(): string | null {
   try {
     import.meta.resolve(PACKAGE);
     return null;

@@ -9,12 +9,12 @@ const VERSION_LABEL = "faultline.version";
 /** In docker/Dockerfile; the stage that installs packages stays behind as the builder's cache. */
 const STAGE_LABEL = "faultline.stage";
 /** Of each kind: the newest serve runs on other branches and versions. */
-const KEPT = 4;
-const INSPECT_LIMIT_MS = 30_000;
-const BUILD_LIMIT_MS = 10 * 60_000;
+const IMAGES_KEPT = 4;
+const INSPECT_TIMEOUT_MS = 30_000;
+const BUILD_TIMEOUT_MS = 10 * 60_000;
 /** A registry that says nothing for so long will not. */
-const SILENCE_LIMIT_MS = 15_000;
-const WORDS_KEPT = 4;
+const PULL_IDLE_TIMEOUT_MS = 15_000;
+const OUTPUT_LINES_KEPT = 4;
 
 /** Null when the engine does not have it. */
 export async function inspectImage(
@@ -22,7 +22,7 @@ export async function inspectImage(
   { dockerode, signal }: ImageOptions,
 ): Promise<{ readonly id: string; readonly labels: Readonly<Record<string, string>> } | null> {
   try {
-    const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_LIMIT_MS)]);
+    const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_TIMEOUT_MS)]);
     // Its types know no limits here.
     const limits: object = { abortSignal };
     const found = await dockerode.getImage(reference).inspect(limits);
@@ -41,20 +41,20 @@ export async function pullImage(reference: string, options: ImageOptions): Promi
     say(`${reference} is pulled without credentials: ${error.message}`);
     return null;
   });
-  const silence = new AbortController();
-  let timer = setTimeout(() => silence.abort(), SILENCE_LIMIT_MS);
+  const idle = new AbortController();
+  let timer = setTimeout(() => idle.abort(), PULL_IDLE_TIMEOUT_MS);
   try {
     say(`pulling ${reference}`);
-    const abortSignal = AbortSignal.any([signal, silence.signal]);
+    const abortSignal = AbortSignal.any([signal, idle.signal]);
     const stream = await dockerode.pull(reference, { abortSignal, ...(authconfig === null ? {} : { authconfig }) });
-    const failure = await follow(stream, abortSignal, () => {
+    const failure = await readProgress(stream, abortSignal, () => {
       clearTimeout(timer);
-      timer = setTimeout(() => silence.abort(), SILENCE_LIMIT_MS);
+      timer = setTimeout(() => idle.abort(), PULL_IDLE_TIMEOUT_MS);
     });
     return failure;
   } catch (error) {
     signal.throwIfAborted();
-    return silence.signal.aborted ? "the registry does not answer" : engineWords(error);
+    return idle.signal.aborted ? "the registry does not answer" : firstErrorLine(error);
   } finally {
     clearTimeout(timer);
   }
@@ -82,8 +82,8 @@ export async function buildImage(recipe: Recipe, options: ImageOptions): Promise
   const reference = `faultline-${kind}:${hash.digest("hex").slice(0, 16)}`;
   if ((await inspectImage(reference, options)) !== null) return reference;
   say(`building the image ${reference}`);
-  const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(BUILD_LIMIT_MS)]);
-  const words: string[] = [];
+  const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(BUILD_TIMEOUT_MS)]);
+  const output: string[] = [];
   let failure: string | null;
   try {
     const stream = await dockerode.buildImage(context as unknown as NodeJS.ReadableStream, {
@@ -97,16 +97,16 @@ export async function buildImage(recipe: Recipe, options: ImageOptions): Promise
       forcerm: true,
       abortSignal,
     });
-    failure = await follow(stream, abortSignal, (line) => {
-      words.push(line);
-      if (words.length > WORDS_KEPT) words.shift();
+    failure = await readProgress(stream, abortSignal, (line) => {
+      output.push(line);
+      if (output.length > OUTPUT_LINES_KEPT) output.shift();
     });
   } catch (error) {
     signal.throwIfAborted();
-    failure = abortSignal.aborted ? `it took longer than ${BUILD_LIMIT_MS / 60_000} minutes` : engineWords(error);
+    failure = abortSignal.aborted ? `it took longer than ${BUILD_TIMEOUT_MS / 60_000} minutes` : firstErrorLine(error);
   }
-  if (failure !== null) throw new ImageError(`${reference} cannot be built: ${failure}; ${words.join(" | ")}`);
-  await removeOlder({ label: [`${KIND_LABEL}=${kind}`] }, reference, KEPT, options);
+  if (failure !== null) throw new ImageError(`${reference} cannot be built: ${failure}; ${output.join(" | ")}`);
+  await removeOlder({ label: [`${KIND_LABEL}=${kind}`] }, reference, IMAGES_KEPT, options);
   await removeOlder({ label: [STAGE_LABEL], dangling: ["true"] }, reference, 1, options);
   return reference;
 }
@@ -118,7 +118,7 @@ export async function builtImage(
   { dockerode, signal }: ImageOptions,
 ): Promise<string | null> {
   const filters = { label: [`${KIND_LABEL}=${kind}`, `${VERSION_LABEL}=${version}`] };
-  const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_LIMIT_MS)]);
+  const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_TIMEOUT_MS)]);
   const found = await dockerode.listImages({ filters, abortSignal });
   return found.sort((a, b) => b.Created - a.Created)[0]?.RepoTags?.[0] ?? null;
 }
@@ -130,7 +130,7 @@ async function removeOlder(
   kept: number,
   { dockerode, signal }: ImageOptions,
 ): Promise<void> {
-  const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_LIMIT_MS)]);
+  const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_TIMEOUT_MS)]);
   const found = await dockerode.listImages({ filters, abortSignal });
   for (const { Id, RepoTags } of found.sort((a, b) => b.Created - a.Created).slice(kept)) {
     // One that came out of the builder's cache is as old as it was then.
@@ -143,10 +143,10 @@ async function removeOlder(
 }
 
 /** Reads what the engine tells about its work to the end: a JSON object a line. Answers its error, or null. */
-async function follow(
+async function readProgress(
   stream: NodeJS.ReadableStream,
   abortSignal: AbortSignal,
-  heard: (line: string) => void,
+  onLine: (line: string) => void,
 ): Promise<string | null> {
   let rest = "";
   let failure: string | null = null;
@@ -162,7 +162,7 @@ async function follow(
         if (line.trim() === "") continue;
         const { stream: text = "", error } = JSON.parse(line) as { readonly stream?: string; readonly error?: string };
         if (error !== undefined) failure = error.trim();
-        heard(text.trim());
+        onLine(text.trim());
       }
     }
   } finally {
@@ -173,7 +173,7 @@ async function follow(
 }
 
 /** One line. */
-function engineWords(error: unknown): string {
+function firstErrorLine(error: unknown): string {
   const { json, message } = error as Error & { readonly json?: { readonly message?: string } };
   return (json?.message ?? message).trim().split("\n")[0] as string;
 }

@@ -5,7 +5,7 @@ import { CommandFailure, runCommand } from "../../../host/exec.ts";
 import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
 import { describeFound, describeTarget } from "../../targets/resolve.ts";
 import type { TargetKind } from "../../targets/target.ts";
-import { BUILT, packageRoot } from "../package-root.ts";
+import { DIST_DIR, packageRoot } from "../package-root.ts";
 import { buildImage, builtImage, inspectImage, pullImage } from "./build.ts";
 import { ImageError, type ImageOptions, type MemberImage, type ProxyImage } from "./model.ts";
 import type { TarFile } from "./tar.ts";
@@ -16,8 +16,8 @@ const LOCAL_BASE_IMAGE = "faultline-base:local";
 const LOCAL_BASE_LABEL = "local.base";
 const ETCD_IMAGE = "gcr.io/etcd-development/etcd";
 const TOXIPROXY_IMAGE = "ghcr.io/shopify/toxiproxy:2.12.0";
-const LOCAL_BASE_LIMIT_MS = 2 * 60_000;
-const LDD_LIMIT_MS = 10_000;
+const LOCAL_BASE_TIMEOUT_MS = 2 * 60_000;
+const LDD_TIMEOUT_MS = 10_000;
 const DOCKERFILE = "docker/Dockerfile";
 /** Beside an executable; where it lies in the image. */
 const ETCD_ROOT = "/opt/etcd";
@@ -77,23 +77,23 @@ export async function ensureBase(options: ImageOptions): Promise<Base> {
   if (found !== null && !isMisnamed) return { reference, id: found.id };
   const local = await inspectImage(LOCAL_BASE_IMAGE, options);
   if (local !== null) return { reference: LOCAL_BASE_IMAGE, id: local.id };
-  const refused = await pullImage(reference, options);
-  if (refused !== null) {
+  const pullError = await pullImage(reference, options);
+  if (pullError !== null) {
     if (isMisnamed)
       say(`${reference} in the engine is not the public image but was made here: docker rmi ${reference} removes it`);
-    return await makeLocalBase(reference, refused, options);
+    return await makeLocalBase(reference, pullError, options);
   }
   const pulled = await inspectImage(reference, options);
   if (pulled === null) throw new ImageError(`${reference} was pulled, and is not in this Docker engine`);
   return { reference, id: pulled.id };
 }
 
-async function makeLocalBase(wanted: string, refused: string, options: ImageOptions): Promise<Base> {
+async function makeLocalBase(wanted: string, pullError: string, options: ImageOptions): Promise<Base> {
   const { environment, say, signal } = options;
-  say(`${wanted} cannot be pulled (${refused}): making ${LOCAL_BASE_IMAGE} from this machine's Node`);
+  say(`${wanted} cannot be pulled (${pullError}): making ${LOCAL_BASE_IMAGE} from this machine's Node`);
   try {
     const command = ["sh", join(packageRoot(), "docker", "local-base"), LOCAL_BASE_IMAGE];
-    await runCommand(command, { environment, signal, timeoutMs: LOCAL_BASE_LIMIT_MS });
+    await runCommand(command, { environment, signal, timeoutMs: LOCAL_BASE_TIMEOUT_MS });
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof CommandFailure)) throw error;
@@ -125,8 +125,8 @@ export async function releaseImage(version: string, options: ImageOptions): Prom
   let found = await inspectImage(official, options);
   if (found === null) {
     if ((await builtImage("etcd", version, options)) !== null) return null;
-    const refused = await pullImage(official, options);
-    if (refused !== null) options.say(`${official} cannot be pulled: ${refused}`);
+    const pullError = await pullImage(official, options);
+    if (pullError !== null) options.say(`${official} cannot be pulled: ${pullError}`);
     found = await inspectImage(official, options);
   }
   if (found === null) return null;
@@ -155,7 +155,7 @@ export async function shopifyProxyImage(options: ImageOptions): Promise<ProxyIma
 async function serverImage(target: string, options: ImageOptions): Promise<string> {
   const root = packageRoot();
   const dockerfile = readFileSync(join(root, DOCKERFILE), "utf8");
-  const files = contextFiles(dockerfile, root, BUILT);
+  const files = contextFiles(dockerfile, root, DIST_DIR);
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { readonly version: string };
   const base = await ensureBase(options);
   return await buildImage({ kind: target, version, files, dockerfile: DOCKERFILE, target, base }, options);
@@ -235,7 +235,7 @@ ENTRYPOINT ["/usr/local/bin/etcd"]
 /** Empty for a program that is linked statically. */
 async function librariesOf(path: string, { environment, signal }: ImageOptions): Promise<readonly string[]> {
   try {
-    const output = await runCommand(["ldd", path], { environment, signal, timeoutMs: LDD_LIMIT_MS });
+    const output = await runCommand(["ldd", path], { environment, signal, timeoutMs: LDD_TIMEOUT_MS });
     return [...new Set([...(output ?? "").matchAll(/(\/\S+) \(0x/g)].map((match) => match[1] as string))];
   } catch (error) {
     signal.throwIfAborted();
@@ -252,8 +252,8 @@ function onPath(program: string, environment: NodeJS.ProcessEnv): string {
   return found;
 }
 
-function setting(value: string | undefined, usual: string): string {
-  return value === undefined || value === "" ? usual : value;
+function setting(value: string | undefined, fallback: string): string {
+  return value === undefined || value === "" ? fallback : value;
 }
 
 function text(name: string, content: string): TarFile {

@@ -6,17 +6,17 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { enginePlaces } from "../../../../../src/harness/cluster/docker/engine/context.ts";
+import { engineEndpoints } from "../../../../../src/harness/cluster/docker/engine/context.ts";
 import { addressOf } from "../../../../../src/harness/cluster/docker/engine/dial.ts";
-import { askEngine } from "../../../../../src/harness/cluster/docker/engine/ping.ts";
+import { pingEngine } from "../../../../../src/harness/cluster/docker/engine/ping.ts";
 import { CA, CLIENT, SERVER, UNTRUSTED } from "../../../../support/tls.ts";
 import { temporaryDirectory } from "../../support.ts";
 import { type MockEngine, mockEngine } from "../mock-engine.ts";
 
 /** "HOST (SETTING)" of the engine that answers, or why none does. */
 async function found(environment: NodeJS.ProcessEnv): Promise<string> {
-  const answer = await askEngine(environment);
-  return answer.kind === "none" ? answer.reasons.join("; ") : `${answer.place.host} (${answer.place.setting})`;
+  const answer = await pingEngine(environment);
+  return answer.kind === "none" ? answer.reasons.join("; ") : `${answer.endpoint.host} (${answer.endpoint.setting})`;
 }
 
 function writeCertificates(folder: string, pair: typeof CLIENT = CLIENT): void {
@@ -68,7 +68,7 @@ test("a host is read as Docker's client reads it", () => {
 
 test("without any setting the usual sockets are asked: the system's, and those of this user that exist", (t) => {
   const home = temporaryDirectory(t);
-  const hosts = (environment: NodeJS.ProcessEnv): string[] => enginePlaces(environment).map(({ host }) => host);
+  const hosts = (environment: NodeJS.ProcessEnv): string[] => engineEndpoints(environment).map(({ host }) => host);
   assert.deepEqual(hosts({ HOME: home, XDG_RUNTIME_DIR: home }), ["unix:///var/run/docker.sock"]);
   writeFileSync(join(home, "docker.sock"), "");
   const both = ["unix:///var/run/docker.sock", `unix://${join(home, "docker.sock")}`];

@@ -9,22 +9,22 @@ export interface SharedFiles {
 }
 
 /** The variable by which this package's server hears where that file is (mutants/main.ts). */
-export const TOLD_VARIABLE = "FAULTLINE_DISK";
+export const DISK_HOOKS_VARIABLE = "FAULTLINE_DISK";
 
 /** The file that a member's program reads to know how its disk is to behave. */
-export function toldName(member: string): string {
+export function hookFileName(member: string): string {
   return `${member}.json`;
 }
 
-interface Told {
+interface HookSettings {
   readonly syncDelayMs: number;
   readonly forgetful: boolean;
 }
 
 /** Tells this package's server to be slow with its disk, or forgetful, in either runtime. The steps are those of `MemberDisks`. */
-export class ToldDisks {
+export class DiskHooks {
   readonly #files: SharedFiles;
-  readonly #told = new Map<string, Told>();
+  readonly #settings = new Map<string, HookSettings>();
   /** Two faults may tell a member something at once, and the later text has to stay. */
   #written: Promise<unknown> = Promise.resolve();
 
@@ -33,28 +33,28 @@ export class ToldDisks {
   }
 
   async slow(member: string, delayMs: number): Promise<void> {
-    await this.#tell(member, { syncDelayMs: delayMs });
+    await this.#update(member, { syncDelayMs: delayMs });
   }
 
-  async dropUnsyncedWrites(member: string, isForgetful: boolean): Promise<void> {
-    if (isForgetful) await this.#files.empty(unsyncedName(member));
-    await this.#tell(member, { forgetful: isForgetful });
+  async dropUnsyncedWrites(member: string, enabled: boolean): Promise<void> {
+    if (enabled) await this.#files.empty(unsyncedFileName(member));
+    await this.#update(member, { forgetful: enabled });
   }
 
   async unsyncedBytes(member: string): Promise<number | null> {
-    const text = await this.#files.read(unsyncedName(member));
+    const text = await this.#files.read(unsyncedFileName(member));
     return text.trim() === "" ? null : Number(text);
   }
 
-  #tell(member: string, change: Partial<Told>): Promise<void> {
-    const told = { syncDelayMs: 0, forgetful: false, ...this.#told.get(member), ...change };
-    this.#told.set(member, told);
-    const written = this.#written.then(() => this.#files.replace(toldName(member), JSON.stringify(told)));
+  #update(member: string, change: Partial<HookSettings>): Promise<void> {
+    const settings = { syncDelayMs: 0, forgetful: false, ...this.#settings.get(member), ...change };
+    this.#settings.set(member, settings);
+    const written = this.#written.then(() => this.#files.replace(hookFileName(member), JSON.stringify(settings)));
     this.#written = written.catch(() => undefined);
     return written;
   }
 }
 
-function unsyncedName(member: string): string {
-  return `${toldName(member)}.unsynced`;
+function unsyncedFileName(member: string): string {
+  return `${hookFileName(member)}.unsynced`;
 }
